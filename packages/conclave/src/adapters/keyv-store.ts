@@ -42,14 +42,14 @@ export class KeyvConclave {
   readonly #name: string
   readonly #options: MapOptions
   readonly #call: Call
-  readonly #reading: ReadOptions
+  readonly #readOptions: ReadOptions
   readonly #pending = new PendingWrites()
   readonly #clears = new Set<RunningClear>()
   #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
   #current: { readonly namespace: string | undefined; readonly map: SharedMap }
 
-  /** The maps are named `name`, or `name/namespace`. */
+  /** Creates a store whose maps are named `name`, or `name/namespace`. */
   constructor(app: App, name: string, options?: KeyvOptions) {
     requireApp(app, 'KeyvConclave')
     checkHostVersion('keyv')
@@ -58,8 +58,8 @@ export class KeyvConclave {
     checkCallOptions({ timeoutMs })
     const isLocal = wordOption(read, 'read', ['local', 'linearizable']) === 'local'
     this.#call = { timeoutMs }
-    // A map reads fastest without `read`.
-    this.#reading = isLocal ? this.#call : { read, timeoutMs }
+    // Local reads are the default, and a map has a fast path if the option `read` is left out.
+    this.#readOptions = isLocal ? this.#call : { read, timeoutMs }
     this.#app = app
     this.#name = name
     this.#options = ofMap
@@ -105,8 +105,8 @@ export class KeyvConclave {
    */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     // Durations and timestamps cannot be confused: no TTL exceeds `maxTtlMs`, which as a timestamp lies in 2004.
-    const isTime = this.#isKeyv6 && ttl !== undefined && ttl > maxTtlMs
-    return this.#set(key, value, isTime ? ttl - systemClock.now() : ttl || undefined)
+    const isTimestamp = this.#isKeyv6 && ttl !== undefined && ttl > maxTtlMs
+    return this.#set(key, value, isTimestamp ? ttl - systemClock.now() : ttl || undefined)
   }
 
   async #set(key: string, value: unknown, leftMs: number | undefined): Promise<boolean> {
@@ -172,7 +172,7 @@ export class KeyvConclave {
     await this.#pending.settled()
     const [map, clears] = [this.#map, [...this.#clears]]
     try {
-      for await (const entry of map.entries(this.#reading)) {
+      for await (const entry of map.entries(this.#readOptions)) {
         if (!clears.some((clear) => clear.hides(map, entry[0]))) yield entry
       }
     } catch (error) {
@@ -180,11 +180,10 @@ export class KeyvConclave {
     }
   }
 
-  #read(method: 'get' | 'has', key: string, options = this.#reading): Promise<unknown> {
+  #read(method: 'get' | 'has', key: string, options = this.#readOptions): Promise<unknown> {
     const map = this.#map
     const reading = this.#pending.after(key, () => map[method](key, options))
-    // A running clear turns the result into a miss. The read still happens, because `#readMany` relies on its first
-    // read.
+    // A running clear turns the result into a miss. Read anyway: `#readMany` needs its first read to reach a quorum.
     for (const clear of this.#clears)
       if (clear.hides(map, key)) return reading.then(() => undefined)
     return reading

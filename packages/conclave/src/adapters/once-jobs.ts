@@ -44,7 +44,7 @@ const onceMetadata = Symbol('@Once()')
 /** Maps each provider or controller to the `OnceJobs` of its application. */
 const jobsOf = new WeakMap<object, OnceJobs>()
 /** Runs that `app.schedule` is passing to their method. This distinguishes its calls from those of the NestJS timer. */
-const admitted = new WeakSet<object>()
+const scheduledRuns = new WeakSet<object>()
 
 /** The metadata with the options of `@Cron()`. */
 const cronMetadata = 'SCHEDULE_CRON_OPTIONS'
@@ -76,7 +76,7 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
       }
       if (options === undefined)
         return jobs.fire(cronOf(this, key).name, () => method.apply(this, args))
-      return admitted.delete(args[0] as object) ? method.apply(this, args) : undefined
+      return scheduledRuns.delete(args[0] as object) ? method.apply(this, args) : undefined
     }
     // Copy the metadata that inner decorators have attached to the original method.
     for (const name of Reflect.getMetadataKeys(method) as unknown[]) {
@@ -138,7 +138,7 @@ export class OnceJobs {
       const when =
         typeof cronTime === 'string' ? cronTime : new Date(cronTime.valueOf()).toISOString()
       const localZone = new Intl.DateTimeFormat().resolvedOptions().timeZone
-      const job = this.#app.schedule(name, when, (run) => this.#perform(instance, key, run), {
+      const job = this.#app.schedule(name, when, (run) => this.#runScheduled(instance, key, run), {
         ...options,
         // As in NestJS.
         timeZone: timeZone === undefined || timeZone === '' ? localZone : timeZone,
@@ -157,10 +157,12 @@ export class OnceJobs {
 
   /** Calls the method if this process wins the job's current fire. The grace period of `close()` covers the call. */
   fire(name: string, method: () => unknown): Promise<unknown> {
-    return this.#app.duringGrace(async () => ((await this.#claim(name)) ? method() : undefined))
+    return this.#app.duringGrace(async () =>
+      (await this.#claimCurrentFire(name)) ? method() : undefined,
+    )
   }
 
-  async #claim(name: string): Promise<boolean> {
+  async #claimCurrentFire(name: string): Promise<boolean> {
     // The first fire can come while the job is created, before the registry has it.
     await Promise.resolve()
     const job = this.#registry?.getCronJob(name)
@@ -178,7 +180,8 @@ export class OnceJobs {
     return claimFire(this.#app, { parent: `${this.#app.path}/fires`, key, keepMs, timeoutMs })
   }
 
-  async #perform(instance: object, key: string, run: JobRun): Promise<void> {
+  /** Runs a method whose `@Once()` has options, for one run of `app.schedule`. */
+  async #runScheduled(instance: object, key: string, run: JobRun): Promise<void> {
     const { name } = cronOf(instance, key)
     // Claim the fire too: during the deploy that adds the options, old processes still run the job from their timers.
     const hasTimer = run.attempt === 1 && !run.isManual
@@ -187,10 +190,10 @@ export class OnceJobs {
       run.signal.throwIfAborted()
       return
     }
-    admitted.add(run)
+    scheduledRuns.add(run)
     // Call through the instance, so that outer decorators run too.
     await (Reflect.get(instance, key) as Method).call(instance, run)
-    if (!admitted.has(run)) return
+    if (!scheduledRuns.has(run)) return
     const message = `the method ${key} did not run: a decorator above @Once() must call it with its arguments, and await it`
     throw new CoordinationError('BAD_OPTION', message)
   }

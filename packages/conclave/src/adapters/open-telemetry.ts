@@ -108,6 +108,7 @@ function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
     const atMs = systemClock.nowMs()
     const isOld = (one: Reported | undefined): boolean => atMs - (one?.atMs ?? atMs) >= windowMs
     while (isOld(reported[1])) reported.shift()
+    // Histograms are cumulative. Subtracting the newest reading from before the window leaves the recent samples.
     const before = isOld(reported[0]) ? reported[0]?.values : undefined
     if (atMs - (reported.at(-1)?.atMs ?? -Infinity) >= 1_000) reported.push({ atMs, values })
     for (const [name, value] of values) {

@@ -29,7 +29,8 @@ class RegisteredPeers {
   /** Adds a peer until it is closed. A failed peer stays registered, and is shown as not ready. */
   add(peer: Peer | SharedPeer): void {
     const added = inspected(peer)
-    // A reopened peer replaces its failed predecessor. With discovery it has no id yet, so drop all failed peers.
+    // A reopened peer replaces its failed predecessor of the same id. With discovery the id is still 0, so drop all
+    // failed peers instead.
     for (const other of this.#peers) {
       if (peer.id === 0 ? this.#failed.has(other) : other.id === peer.id) this.#peers.delete(other)
     }

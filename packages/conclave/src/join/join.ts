@@ -152,15 +152,16 @@ async function start(
   if (!isPeerOptions(source)) return joinWith(source, path, options, { signal, timeoutMs })
   validatePath(path)
   const begunMs = systemClock.nowMs()
-  const late = new AbortController()
+  const openingTimeout = new AbortController()
   let cancel: (() => void) | undefined
   const forget =
-    stopping && onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => late.abort())))
+    stopping &&
+    onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => openingTimeout.abort())))
   const host = await sharePeer({
     ...source,
     onWait: source.onWait ?? onWait,
     timeoutMs: source.timeoutMs ?? timeoutMs,
-    signal: anyOf(source.signal, options.signal, late.signal),
+    signal: anyOf(source.signal, options.signal, openingTimeout.signal),
   }).finally(() => {
     forget?.()
     cancel?.()
@@ -209,6 +210,7 @@ function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | 
   return given.length > 1 ? AbortSignal.any(given) : given[0]
 }
 
+/** Returns a function that opens a session on these servers. */
 function connecting(servers: string, access: Access): Opener {
   // Validate early: with `waitForSession: false`, no caller would see the error later.
   if (Object.values(access).some((one) => one !== undefined)) resolveConnect(servers, access)
@@ -221,6 +223,7 @@ function connecting(servers: string, access: Access): Opener {
   }
 }
 
+/** Returns a function that opens a session from a peer or a callback, and authenticates it. */
 function opening(source: SessionSource, access: Access): Opener {
   const open = openerOf(source)
   for (const key of ['sasl', 'tls'] as const) {

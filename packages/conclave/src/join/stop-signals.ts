@@ -34,6 +34,7 @@ export function onStopSignal(close: () => Promise<void>): () => void {
   }
 }
 
+/** Closes all apps at the first signal, and exits at once at a second one. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
@@ -45,7 +46,8 @@ function onSignal(signal: NodeJS.Signals): void {
 }
 
 async function closeAll(endsProcess: boolean): Promise<void> {
-  // Shutdown rejects pending calls. An unhandled rejection must not end the process before its vote is handed over.
+  // Shutdown rejects pending calls. An unhandled rejection must not end the process before its peer has left the
+  // ensemble cleanly.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
   if (holdsErrors) process.on('uncaughtException', onUncaught)
   if (!endsProcess) process.once('exit', onEarlyExit)

@@ -127,7 +127,7 @@ export interface PeerOptions {
   readonly network: NetworkOptions | null
   readonly thread: 'worker' | 'inline'
   readonly timing: Timing
-  /** `undefined` if `timing.silentPeerMs` is given: an explicit value never backs off. */
+  /** How far the failure timeout may grow. `undefined` if `timing.silentPeerMs` is given, which then stays fixed. */
   readonly maxSilentPeerMs: number | undefined
   readonly limits: Limits
   /** `null` without a port for ZooKeeper clients. */

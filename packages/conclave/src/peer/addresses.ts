@@ -28,7 +28,7 @@ interface KnownMembership {
 export class MemberAddresses {
   readonly #options: PeerOptions
   /** Each member's address when this peer first saw it in a configuration. Used to detect that it has moved. */
-  readonly #first = new Map<PeerId, MemberAddress>()
+  readonly #firstSeenAddresses = new Map<PeerId, MemberAddress>()
 
   #dialled: readonly PeerAddress[]
   #configuration: Configuration | null | undefined
@@ -70,7 +70,8 @@ export class MemberAddresses {
     isMember,
   }: KnownMembership): readonly PeerAddress[] {
     for (const { id, address } of configuration?.members ?? []) {
-      if (address !== undefined && !this.#first.has(id)) this.#first.set(id, address)
+      if (address !== undefined && !this.#firstSeenAddresses.has(id))
+        this.#firstSeenAddresses.set(id, address)
     }
     // The initial configuration cannot be newer than the options, so the preferred address is enough.
     const maxAddressCount = (configuration?.version ?? 1) === 1 ? 1 : 2
@@ -97,7 +98,7 @@ export class MemberAddresses {
       return [own ?? address].flatMap((one) => one ?? [])
     // A wildcard does not identify a machine, so keep the host from the options.
     const listed = isWildcard(address.host) ? { host: own.host, port: address.port } : address
-    const first = this.#first.get(id)
+    const first = this.#firstSeenAddresses.get(id)
     const hasMoved = first !== undefined && !sameAddress(first, address)
     return hasMoved ? [listed, own] : [own, listed]
   }

@@ -68,7 +68,7 @@ export class Backups {
 
   /** Resolves when the snapshot on disk contains everything that is applied now. */
   async #checkpoint({ core, driver }: BackedUpPeer, call: Call, what: string): Promise<void> {
-    // The first page of a new ensemble may not be applied yet, and then there is no snapshot at all.
+    // Wait for at least zxid 1: a new ensemble has no snapshot until it has applied its first txn.
     const zxid = Math.max(1, core.replica.lastApplied) as Zxid
     if (core.snapshotUpTo >= zxid) return
     driver.request({ type: 'checkpoint-requested' })

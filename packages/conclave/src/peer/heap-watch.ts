@@ -11,12 +11,12 @@ export function watchHeap({ core, driver }: StartedPeer, clock: Clock): void {
   const capacity = new HeapCapacity()
   let reported: number | undefined
   let polledMs = -Infinity
-  let polledAt = core.replica.lastApplied
+  let polledZxid = core.replica.lastApplied
   const poll = (nowMs: number): void => {
     const { lastApplied, tree } = core.replica
-    if (nowMs - polledMs < (lastApplied === polledAt ? pollMs.idle : pollMs.busy)) return
+    if (nowMs - polledMs < (lastApplied === polledZxid ? pollMs.idle : pollMs.busy)) return
     polledMs = nowMs
-    polledAt = lastApplied
+    polledZxid = lastApplied
     const maxZnodes = capacity.measure(heapUse(), tree.size)
     if (maxZnodes !== reported) driver.events.add({ type: 'memory-measured', maxZnodes }, 'world')
     reported = maxZnodes

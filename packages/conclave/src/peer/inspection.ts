@@ -93,7 +93,7 @@ export function healthOfEnded(error: CoordinationError): Health {
   return { isReady: false, hasFailed: error.code !== 'PEER_CLOSED', reason: error.message }
 }
 
-/** Answers in the peer's thread. `over` is set if the peer is closing, closed or has failed. */
+/** Answers a query, in the peer's thread. `over` is the error of a peer that is closing, closed or failed. */
 export async function answerQuery(
   query: Query,
   peer: Pick<Peer, 'status'>,

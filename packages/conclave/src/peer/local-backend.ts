@@ -1,6 +1,7 @@
 /**
- * The backend of a peer that runs on this thread's event loop. Turns the driver's reports into promises, events and a
- * status, and closes links and files on shutdown.
+ * Implements a `Peer` that runs on this thread's event loop. The *core* is the protocol's state machine, and the
+ * *driver* is the loop that runs it. This class turns their reports into promises, events and `status()`, and performs
+ * the shutdown.
  */
 import {
   configPath,
@@ -59,7 +60,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
   /** Called when the peer's server id changes. */
   onRenumbered: () => void = () => undefined
   lastRestart: Restart | undefined
-  #isReplaced = false
+  /** True once `endFor` has stopped the peer to replace its store. */
+  #isStoreReplaced = false
   readonly closed: Promise<CoordinationError | undefined>
   readonly events: PeerBackend['events'] = createEmitter<PeerEvents>()
   readonly #options: PeerOptions
@@ -121,7 +123,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   get lastApplied(): Zxid {
-    return this.#lastView?.lastApplied ?? this.#started().core.replica.lastApplied
+    return this.#lastView?.lastApplied ?? this.#requireParts().core.replica.lastApplied
   }
 
   get refusal(): CoordinationError | undefined {
@@ -129,7 +131,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   get sessionOpener(): SessionOpener {
-    return this.#started().driver
+    return this.#requireParts().driver
   }
 
   async ready(call: Call): Promise<void> {
@@ -146,8 +148,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
     const ready = !isOver && isReady(status)
     const reason = this.#finalError?.message ?? status.reason
-    // Before an automatic recovery, lost voters have been replaced, so do not report them as unreachable.
-    const isReplaced = (view.formation?.restart ?? null) !== null
+    // While an automatic recovery is pending, the lost voters count as replaced: do not report them as unreachable.
+    const isRecovering = (view.formation?.restart ?? null) !== null
     const isSilent = ({ id, role }: Member): boolean =>
       role === 'voter' && id !== this.id && !this.#others.isLinked(id)
     return {
@@ -181,7 +183,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       silentVoters: members.filter(isSilent).map(({ id }) => id),
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
-      refusals: this.#refusedLinks.reasons((peer) => isReplaced || this.#others.isLinked(peer)),
+      refusals: this.#refusedLinks.reasons((peer) => isRecovering || this.#others.isLinked(peer)),
       zookeeper: this.#parts?.driver.clients.ports,
       socketFailure: this.#parts?.driver.clients.socketFailure,
     }
@@ -189,13 +191,13 @@ export class LocalBackend implements PeerBackend, DriverListener {
 
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
   inspect(query: Query): Promise<unknown> {
-    return answerQuery(query, this, this.#started().driver, this.refusal)
+    return answerQuery(query, this, this.#requireParts().driver, this.refusal)
   }
 
   async handOver(to: number | undefined, call: Call): Promise<void> {
     const status = this.status()
     if (status.role !== 'leader') return
-    const { driver, core } = this.#started()
+    const { driver, core } = this.#requireParts()
     checkSuccessor(to, status, core.syncedLearners)
     this.#handsOverEpoch = status.epoch
     driver.request({ type: 'hand-over-requested', to })
@@ -213,7 +215,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
         opener: () => this.sessionOpener,
       },
     )
-    const current = (): Configuration | null => this.#started().core.replica.configuration
+    const current = (): Configuration | null => this.#requireParts().core.replica.configuration
     const next = await changeMembers(session, options, current, this.#options)
     return { version: next.version, members: this.#addresses.shown(next.members) }
   }
@@ -221,12 +223,12 @@ export class LocalBackend implements PeerBackend, DriverListener {
   async *backup(call: Call): BackupChunks {
     if (!this.#backups.isAllowed) await this.ready(call)
     const { id } = this
-    yield* this.#backups.take({ ...this.#started(), id, over: () => this.refusal }, call)
+    yield* this.#backups.take({ ...this.#requireParts(), id, over: () => this.refusal }, call)
   }
 
   renewCertificates(given: RenewedCertificates): void {
     renewCertificates(given, {
-      zookeeper: this.#started().driver.clients.renew,
+      zookeeper: this.#requireParts().driver.clients.renew,
       tls: this.#options.network?.tls ?? null,
     })
   }
@@ -242,8 +244,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
    */
   async endFor<T>(ending: CoordinationError, replaceStore: () => Promise<T>): Promise<T> {
     if (this.#finalError !== undefined) throw this.#finalError
-    this.#isReplaced = true
-    const { driver, transport } = this.#started()
+    this.#isStoreReplaced = true
+    const { driver, transport } = this.#requireParts()
     driver.stop(ending)
     this.#end(ending)
     const replacing = settled(transport?.close())
@@ -258,12 +260,15 @@ export class LocalBackend implements PeerBackend, DriverListener {
 
   // The methods of `DriverListener`.
 
+  /**
+   * Handles a new status of the core: updates the links, emits events, and resolves the calls that wait for readiness.
+   */
   onStatus(status: CoreStatus): void {
     const before = this.#coreStatus
     const role = roleIn(status)
     this.#coreStatus = status
-    const { core, transport } = this.#started()
-    if (this.#options.discovery !== null) this.#onFormed(before, status)
+    const { core, transport } = this.#requireParts()
+    if (this.#options.discovery !== null) this.#onDiscoveryStatus(before, status)
     else if (transport !== null) this.#addresses.update(transport, core.inspect())
     // Report a change of readiness at once: the other peers compute `failuresTolerated` from it.
     if (transport !== null && before?.ready !== status.ready) {
@@ -285,12 +290,13 @@ export class LocalBackend implements PeerBackend, DriverListener {
     this.#backups.isAllowed = true
     this.#refusedLinks.clear()
     if (!status.hasJoined) return
-    this.#started().driver.measured.onReady(status.epoch)
+    this.#requireParts().driver.measured.onReady(status.epoch)
     if (status.epoch !== this.#handsOverEpoch) this.#readyWaits.resolveAll()
     if (!isReady(before)) this.#emit('ready')
   }
 
-  #onFormed(before: CoreStatus | undefined, { id }: CoreStatus): void {
+  /** With discovery: reports a new server id, and forgets refused links of peers that are no longer members. */
+  #onDiscoveryStatus(before: CoreStatus | undefined, { id }: CoreStatus): void {
     if (before?.id !== id) this.onRenumbered()
     const members = this.#view().configuration?.members ?? []
     this.#refusedLinks.keepOnly((peer) => peer === 0 || members.some((one) => one.id === peer))
@@ -332,9 +338,9 @@ export class LocalBackend implements PeerBackend, DriverListener {
 
   async #close(budget: CloseBudget): Promise<void> {
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closing', id: this.id })
-    const { driver } = this.#started()
-    await this.#handOver(budget)
-    if (this.#isReplaced) return this.closed.then(() => undefined)
+    const { driver } = this.#requireParts()
+    await this.#shutDownGracefully(budget)
+    if (this.#isStoreReplaced) return this.closed.then(() => undefined)
     const over = closedError(this.id)
     driver.stop(over)
     this.#end(over)
@@ -347,11 +353,14 @@ export class LocalBackend implements PeerBackend, DriverListener {
     }
   }
 
-  /** Closes the sessions and hands over the leadership. Resolves after that, or when the call is cancelled. */
-  #handOver(budget: CloseBudget): Promise<void> {
+  /**
+   * Closes the sessions and hands over the leadership. Resolves after that, on abort, or after `timeoutMs`. One of the
+   * last voters that still waits for a successor then gets `overtimeMs` more.
+   */
+  #shutDownGracefully(budget: CloseBudget): Promise<void> {
     const { signal, timeoutMs, overtimeMs } = budget
     if (signal?.aborted === true) return Promise.resolve()
-    const { driver } = this.#started()
+    const { driver } = this.#requireParts()
     return new Promise((resolve) => {
       let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
         if (signal?.aborted === true || this.#view().formation?.isInOvertime !== true) resolve()
@@ -363,7 +372,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
         session.life.closeWithPeer(() => session.close(), budget.stepMs),
       )
       const handOver = async (): Promise<void> => {
-        const stays = this.#options.discovery !== null && (await this.#isInherited())
+        const stays = this.#options.discovery !== null && (await this.#hasStandbyProcess())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
         // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
@@ -377,8 +386,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   /** Returns true if another process will open this directory, so that the peer does not leave the ensemble. */
-  async #isInherited(): Promise<boolean> {
-    const { clients } = this.#started().driver
+  async #hasStandbyProcess(): Promise<boolean> {
+    const { clients } = this.#requireParts().driver
     for (let ms = 0; ms < standbyWaitMs && clients.hasStandbys(); ms += standbyPollMs) {
       await new Promise<void>((resolve) => this.#clock.after(standbyPollMs, resolve))
     }
@@ -397,7 +406,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
 
   /** Closes all links and files, even if some fail to close. Then rejects with the first error. */
   async #free(): Promise<void> {
-    const { driver, transport, closeStore } = this.#started()
+    const { driver, transport, closeStore } = this.#requireParts()
     const freed = [await settled(transport?.close())]
     freed.push(await settled(driver.release()))
     freed.push(await settled(closeStore()))
@@ -405,13 +414,13 @@ export class LocalBackend implements PeerBackend, DriverListener {
     if (failed !== undefined) throw failed.reason
   }
 
-  #started(): PeerParts {
+  #requireParts(): PeerParts {
     if (this.#parts === undefined) throw new Error('the peer is not started')
     return this.#parts
   }
 
   #view(): CoreView {
-    return this.#lastView ?? this.#started().core.inspect()
+    return this.#lastView ?? this.#requireParts().core.inspect()
   }
 
   /** Returns the status report that this peer sends to the others. */
@@ -422,7 +431,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   #emit<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {
-    this.#started().driver.afterDelivery(() => {
+    this.#requireParts().driver.afterDelivery(() => {
       this.events.emit<keyof PeerEvents>(event, ...args)
     })
   }

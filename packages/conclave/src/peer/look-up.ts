@@ -47,20 +47,21 @@ export async function lookUp(
     throw new Error(`${String(unique.length)} addresses, the limit is ${String(maxAddresses)}`)
   } catch (error) {
     const name = 'name' in source ? `the lookup of ${source.name}` : 'ensemble.discover'
-    const reason = isUnknown(error)
+    const reason = isNameNotFound(error)
       ? 'the name is not in DNS yet, or is misspelt, or has records only for ready replicas'
       : messageOf(error)
     throw new Error(`${name}: ${reason}`, { cause: error })
   }
 }
 
+/** Queries the source. A DNS name goes to the system's resolver first, unless a DNS server is configured. */
 async function ask(
   source: AddressSource,
   family: number,
   signal: AbortSignal,
 ): Promise<readonly MemberAddress[]> {
   if (source.type === 'list') return source.addresses
-  if (source.type === 'function') return call(source.call, signal)
+  if (source.type === 'function') return callDiscover(source.call, signal)
   if (source.type === 'dns' && source.server === undefined) {
     const hosts = await askSystem(source.name, family)
     if (hosts !== null) return hosts.map((host) => ({ host, port: source.port }))
@@ -79,7 +80,10 @@ async function ask(
   }
 }
 
-async function call(discover: () => unknown, signal: AbortSignal): Promise<MemberAddress[]> {
+async function callDiscover(
+  discover: () => unknown,
+  signal: AbortSignal,
+): Promise<MemberAddress[]> {
   let giveUp: (error: Error) => void = () => undefined
   const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
   const cancel = systemClock.after(functionDeadlineMs, () =>
@@ -141,7 +145,7 @@ async function firstRecords(names: readonly string[], lookup: Lookup): Promise<d
   const [name = '', ...later] = names
   lookup.signal.throwIfAborted()
   return lookup.resolver.resolveSrv(name).catch((error: unknown) => {
-    if (later.length === 0 || !isUnknown(error)) throw error
+    if (later.length === 0 || !isNameNotFound(error)) throw error
     return firstRecords(later, lookup)
   })
 }
@@ -157,7 +161,7 @@ export function searchNames(name: string, resolvConf: string): readonly string[]
   return name.split('.').length > minDots ? [name, ...searched] : [...searched, name]
 }
 
-function isUnknown(error: unknown): boolean {
+function isNameNotFound(error: unknown): boolean {
   const { code } = Object(error) as { readonly code?: unknown }
   return code === dns.NOTFOUND || code === dns.NODATA
 }

@@ -63,7 +63,8 @@ export function checkReconfigureOptions(given: unknown, peer: PeerOptions): Reco
     throw misuse('this peer is standalone: open it with a list of members in ensemble')
   }
   const { add, change, remove, members, version } = options
-  if (members === undefined ? !(add ?? change ?? remove) : (add ?? change ?? remove)) {
+  const hasChanges = Boolean(add ?? change ?? remove)
+  if (members === undefined ? !hasChanges : hasChanges) {
     throw misuse('pass add, change or remove, or pass members, but not both')
   }
   if (version !== undefined && !(Number.isSafeInteger(version) && version >= 1)) {
@@ -92,6 +93,7 @@ export async function changeMembers(
     await session.perform({ type: 'sync' }, call)
     const before = current()
     if (before === null) throw new InvariantError('Z18: an ensemble has a configuration')
+    // Members are bound to directory ids only in an ensemble with discovery.
     if (isBound(before)) {
       throw misuse(
         'with discovery the ensemble chooses its members: start or stop replicas, or change ensemble.voters',

@@ -39,6 +39,7 @@ export interface Recovered {
   readonly wasRunning?: boolean
 }
 
+/** The options of `seedFrom`. */
 export interface Seeding {
   readonly minEpoch: number
   /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */

@@ -1,7 +1,8 @@
 /**
- * Keeps a peer with discovery open when its store is replaced, for example by a recovery (store-replacement.ts). The
- * backend stops then, and the `Reopener` opens a new one on the same directory. Event listeners stay, and calls that wait
- * for a leader continue to wait. Sessions end with the backend that hosts them.
+ * Keeps a `Peer` with discovery usable when its store is replaced, for example by a recovery (store-replacement.ts). A
+ * *backend* is one run of the peer on one store. When it stops for a replacement, the `Reopener` opens a new backend on
+ * the same directory. Event listeners stay, and calls that wait for a leader continue to wait. Sessions end with the
+ * backend that hosts them.
  */
 import { CoordinationError, defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
@@ -108,7 +109,7 @@ export class Reopener implements PeerLifecycle {
       } catch (error) {
         if (!isPeerClosed(error)) throw error
         if (this.#isClosing()) {
-          // The backend's message may promise a reopening.
+          // Replace the backend's message, which may promise a reopening that will not come.
           const { code, message } = closedError(backend.id)
           throw new CoordinationError(code, message, { outcome: error.outcome })
         }
@@ -218,7 +219,10 @@ export class Reopener implements PeerLifecycle {
     this.#waiting.clear()
   }
 
-  /** A peer that was ready stays ready while it reopens. Otherwise a platform could drop the replica from discovery and from service. */
+  /**
+   * Returns the health. A peer that was ready stays ready while it reopens, or the platform could drop the replica from
+   * discovery and from service.
+   */
   async #health(): Promise<Health> {
     if (this.#finalError !== undefined) return healthOfEnded(this.#finalError)
     const health = await this.#backend.inspect({ about: 'health' }).catch((error: unknown) => {

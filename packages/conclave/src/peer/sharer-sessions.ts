@@ -48,6 +48,7 @@ export function watchSharers(dir: string, started: StartedPeer, clock: Clock): v
   })
 }
 
+/** Closes the sessions of dead processes. Deletes their files, and those of sessions that have already ended. */
 async function endOrphans(folder: string, { peer, driver, store }: StartedPeer): Promise<void> {
   const names = await readdir(folder)
   const orphans = new Set<string>()
@@ -62,8 +63,8 @@ async function endOrphans(folder: string, { peer, driver, store }: StartedPeer):
     Array.from(driver.replica.sessions.sessions(), ({ id }) => formatSessionId(id)),
   )
   endSessions(driver, peer.id, ({ id }) => orphans.has(formatSessionId(id)))
-  const spent = names.filter((name) => orphans.has(name) || !open.has(name))
-  await Promise.all(spent.map((name) => remove(join(folder, name))))
+  const obsolete = names.filter((name) => orphans.has(name) || !open.has(name))
+  await Promise.all(obsolete.map((name) => remove(join(folder, name))))
 }
 
 function remove(file: string): Promise<void> {

@@ -1,7 +1,7 @@
 /**
- * Starts the parts of a peer: store, core, links. If one fails, nothing stays open. The
- * dependencies are a parameter: disk, sockets and the system's clock (open-here.ts), or memory and
- * virtual time (testing/).
+ * Starts the parts of a peer: the store, the core (the protocol's state machine), the transport, and the driver (the
+ * loop that connects them). If one fails, nothing stays open. The dependencies are injected: disk, sockets and the
+ * system's clock (open-here.ts), or memory and virtual time (testing/).
  */
 import {
   CoordinationError,
@@ -42,13 +42,15 @@ export interface ReplicaFactory {
 export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   readonly clock: Clock
   readonly entropy: Entropy
-  /** `newDirectoryId` is given with discovery, for a store that has none. */
+  /** Opens the store. With discovery, a directory that has no id yet gets `newDirectoryId`. */
   openStore(
     replicas: ReplicaFactory,
     listener: LogListener,
     newDirectoryId: DirectoryId | undefined,
   ): Promise<S>
-  /** Returns `null` for a standalone peer. `announce` is given with discovery. */
+  /**
+   * Opens the links, or returns `null` for a standalone peer. With discovery, `announce` answers other peers' probes.
+   */
   openTransport(
     identity: Identity,
     listener: TransportListener,
@@ -65,7 +67,7 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
 
 /** A running peer with its parts. */
 export interface StartedPeer<S extends Store<Replica> = Store<Replica>> {
-  /** For callers in this thread. It stops with `backend`, and never reopens. */
+  /** The handle for callers in this thread. It stops with `backend`, and never reopens. */
   readonly peer: ApplicationPeer
   readonly backend: LocalBackend
   readonly driver: Driver
@@ -173,7 +175,7 @@ function formationOptions(
 }
 
 /**
- * Returns advice on adviceOnGrowing a single peer into an ensemble. That is not automatic: two former standalone peers with the
+ * Returns advice on growing a single peer into an ensemble. That is not automatic: two former standalone peers with the
  * same member list would serve different data under one name.
  */
 function adviceOnGrowing(id: number): string {

@@ -76,14 +76,14 @@ export class StoreReplacement {
   /** Performs a manual recovery. If it rejects, the peer continues with its old data, reopening if necessary. */
   async recover({ minEpoch, force, addresses }: RecoveryRequest): Promise<Recovered> {
     const { options, lookUp } = this.#parts
-    const survivor = this.#survivor()
+    const survivor = this.#requireRecoverable()
     const lookup = async (): Promise<readonly MemberAddress[]> => [
       ...(await lookUp()),
       ...addresses,
     ]
     const silent = force ? [] : await askOthers(survivor, options, lookup())
     // Check again: a quorum may have returned during the probes.
-    this.#survivor()
+    this.#requireRecoverable()
     const { backend } = this.#started
     if (backend.isClosing) throw closedError(backend.id)
     const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent }
@@ -96,8 +96,8 @@ export class StoreReplacement {
    */
   perform(reopening: Reopening): void {
     const { backend, driver } = this.#started
-    // A closing peer performs only recoveries (F19). Otherwise stop the driver, so that `close()` does not wait for the
-    // stopped core.
+    // A closing peer still performs a recovery, to hand its data over (F19), but no other replacement. The core has
+    // already halted itself, so stop the driver too, or `close()` would wait for it.
     if (backend.isClosing && reopening.type !== 'recover')
       return driver.stop(closedError(backend.id))
     const [why, change] = this.#changeFor(reopening)
@@ -127,7 +127,7 @@ export class StoreReplacement {
   }
 
   /** Returns this peer's configuration and log position. Throws if it has a leader, or no data. */
-  #survivor(): Survivor {
+  #requireRecoverable(): Survivor {
     const { dir } = this.#parts.options
     const { configuration, currentEpoch, lastLogged, status } = this.#started.core.inspect()
     if (configuration === null || currentEpoch === 0) throw noData(dir)
@@ -156,6 +156,7 @@ export class StoreReplacement {
     }
   }
 
+  /** Returns a change that makes this peer's data the start of a new ensemble. */
   #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
     const restart = noteOf(
@@ -168,6 +169,7 @@ export class StoreReplacement {
     }
   }
 
+  /** Returns a change that archives this peer's data, so that it can join the ensemble `successorId`. */
   #setAside(successorId: number): Change<void> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
     const restart = noteOf(

@@ -1,5 +1,5 @@
 /**
- * Defers the application's callbacks until the peer has delivered all replies and events of its current step. If a
+ * Defers the application's callbacks until the peer has delivered its current batch of replies and events. If a
  * callback throws, the error is rethrown later, outside the peer, so that it never stops the peer.
  */
 

@@ -1,13 +1,17 @@
 /**
- * Queues the events for a peer's next steps, in three lanes that each keep their order. New watches come first, then
- * disk and network events, then the calls of sessions. So a long queue of calls delays no heartbeat.
+ * The input queue of a peer, which handles its events in batches called *steps*. There are three lanes that each keep
+ * their order. New watches come first, then disk and network events (`world`), then the calls of sessions. So a long
+ * queue of calls delays no heartbeat.
  */
 import type { Event } from '@conclave/core/internal'
 
 /** Maximum number of events that one step takes from a lane, so that a long queue does not block the loop. */
 const maxLaneEvents = 1_024
 
-/** Handled first in a step, so that no change slips between a read and its watch (W4). */
+/**
+ * The events of the first lane, so that no change slips between a read and its watch (W4). `wire-` events come from
+ * ZooKeeper clients.
+ */
 const early: ReadonlySet<Event['type']> = new Set<Event['type']>([
   'watch-added',
   // A read-only session must exist before its watches.

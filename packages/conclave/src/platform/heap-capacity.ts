@@ -22,7 +22,7 @@ const usablePart = 0.75
  * The tree may always use this fraction of the heap, even if the application fills the rest. The tree is then not the
  * cause, and the application still needs its locks and elections.
  */
-const freePart = 0.05
+const guaranteedPart = 0.05
 
 /** The old generation of a heap. `--max-old-space-size` sets its limit. */
 export interface HeapUse {
@@ -66,7 +66,10 @@ export class HeapCapacity {
   #keptBytes = 0
   #keptZnodes = 0
 
-  /** Returns the total number of znodes that fit. Call this often, so that it notices each garbage collection. */
+  /**
+   * Returns the total number of znodes that fit. Call this often: it detects a garbage collection by a drop in
+   * `usedBytes`.
+   */
   measure({ usedBytes, limitBytes }: HeapUse, znodeCount: number): number {
     if (usedBytes < this.#lastUsedBytes) {
       this.#keptBytes = usedBytes
@@ -74,10 +77,10 @@ export class HeapCapacity {
     }
     this.#lastUsedBytes = usedBytes
     const usableBytes = usablePart * limitBytes
-    const room = this.#keptZnodes + (usableBytes - this.#keptBytes) / znodeBytes
+    const byLastCollection = this.#keptZnodes + (usableBytes - this.#keptBytes) / znodeBytes
     // Znodes can be smaller than estimated. Memory that was never used is free capacity in any case.
-    const unused = znodeCount + (usableBytes - usedBytes) / znodeBytes
-    const least = (freePart * limitBytes) / znodeBytes
-    return Math.floor(Math.max(room, unused, least))
+    const byCurrentUse = znodeCount + (usableBytes - usedBytes) / znodeBytes
+    const guaranteed = (guaranteedPart * limitBytes) / znodeBytes
+    return Math.floor(Math.max(byLastCollection, byCurrentUse, guaranteed))
   }
 }

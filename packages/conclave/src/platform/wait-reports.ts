@@ -65,8 +65,10 @@ export class WaitReports {
     let isSettled = false
     const report = async (): Promise<void> => {
       const reasons = await this.#reasons()
-      const holdMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
-      const texts = isSettled ? [] : takeNewReasons(reported, reasons, this.#clock.nowMs(), holdMs)
+      const minAgeMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
+      const texts = isSettled
+        ? []
+        : takeNewReasons(reported, reasons, this.#clock.nowMs(), minAgeMs)
       if (texts.length === 0) return
       const seconds = Math.round((this.#clock.nowMs() - fromMs) / 1_000)
       await callSafely(onWait, `${what} has waited ${String(seconds)} s: ${texts.join('; ')}`)
@@ -88,12 +90,12 @@ export class WaitReports {
   }
 }
 
-/** Returns the texts of the reasons that are not reported yet and have lasted `holdMs`, and notes them as reported. */
+/** Returns the texts of the unreported reasons that have lasted `minAgeMs`, and notes them as reported. */
 function takeNewReasons(
   reported: Reported,
   reasons: Reasons,
   nowMs: number,
-  holdMs: number,
+  minAgeMs: number,
 ): string[] {
   const before = reported.sinceMs
   reported.sinceMs = new Map()
@@ -101,7 +103,7 @@ function takeNewReasons(
     if (reported.keys.has(key)) return []
     const sinceMs = before.get(key) ?? nowMs
     reported.sinceMs.set(key, sinceMs)
-    if (nowMs - sinceMs < holdMs) return []
+    if (nowMs - sinceMs < minAgeMs) return []
     reported.keys.add(key)
     return [text]
   })

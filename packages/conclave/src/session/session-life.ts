@@ -26,12 +26,12 @@ export interface SessionEvents {
 /** The reason why a session takes no more calls. */
 type Ending = Pick<CoordinationError, 'code' | 'message'> & { readonly cause?: unknown }
 
-/** The view that the host has of a session. */
+/** What the lifecycle needs from the peer or the client connection that serves the session. */
 export interface LifeSource {
   readonly clock: Clock
   /** Returns the time on `clock.nowMs()` until which the ensemble keeps the session. */
   deadlineMs(): number
-  /** Runs a callback of the application after all deliveries of this step. */
+  /** Defers a callback of the application until the current batch of replies and events has been delivered. */
   afterDelivery(callback: () => void): void
   /** Present if the peer has its own thread: it may know events that this thread has not received yet. */
   readonly unseen?: (() => UnseenEvents | undefined) | undefined
@@ -52,6 +52,7 @@ export class SessionLife {
   readonly #source: LifeSource
   readonly #name: string
   readonly #alive: AbortController
+  /** Controls the signal of `certain()`, which aborts as soon as the session may have expired. */
   #certain: AbortController | undefined
   /** `lapseCount` at the time when `#certain` was made. */
   #lapseCount = 0
@@ -62,7 +63,7 @@ export class SessionLife {
   /** The number of running callbacks that hold a lock or another ownership through this session. */
   #ownerCount = 0
   /** Set while the peer is closing. Called when the last such callback has returned. */
-  #onUnowned: (() => void) | undefined
+  #onLastOwnerDone: (() => void) | undefined
 
   constructor(source: LifeSource, name: string) {
     this.#source = source
@@ -79,7 +80,7 @@ export class SessionLife {
 
   get state(): SessionState {
     if (this.#ending !== undefined) return this.#announced
-    return this.#uncertainty() === undefined ? 'connected' : 'suspended'
+    return this.#suspensionReason() === undefined ? 'connected' : 'suspended'
   }
 
   get alive(): AbortSignal {
@@ -137,7 +138,7 @@ export class SessionLife {
     this.#ownerCount += 1
     return () => {
       this.#ownerCount -= 1
-      if (this.#ownerCount === 0) this.#onUnowned?.()
+      if (this.#ownerCount === 0) this.#onLastOwnerDone?.()
     }
   }
 
@@ -151,7 +152,7 @@ export class SessionLife {
     const { clock } = this.#source
     return new Promise((resolve) => {
       const cancel = clock.after(Math.min(withinMs, briefStepMs), resolve)
-      this.#onUnowned = () => {
+      this.#onLastOwnerDone = () => {
         cancel()
         // Defer the close, so that the recipe first submits its final writes, such as the record of a run.
         clock.after(0, () => resolve(close().catch(() => undefined)))
@@ -170,7 +171,7 @@ export class SessionLife {
   /** Ends the session. Does nothing if it is over: the first reason stays. */
   end(state: 'expired' | 'closed', ending: Ending): void {
     if (this.#ending !== undefined) return
-    const stall = state === 'expired' ? this.#stall() : ''
+    const stall = state === 'expired' ? this.#stallSuffix() : ''
     this.#ending = stall === '' ? ending : { ...ending, message: `${ending.message}${stall}` }
     const reason = this.errorFor(this.#name)
     this.#source.afterDelivery(() => {
@@ -187,11 +188,12 @@ export class SessionLife {
     this.#source.afterDelivery(() => void this.events.emit('state', state, previous))
   }
 
+  /** Aborts the `certain()` signal if the lease has run out, even briefly, or if the peer is closing. */
   #abortUnlessCertain(): void {
     if (this.#certain === undefined || this.#ending !== undefined) return
-    const why = this.#uncertainty() ?? this.#lapse()
+    const why = this.#suspensionReason() ?? this.#pastLapseReason()
     if (why === undefined || this.#certain.signal.reason !== undefined) return
-    const code = this.#onUnowned === undefined ? 'SESSION_SUSPENDED' : 'SESSION_CLOSED'
+    const code = this.#onLastOwnerDone === undefined ? 'SESSION_SUSPENDED' : 'SESSION_CLOSED'
     this.#certain.abort(new CoordinationError(code, why, { outcome: 'unknown' }))
     // Announce the suspension now. If the lease is renewed before `onTime`, listeners would otherwise get no new
     // `connected` event.
@@ -202,31 +204,33 @@ export class SessionLife {
   /**
    * Returns why the session may have expired, or `undefined` while it is certain that the ensemble keeps it.
    */
-  #uncertainty(): string | undefined {
-    if (this.#onUnowned !== undefined) return `${this.#name} is about to end: its peer closes`
+  #suspensionReason(): string | undefined {
+    if (this.#onLastOwnerDone !== undefined) return `${this.#name} is about to end: its peer closes`
     const lateMs = this.#source.clock.nowMs() - this.#source.deadlineMs()
     if (lateMs < 0) return undefined
     const late = Number.isFinite(lateMs) ? `${String(Math.round(lateMs))} ms ago` : 'before'
-    return `${this.#name} may have expired: the time for which the ensemble is known to keep it ended ${late}${this.#stall()}`
+    return `${this.#name} may have expired: the time for which the ensemble is known to keep it ended ${late}${this.#stallSuffix()}`
   }
 
   /**
-   * Returns a reason if the lease has lapsed and been renewed since `#certain` was created. Call `#uncertainty()`
+   * Returns a reason if the lease has lapsed and been renewed since `#certain` was created. Call `#suspensionReason()`
    * first.
    */
-  #lapse(): string | undefined {
+  #pastLapseReason(): string | undefined {
     const { lapseCount = 0 } = this.#source.unseen?.() ?? {}
     if (lapseCount === this.#lapseCount) return undefined
-    return `${this.#name} was not certain to live for a while${this.#stall()}`
+    return `${this.#name} was not certain to live for a while${this.#stallSuffix()}`
   }
 
+  /** Aborts `alive` if the peer's thread knows that the session has ended, before its message arrives here. */
   #abortIfEnded(): void {
     if (this.#ending !== undefined || this.#source.unseen?.()?.hasEnded !== true) return
-    const message = `${this.#name} has expired${this.#stall()}; open a new one`
+    const message = `${this.#name} has expired${this.#stallSuffix()}; open a new one`
     this.#alive.abort(new CoordinationError('SESSION_EXPIRED', message))
   }
 
-  #stall(): string {
+  /** Returns a suffix for error messages if the event loop was blocked just now, or ''. */
+  #stallSuffix(): string {
     const stalledMs = this.#source.stalledMs?.() ?? 0
     if (stalledMs === 0) return ''
     return `; the application's event loop was blocked for ${(stalledMs / 1_000).toFixed(1)} s`

@@ -1,8 +1,8 @@
 /**
  * One watch of a session, as an async iterator. Its queue is bounded: changes that do not fit are replaced by one
- * `gap`, and later changes follow the gap once that is consumed. So changes are never lost silently.
+ * `gap`, which tells the consumer that it has missed changes. Queuing resumes once the gap is consumed.
  *
- * Invariant W4: a change is queued here before anything that shows it can be read.
+ * Invariant W4: a change is queued here before any read can show it.
  */
 import type { Change, CoordinationError, Watch } from '@conclave/core'
 import { zeroZxid, type Zxid } from '@conclave/core/internal'
@@ -43,9 +43,9 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   readonly #since: Zxid
   /** The initial changes, such as existing znodes. They are delivered first, and do not count towards the bounds. */
   #initial: Iterator<Change> | undefined
-  /** True while more initial changes will follow. `#more` requests them. */
-  #isHeld = false
-  #more: (() => void) | undefined
+  /** True while more initial changes will follow. `#requestMore` requests them. */
+  #awaitsInitial = false
+  #requestMore: (() => void) | undefined
   /** Queued changes, from `#head` on. */
   #queue: (Event | Gap)[] = []
   #head = 0
@@ -79,15 +79,15 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
 
   /** Holds back live changes until `begin()` supplies the initial ones. */
   hold(): void {
-    this.#isHeld = true
+    this.#awaitsInitial = true
   }
 
   /** Supplies a batch of initial changes. If `more` is given, it is called when the consumer needs the next batch. */
   begin(initial: Iterator<Change>, more?: () => void): void {
     if (this.#ended) return
     this.#initial = initial
-    this.#isHeld = more !== undefined
-    this.#more = more
+    this.#awaitsInitial = more !== undefined
+    this.#requestMore = more
     while (this.#waiters.length > 0) {
       const change = this.#take()
       if (change === undefined) return
@@ -101,14 +101,14 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     if (event.zxid > this.#since) this.#push(event)
   }
 
-  /** Adds a gap: the host has skipped changes that may belong to this watch. */
+  /** Adds a gap, because the peer or the connection has lost changes that may belong to this watch. */
   pushGap(reason: GapReason): void {
     this.#push(new Gap(reason))
   }
 
   #push(event: Event | Gap): void {
     if (this.#ended) return
-    const waiter = this.#isHeld ? undefined : this.#waiters.shift()
+    const waiter = this.#awaitsInitial ? undefined : this.#waiters.shift()
     if (waiter !== undefined) {
       waiter.resolve({ done: false, value: this.#changeOf(event) })
     } else if (this.#overflowed || !this.#fits(event)) {
@@ -131,7 +131,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   end(error?: CoordinationError): void {
     if (this.#ended) return
     // Drop the queued changes, which would be misleading without the initial ones.
-    if (this.#isHeld) this.#forget()
+    if (this.#awaitsInitial) this.#clear()
     this.#ended = true
     this.#error = error
     this.#onEnd()
@@ -152,15 +152,15 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
 
   /** Ends the watch and drops the queued changes. */
   return(): Promise<Result> {
-    this.#forget()
+    this.#clear()
     this.end()
     this.#error = undefined
     return Promise.resolve(over)
   }
 
-  /** Ends the watch with an error and drops the queued changes. Does nothing if it has ended. */
+  /** Drops the queued changes, and ends the watch with an error unless it has already ended. */
   fail(error: CoordinationError): void {
-    this.#forget()
+    this.#clear()
     this.end(error)
   }
 
@@ -172,24 +172,24 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     await this.return()
   }
 
-  #forget(): void {
+  #clear(): void {
     this.#initial = undefined
-    this.#isHeld = false
-    this.#more = undefined
+    this.#awaitsInitial = false
+    this.#requestMore = undefined
     this.#queue = []
     this.#head = 0
     this.#bytes = 0
     this.#overflowed = false
   }
 
-  /** Returns the next change, or `undefined` if there is none yet. */
+  /** Returns the next change, if any: first the initial ones, then the queued ones, then the gap of an overflow. */
   #take(): Change | undefined {
     const first = this.#initial?.next()
     if (first?.done === false) return first.value
     this.#initial = undefined
-    if (this.#isHeld) {
-      const more = this.#more
-      this.#more = undefined
+    if (this.#awaitsInitial) {
+      const more = this.#requestMore
+      this.#requestMore = undefined
       more?.()
       return undefined
     }

@@ -2,8 +2,9 @@
  * Keeps the peer of a data directory running in exactly one process of this machine, the host. The directory lock
  * decides which process that is.
  *
- * The other processes stay connected to the host's socket, and so notice when the host exits or crashes. The standby
- * then opens the peer: it is the process that holds the turn (turn.ts), and keeps a worker thread ready.
+ * The other processes stay connected to the host's socket, and so notice when the host exits or crashes. So that they
+ * do not all race to open the peer, one is chosen in advance as the *standby*. It holds an advisory lock file, the
+ * *turn* (turn.ts), and keeps a worker thread ready.
  */
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
@@ -49,9 +50,10 @@ export class PeerKeeper {
   readonly #listener: KeeperListener
   readonly #stop = new AbortController()
   readonly #ended: Promise<void>
+  /** Where the peer runs: in this process (`here`), in another one (`elsewhere`), or `nowhere`. */
   #place: PeerPlace = 'nowhere'
   /** Since when `#place` is `nowhere`. */
-  #lostMs: number | undefined
+  #nowhereSinceMs: number | undefined
   #peer: Peer | undefined
   /** Set while this process is the standby. */
   #spare: SpareThread | undefined
@@ -76,7 +78,7 @@ export class PeerKeeper {
     this.#dir = dir
     this.#clock = clock
     this.#listener = listener
-    this.#ended = this.#keep()
+    this.#ended = this.#run()
   }
 
   get place(): PeerPlace {
@@ -85,7 +87,7 @@ export class PeerKeeper {
 
   /** For how long no process has run the peer, in ms. */
   get nowhereMs(): number {
-    return this.#lostMs === undefined ? 0 : this.#clock.nowMs() - this.#lostMs
+    return this.#nowhereSinceMs === undefined ? 0 : this.#clock.nowMs() - this.#nowhereSinceMs
   }
 
   /** The peer, if it runs in this process. */
@@ -129,7 +131,8 @@ export class PeerKeeper {
   }
 
   /**
-   * Returns true if the peer accepts clients. A closing peer stops once it has decided whether to leave the ensemble.
+   * Returns true if the peer accepts clients. A closing peer refuses them once it has decided whether to leave the
+   * ensemble.
    */
   #acceptsClients(): Promise<boolean> {
     const socket = connectToFile(join(this.#dir, clientsSocket))
@@ -151,10 +154,17 @@ export class PeerKeeper {
     return this.#stop.signal.aborted
   }
 
-  async #keep(): Promise<void> {
+  /**
+   * Loops until `close()`. Each iteration handles one case:
+   * - Another process hosts the peer: wait until the connection to it closes.
+   * - There is no host, and this process can never open the peer: report that, and poll.
+   * - The directory is free, and this process gets the turn: host the peer until it closes.
+   * - Another process is opening the peer: poll with backoff.
+   */
+  async #run(): Promise<void> {
     let pollCount = 0
     while (!this.#isStopped) {
-      const connection = await this.#reach()
+      const connection = await this.#connectToHost()
       if (connection !== undefined) {
         pollCount = 0
         this.#wasElsewhere = true
@@ -175,7 +185,7 @@ export class PeerKeeper {
       const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
       if (isFree || pollCount >= maxPolls) {
         pollCount = 0
-        await this.#open()
+        await this.#hostPeer()
       } else {
         await this.#pause(Math.min(pollAfterMs * 2 ** pollCount, maxPollAfterMs))
         pollCount += 1
@@ -184,7 +194,7 @@ export class PeerKeeper {
   }
 
   /** Returns a connection to the process that has the peer, or `undefined` if none can be reached. */
-  #reach(): Promise<Socket | undefined> {
+  #connectToHost(): Promise<Socket | undefined> {
     return new Promise((resolve) => {
       const socket = connectToFile(join(this.#dir, adminSocket))
       socket.once('connect', () => resolve(socket))
@@ -231,7 +241,7 @@ export class PeerKeeper {
   }
 
   /** Opens the peer, then ends the turn, and waits until the peer is closed. */
-  async #open(): Promise<void> {
+  async #hostPeer(): Promise<void> {
     try {
       const { signal } = this.#stop
       const options = { ...this.#options, signal, timeoutMs: undefined }
@@ -288,12 +298,12 @@ export class PeerKeeper {
 
   #onLost(): void {
     this.#place = 'nowhere'
-    this.#lostMs ??= this.#clock.nowMs()
+    this.#nowhereSinceMs ??= this.#clock.nowMs()
   }
 
   #onFound(place: PeerPlace): void {
     this.#place = place
-    this.#lostMs = undefined
+    this.#nowhereSinceMs = undefined
     this.#failure = undefined
     if (place === 'elsewhere') this.#backoffMs = pollAfterMs
     if (this.fatal.aborted) this.#fatal = new AbortController()

@@ -1,4 +1,9 @@
-/** `share`: one peer for all processes of a machine, for example those that PM2 starts. */
+/**
+ * `share`: one peer for all processes of a machine, for example those that PM2 starts.
+ *
+ * One process, the *host*, runs the peer; `PeerKeeper` opens it in another process when the host exits. Every process,
+ * including the host, reaches the peer through Unix sockets in the data directory.
+ */
 import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
@@ -60,7 +65,7 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
     keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
       onFound: () => {
         release?.()
-        resolve(new KeptPeer(resolved, keeper))
+        resolve(new SharedPeerHandle(resolved, keeper))
       },
       onRefused: (error) => {
         release?.()
@@ -87,7 +92,8 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
   return [{ key: text.replace(/\d+/g, ''), text }]
 }
 
-class KeptPeer implements SharedPeer, InspectedPeer {
+/** The handle that `share()` returns. It stays valid when the peer moves to another process. */
+class SharedPeerHandle implements SharedPeer, InspectedPeer {
   readonly closed: Promise<undefined>
   readonly #options: PeerOptions
   readonly #keeper: PeerKeeper
@@ -123,12 +129,13 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     return { place, peer: peer?.status(), failure }
   }
 
+  /** Waits until the peer grants a session and, with discovery, until it also reports that it is ready. */
   async ready(options?: WaitOptions): Promise<void> {
     const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
-    const session = await this.#open('ready()', options)
+    const session = await this.#openSession('ready()', options)
     await session.close(call)
     if (this.#options.discovery === null) return
-    await this.#reported('ready()', this.#inspection.ready(call), options?.onWait)
+    await this.#withWaitReports('ready()', this.#inspection.ready(call), options?.onWait)
   }
 
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
@@ -139,19 +146,19 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
     const { signal, timeoutMs, ...body } = checkReconfigureOptions(given, this.#options)
     const call = { signal, timeoutMs }
-    return (await this.#change('reconfigure()', '/v1/members', body, call)) as Reconfigured
+    return (await this.#requestChange('reconfigure()', '/v1/members', body, call)) as Reconfigured
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {
     const { to, call } = splitHandOver(options)
-    await this.#change('handOver()', '/v1/handover', { to }, resolveCall(call))
+    await this.#requestChange('handOver()', '/v1/handover', { to }, resolveCall(call))
   }
 
   async *backup(given?: Call): AsyncGenerator<Uint8Array, void, undefined> {
     const call = resolveCall(given)
-    const what = this.#named('backup()')
+    const what = this.#describeCall('backup()')
     const opening = this.#requests.open({ what, path: '/v1/backup' }, call)
-    const response = await this.#reported('backup()', opening)
+    const response = await this.#withWaitReports('backup()', opening)
     const removers = this.#onAbortOrClose(call.signal, () => response.destroy())
     try {
       yield* response as AsyncIterable<Uint8Array>
@@ -165,18 +172,23 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     }
   }
 
-  #change(name: string, path: string, change: object, call: Call): Promise<unknown> {
+  #requestChange(name: string, path: string, change: object, call: Call): Promise<unknown> {
     // Pass the timeout on, so that the peer gives up too. JSON cannot represent `Infinity`.
     const body = { ...change, timeoutMs: call.timeoutMs === Infinity ? undefined : call.timeoutMs }
-    const asked = { what: this.#named(name), path, body, isChange: true }
-    return this.#reported(name, this.#requests.json(asked, call))
+    const asked = { what: this.#describeCall(name), path, body, isChange: true }
+    return this.#withWaitReports(name, this.#requests.json(asked, call))
   }
 
-  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
-    return this.#waitReports.during(this.#named(name), waiting, onWait ?? this.#options.onWait)
+  /** Waits for a promise, and tells `onWait` why if that takes long. */
+  #withWaitReports<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
+    return this.#waitReports.during(
+      this.#describeCall(name),
+      waiting,
+      onWait ?? this.#options.onWait,
+    )
   }
 
-  #named(call: string): string {
+  #describeCall(call: string): string {
     return `${call} of ${this.#name}`
   }
 
@@ -196,15 +208,15 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   session(options?: SharedSessionOptions): Promise<Session> {
-    return this.#open('session()', options)
+    return this.#openSession('session()', options)
   }
 
-  async #open(name: string, options: SharedSessionOptions | undefined): Promise<Session> {
+  async #openSession(name: string, options: SharedSessionOptions | undefined): Promise<Session> {
     this.#closed.signal.throwIfAborted()
     const onWait = onWaitOption(options?.onWait)
-    const session = await this.#reported(name, this.#connect(options), onWait)
+    const session = await this.#withWaitReports(name, this.#connect(options), onWait)
     assert(session instanceof ApplicationSession, 'connect() returns a session of this package')
-    // With discovery, a peer serves sessions before it is ready.
+    // A granted session proves that the peer is ready, except with discovery, where it serves sessions earlier.
     if (this.#options.discovery === null) this.#inspection.wasReady = true
     const noted = noteSession(this.#options.dir, session.id)
     session.alive.addEventListener('abort', () => void noted.then((remove) => remove()))
@@ -231,7 +243,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
         ...options,
         signal: either.signal,
         maxFrameBytes: clientLimitsOf(this.#options.limits).maxFrameBytes,
-        // `#reported` already gives the peer's reasons for the wait, which are more informative than the socket's.
+        // `#withWaitReports` already gives the peer's reasons for the wait, which say more than the socket's.
         onWait: () => undefined,
       })
     } catch (error) {
@@ -267,7 +279,10 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       const isUsedUp = (given?.timeoutMs ?? 1) <= 0
       const isAccepted = isUsedUp && this.#options.discovery !== null
       if (this.#keeper.peer !== undefined && !isAccepted) throw error
-      warn('CONCLAVE_BAD_OPTION', `${this.#named('close()')} closes anyway: ${messageOf(error)}`)
+      warn(
+        'CONCLAVE_BAD_OPTION',
+        `${this.#describeCall('close()')} closes anyway: ${messageOf(error)}`,
+      )
       return closeBudgetOf(isUsedUp ? { timeoutMs: 1 } : {}, defaultMs, systemClock)
     }
   }

@@ -65,7 +65,10 @@ export class SharedInspection {
     return this.#requests.json({ ...asked, what: `${what} of the shared peer` }, call)
   }
 
-  /** Never rejects. */
+  /**
+   * Returns the health as seen from this process. Never rejects. While no process hosts the peer, a process that was
+   * ready stays ready for up to `maxMoveMs`.
+   */
   async #health(): Promise<Health> {
     try {
       const health = (await this.#ask({ about: 'health' }, { timeoutMs: answerMs })) as Health

@@ -5,7 +5,7 @@ import { quietMs, type VirtualTime } from './virtual-time.ts'
 
 export class IdleWatch {
   /** A fingerprint of the members' ids, roles and configuration versions at the last poll. */
-  #shape = ''
+  #fingerprint = ''
   /** No jumps before this time on the peers' clock: after a fault, sessions may still expire and voters may change. */
   #busyUntilMs = quietMs
 
@@ -23,11 +23,11 @@ export class IdleWatch {
   idleMs(members: readonly TestMember[], time: VirtualTime): number {
     const running = members.filter((member) => member.isRunning && !member.isPaused)
     const peers = running.map((member) => member.inside.started)
-    const shape = peers
+    const fingerprint = peers
       .map(({ peer, core }) => `${peer.id} ${peer.role} ${core.replica.configuration?.version}`)
       .join()
-    if (shape !== this.#shape) this.disturb(time)
-    this.#shape = shape
+    if (fingerprint !== this.#fingerprint) this.disturb(time)
+    this.#fingerprint = fingerprint
     const leader = peers.find(({ peer }) => peer.role === 'leader')
     if (time.peerMs < this.#busyUntilMs || leader === undefined) return 0
     const { lastLogged } = leader.peer.status()
@@ -35,6 +35,7 @@ export class IdleWatch {
     const isBehind = peers.some(
       ({ peer }) => peer.role !== 'looking' && peer.lastApplied !== lastLogged,
     )
+    // `hasEmptied`: the leader has yet to delete a container znode that has lost its last child.
     if (hasEmptied || isBehind) return 0
     return nextExpiring === undefined ? Infinity : Math.max(0, dueAt(nextExpiring) - time.wallMs)
   }

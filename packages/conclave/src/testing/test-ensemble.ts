@@ -46,6 +46,7 @@ export class TestEnsemble implements AsyncDisposable {
   /** The options of a new replica; `undefined` without discovery. */
   readonly #replica: PeerOptions | undefined
   #members: readonly TestMember[]
+  /** The highest address in the simulated network (a member's `place`) that was given out. */
   #lastPlace: number
   #closing: Promise<void> | undefined
   #hasWarned = false

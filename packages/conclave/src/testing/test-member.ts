@@ -52,9 +52,10 @@ export interface Inside {
   readonly isRunning: boolean
 }
 
+/** One run of the member, from a start until it stops. */
 interface Run extends StartedPeer {
   readonly clock: PeerClock
-  readonly shown: TestPeer
+  readonly testPeer: TestPeer
 }
 
 export class TestMember {
@@ -80,9 +81,9 @@ export class TestMember {
     const { seed, time } = dependencies
     const random = new Random(seed, 'disk-sync', number)
     this.#store = new MemoryStore({
-      sinkFactory: () => this.#opener().sinkFactory(),
-      emptyReplica: () => this.#opener().emptyReplica(),
-      endOf: (replica) => this.#opener().endOf(replica),
+      sinkFactory: () => this.#replicaFactory().sinkFactory(),
+      emptyReplica: () => this.#replicaFactory().emptyReplica(),
+      endOf: (replica) => this.#replicaFactory().endOf(replica),
       scheduleSync: (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
     })
   }
@@ -111,18 +112,18 @@ export class TestMember {
 
   /** The running peer, or the last one that ran. */
   get peer(): TestPeer {
-    return this.#last().shown
+    return this.#lastRun().testPeer
   }
 
   get inside(): Inside {
     const { time } = this.#dependencies
-    return { started: this.#last(), options: this.#options, time, isRunning: this.#isRunning }
+    return { started: this.#lastRun(), options: this.#options, time, isRunning: this.#isRunning }
   }
 
   /** The epoch in which this peer leads with a quorum; `undefined` if it does not. */
   get leadsIn(): number | undefined {
     if (!this.#isRunning) return undefined
-    const { role, phase, epoch } = this.#last().peer.status()
+    const { role, phase, epoch } = this.#lastRun().peer.status()
     return role === 'leader' && phase === 'broadcast' ? epoch : undefined
   }
 
@@ -138,7 +139,7 @@ export class TestMember {
 
   /** Stops the peer like a power failure. Data that was not synced is lost. */
   crash(): void {
-    const { backend, driver, clock } = this.#last()
+    const { backend, driver, clock } = this.#lastRun()
     this.#dependencies.network.crash(this.place)
     this.#store.crash()
     clock.stop()
@@ -151,16 +152,16 @@ export class TestMember {
   }
 
   pause(): void {
-    this.#last().clock.pause()
+    this.#lastRun().clock.pause()
   }
 
   resume(): void {
-    this.#last().clock.resume()
+    this.#lastRun().clock.resume()
   }
 
   /** Closes the peer without handing over. Sessions end, and unanswered calls reject with `error`. */
   async close(error: CoordinationError): Promise<void> {
-    const { peer, driver, clock } = this.#last()
+    const { peer, driver, clock } = this.#lastRun()
     for (const session of driver.sessions) session.close().catch(() => undefined)
     driver.stop(error)
     clock.stop()
@@ -169,17 +170,17 @@ export class TestMember {
 
   /** True while the peer runs and is synced with a leader. */
   get isReady(): boolean {
-    return this.#isRunning && this.#last().peer.status().ready
+    return this.#isRunning && this.#lastRun().peer.status().ready
   }
 
   /** Returns true if the session exists in the state that this peer has applied. */
   knows(session: SessionId): boolean {
-    return this.#last().core.replica.sessions.get(session) !== undefined
+    return this.#lastRun().core.replica.sessions.get(session) !== undefined
   }
 
   /** Stops the session heartbeats of a session on this peer, so that it expires. */
   abandon(session: SessionId): void {
-    this.#last().driver.submit({ type: 'session-abandoned', session })
+    this.#lastRun().driver.submit({ type: 'session-abandoned', session })
   }
 
   #dependenciesOf(clock: PeerClock, stream: number): Dependencies {
@@ -222,22 +223,22 @@ export class TestMember {
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
     const dependencies = this.#dependenciesOf(clock, stream)
     const started = await startPeer(this.#options, adapt?.(dependencies) ?? dependencies)
-    const shown = new TestPeer(started.peer, time, recorder)
-    const run: Run = { ...started, clock, shown }
+    const testPeer = new TestPeer(started.peer, time, recorder)
+    const run: Run = { ...started, clock, testPeer }
     this.#run = run
     this.#isRunning = true
     void started.peer.closed.then(() => {
       if (this.#run === run) this.#isRunning = false
     })
-    return shown
+    return testPeer
   }
 
-  #last(): Run {
+  #lastRun(): Run {
     if (this.#run === undefined) throw new Error('the member was not started')
     return this.#run
   }
 
-  #opener(): ReplicaFactory {
+  #replicaFactory(): ReplicaFactory {
     if (this.#replicas === undefined) throw new Error('the member was not started')
     return this.#replicas
   }

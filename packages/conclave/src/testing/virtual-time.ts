@@ -21,8 +21,8 @@ export const quietMs = 120_000
 /** The wall clock at the start of virtual time, unless a test chooses another. */
 export const defaultStartMs = 1_700_000_000_000
 /** A shorter wait is not worth a jump. */
-const minSkipUs = 1_000_000
-/** After this time, a commit has reached all watches, and the test has reacted. */
+const minJumpUs = 1_000_000
+/** No jump happens for this long after activity, so that a commit can reach all watches and the test can react. */
 const settleUs = 20_000
 /** With `isRealTime`, the longest step of virtual time. It bounds the delay before a new call is served. */
 const realStepUs = 5_000
@@ -51,13 +51,14 @@ export class VirtualTime {
   readonly #options: TimeOptions
   #skippedUs = 0
   /** No jump happens before this time on the peers' clock. */
-  #settledUs = 0
+  #noJumpBeforeUs = 0
   /** With `isRealTime`: how far virtual time is ahead of real time. */
-  #owedUs = 0
+  #aheadUs = 0
   readonly #onStandstill: (calls: readonly string[]) => void
   readonly #awaited = new Set<Awaited>()
   /** Rejects each running `sleep` when the ensemble is closed. */
   readonly #sleepers = new Set<(error: unknown) => void>()
+  /** Time stops here, unless `flow()` extends it. */
   #flowsUntilMs = 0
   /** The last turn that was scheduled, while time advances. */
   #next: NodeJS.Immediate | undefined
@@ -99,7 +100,7 @@ export class VirtualTime {
   whileAwaited<T>(call: string | null, promise: Promise<T>, timeoutMs?: number): Promise<T> {
     const settled = promise.finally(() => {
       this.#awaited.delete(awaited)
-      if (call !== null) this.#unsettle()
+      if (call !== null) this.#postponeJumps()
       this.flow()
     })
     const awaited: Awaited = { call, settled }
@@ -133,7 +134,7 @@ export class VirtualTime {
       this.#sleepers.add(fail)
       signal?.addEventListener('abort', abort, { once: true })
       const wake = (): void => {
-        if (!isPoll) this.#unsettle()
+        if (!isPoll) this.#postponeJumps()
         settle()
         resolve()
       }
@@ -165,17 +166,21 @@ export class VirtualTime {
     return this.#scheduler.now + this.#skippedUs
   }
 
+  /**
+   * Advances to the next timer and runs it, a peer's timer before a `sleep`. Stops if nothing is awaited, or at
+   * `#flowsUntilMs`.
+   */
   readonly #turn = (): void => {
     if (this.#awaited.size === 0) {
       this.#next = undefined
       return
     }
-    this.#maybeSkip()
+    this.#maybeJump()
     const latestUs = this.#options.isRealTime === true ? this.#nowUs + realStepUs : Infinity
     const nextUs = Math.min(this.#scheduler.nextAt + this.#skippedUs, this.#sleeps.nextAt, latestUs)
     if (nextUs > this.#flowsUntilMs * 1_000) {
       this.#next = undefined
-      const calls = this.#calls()
+      const calls = this.#pendingCalls()
       if (calls.length > 0) this.#onStandstill(calls)
       return
     }
@@ -188,28 +193,29 @@ export class VirtualTime {
 
   /** Schedules the turn after one that takes `us` of virtual time. */
   #turnAfter(us: number): void {
-    if (this.#options.isRealTime === true) this.#owedUs += us
-    const ms = Math.floor(this.#owedUs / 1_000)
-    this.#owedUs -= ms * 1_000
+    if (this.#options.isRealTime === true) this.#aheadUs += us
+    const ms = Math.floor(this.#aheadUs / 1_000)
+    this.#aheadUs -= ms * 1_000
     if (ms === 0) this.#next = setImmediate(this.#turn)
     else this.#realWait = setTimeout(this.#turn, ms)
   }
 
-  #maybeSkip(): void {
+  /** Jumps towards the end of the next `sleep`, if that is far away, no call is pending, and the peers are idle. */
+  #maybeJump(): void {
     const { idleMs, isRealTime = false } = this.#options
-    if (idleMs === undefined || isRealTime || this.#scheduler.now < this.#settledUs) return
+    if (idleMs === undefined || isRealTime || this.#scheduler.now < this.#noJumpBeforeUs) return
     const gapUs = this.#sleeps.nextAt - this.#nowUs
-    if (gapUs < minSkipUs || this.#sleeps.nextAt > this.#flowsUntilMs * 1_000) return
-    this.#unsettle()
-    if (this.#calls().length > 0) return
+    if (gapUs < minJumpUs || this.#sleeps.nextAt > this.#flowsUntilMs * 1_000) return
+    this.#postponeJumps()
+    if (this.#pendingCalls().length > 0) return
     this.#skippedUs += Math.floor(Math.min(gapUs / 1_000, idleMs())) * 1_000
   }
 
-  #unsettle(): void {
-    this.#settledUs = this.#scheduler.now + settleUs
+  #postponeJumps(): void {
+    this.#noJumpBeforeUs = this.#scheduler.now + settleUs
   }
 
-  #calls(): string[] {
+  #pendingCalls(): string[] {
     return [...this.#awaited].flatMap(({ call }) => (call === null ? [] : [call]))
   }
 }

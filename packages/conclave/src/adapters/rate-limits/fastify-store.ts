@@ -105,7 +105,10 @@ function rateOf(options: PluginOptions, third?: number, fourth?: number): Rate {
 
 /**
  * Returns true if the arguments are `timeWindow, max`, as from version 10 on. Version 8 passes `max`, and version 9
- * `max, ban`. The version is inferred from the call, because a bundled service has no package.json to read.
+ * `max, ban`. A bundled service has no package.json to read, so the version is inferred:
+ * - No fourth argument: version 8.
+ * - A fourth argument other than `ban`, or options that version 9 cannot have: version 10 or later.
+ * - Otherwise `max` may merely equal `ban`, so the third argument and the defaults decide.
  */
 function passesWindow(options: PluginOptions, third?: number, fourth?: number): boolean {
   if (fourth === undefined) return false

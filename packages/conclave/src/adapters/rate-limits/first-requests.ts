@@ -8,7 +8,7 @@
 import type { App, Limiter } from '@conclave/recipes'
 import type { Peer } from '../../peer/peer.ts'
 
-const holdMs = { atStart: 1_000, onceReachable: 3_000 }
+const maxDelayMs = { atStart: 1_000, onceReachable: 3_000 }
 
 export class FirstRequests {
   /** What a request must wait for; `undefined` if it need not wait. Never rejects. */
@@ -17,11 +17,11 @@ export class FirstRequests {
 
   constructor(app: App, limiter: Limiter) {
     this.#limiter = limiter
-    this.#hold(holdMs.atStart)
-    void this.#holdOnceReachable(app)
+    this.#delayRequests(maxDelayMs.atStart)
+    void this.#delayOnceReachable(app)
   }
 
-  #hold(timeoutMs: number): void {
+  #delayRequests(timeoutMs: number): void {
     const release = (): void => {
       if (this.held === held) this.held = undefined
     }
@@ -29,14 +29,14 @@ export class FirstRequests {
     this.held = held
   }
 
-  async #holdOnceReachable(app: App): Promise<void> {
+  async #delayOnceReachable(app: App): Promise<void> {
     const over = new AbortController()
     const { signal } = over
     const peer = app.peer as Partial<Pick<Peer, 'ready'>> | undefined
     // The peer is ready a moment before the app has a session. The app reports why it waits.
     const ready = peer?.ready?.({ signal, onWait: () => undefined })
     await Promise.race([app.session({ signal }), ...(ready ? [ready] : [])]).then(
-      () => this.#hold(holdMs.onceReachable),
+      () => this.#delayRequests(maxDelayMs.onceReachable),
       // The app or its peer has closed.
       () => undefined,
     )

@@ -1,9 +1,11 @@
 /**
- * Adapts a limiter to what frameworks expect of a store: a hit count that keeps rising beyond the limit.
+ * Adapts a limiter to what web frameworks expect of a rate-limit store: a hit count that keeps rising beyond the limit.
  *
- * The window usually slides. The limiter does not count refused requests, so this process counts them separately.
- * Frameworks also refund refused hits, and such a refund must not free capacity. If the limit is unknown, or refusals
- * must count, the window is fixed, as in the Redis stores.
+ * The limiter counts only allowed requests, in a sliding window, so this process counts the refused ones separately.
+ * Example: with a limit of 10, the 12th request reports 10 + 2 hits. A refund takes from those 2 first, because
+ * refunding a refused request must not free capacity.
+ *
+ * If the limit is unknown, or refusals must count, the window is fixed instead, as in the Redis stores.
  */
 import { createHash } from 'node:crypto'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
@@ -14,6 +16,7 @@ import { FirstRequests } from './first-requests.ts'
 const maxRefusedKeys = 10_000
 /** express-rate-limit refunds a hit only before its reset time. A refusal is remembered for this much longer. */
 const spareMs = 100
+/** The maximum number of cached limiters, one for each combination of limit and window. */
 const maxRates = 1_000
 /** A longer key is hashed, so that a client cannot make the store fail, or keep much memory. */
 const maxKeyLength = 256
@@ -93,7 +96,7 @@ export class Hits {
     if (rate.limit < 1) return { hits: this.#addRefusal(key, rate.perMs), resetMs: rate.perMs }
     const limit = limitOf(rate)
     while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
-    if (rate.fixed) return this.#count(key, rate, 1)
+    if (rate.fixed) return this.#countInFixedWindow(key, rate, 1)
     const taken = await this.#limiterOf(rate).admit(key, this.#call)
     if (taken.isAllowed) return { hits: limit - taken.remaining, resetMs: taken.resetMs }
     const { retryAfterMs: resetMs, sharedRoom = 0 } = taken
@@ -105,7 +108,7 @@ export class Hits {
     const key = shortKey(given)
     const limit = limitOf(rate)
     while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
-    if (rate.fixed) return this.#count(key, rate, 0)
+    if (rate.fixed) return this.#countInFixedWindow(key, rate, 0)
     const usage = await this.#limiterOf(rate).peek(key, this.#call)
     if (usage.isAllowed) return { hits: limit - usage.remaining, resetMs: usage.resetMs }
     return { hits: limit + this.#refusedCount(key), resetMs: usage.retryAfterMs }
@@ -117,7 +120,7 @@ export class Hits {
     if (refused !== undefined) refused.count -= 1
     else if (rate.limit >= 1) {
       await (rate.fixed
-        ? this.#count(key, rate, -1)
+        ? this.#countInFixedWindow(key, rate, -1)
         : this.#limiterOf(rate).giveBack(key, this.#call))
     }
   }
@@ -128,7 +131,7 @@ export class Hits {
     await this.#limiterOf(rate).reset(key, this.#call)
   }
 
-  #count(key: string, rate: Rate, step: 1 | 0 | -1): Promise<Count> {
+  #countInFixedWindow(key: string, rate: Rate, step: 1 | 0 | -1): Promise<Count> {
     return this.#limiterOf(rate).count(key, { step, growth: rate.fixed?.growth }, this.#call)
   }
 

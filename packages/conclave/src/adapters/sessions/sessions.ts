@@ -21,7 +21,10 @@ import {
 } from './session-format.ts'
 
 const dayMs = 86_400_000
-/** A touch renews a session for this much longer than asked, so that the next touches have nothing to write. */
+/**
+ * A touch may extend a session by up to 1 % of its TTL more than asked, at most a minute, so that the next touches need
+ * no write.
+ */
 const slack = { part: 1 / 100, maxMs: 60_000 }
 const optionKeys = [
   'ttlMs',
@@ -63,7 +66,7 @@ interface Stored {
   readonly leftMs: number
 }
 
-/** What to do with an entry. */
+/** What to do with an entry: write this value, succeed without a write (`keep`), or fail (`refuse`). */
 type Decision = { readonly value: string; readonly ttlMs: number } | 'keep' | 'refuse'
 
 export class Sessions {
@@ -73,6 +76,7 @@ export class Sessions {
   readonly #ttlMs: number
   readonly #call: { readonly timeoutMs: number | undefined }
   readonly #touches: boolean
+  /** Set with `hashKeys`. This gate opens once every process can read sessions that are stored under digests. */
   readonly #digests: ReturnType<SharedMap['digestGate']> | undefined
   readonly #pending = new PendingWrites()
 
@@ -115,7 +119,7 @@ export class Sessions {
     })
   }
 
-  /** Stores a session, whether it exists or not. Returns its expiry. */
+  /** Stores a session, whether it exists or not, and removes any copy under its other key. Returns its expiry. */
   async write(id: string, session: Session): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
     return this.#submit(id, async () => {
@@ -137,9 +141,11 @@ export class Sessions {
   }
 
   /**
-   * Saves a session that was loaded with the expiry `expiresMs`, and returns its new expiry. An entry that has expired
-   * but still exists is saved, since a logout would have deleted it. Rejects if the entry is missing after its expiry,
-   * because a logout and the sweeper then look the same.
+   * Saves a session that a request loaded with the expiry `expiresMs`, and returns its new expiry.
+   * - The entry exists, even if expired: saves it, since a logout would have deleted it.
+   * - The entry is missing before `expiresMs`: the user has logged out, so saves nothing.
+   * - The entry is missing after `expiresMs`: rejects, because a logout and the cleanup of expired entries look the
+   *   same.
    */
   async replace(id: string, session: Session, expiresMs: number): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
@@ -166,8 +172,10 @@ export class Sessions {
   }
 
   /**
-   * Renews the expiry and the stored cookie, from which a later `save()` takes its expiry. Keeps the data, and a cookie
-   * that another request has changed since this one has `loaded` the session.
+   * Renews the expiry and the stored cookie, from which a later `save()` takes its expiry. Keeps the data. `loaded` is
+   * the session as this request read it. Writes nothing in two cases:
+   * - The cookie has the stored settings, and the expiry is still within the slack.
+   * - Another request has changed the settings, and this request has not.
    */
   async touch(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
     if (!this.#touches) return
@@ -176,11 +184,11 @@ export class Sessions {
       const stored = JSON.parse(text) as Session
       const ttlMs = this.#ttlOf(cookie)
       const slackMs = Math.min(ttlMs * slack.part, slack.maxMs)
-      const isKept = haveSameSettings(cookie, stored.cookie)
+      const needsNoWrite = haveSameSettings(cookie, stored.cookie)
         ? leftMs >= ttlMs && leftMs <= ttlMs + slackMs
         : loaded !== undefined && haveSameSettings(cookie, loaded.cookie)
       // Add only half the slack, so that a slow commit cannot push the expiry beyond the full slack.
-      return isKept
+      return needsNoWrite
         ? 'keep'
         : { value: JSON.stringify({ ...stored, cookie }), ttlMs: ttlMs + slackMs / 2 }
     })

@@ -132,7 +132,8 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
       this.#recovering?.wrapEmit(socket)
       void Promise.all([link.started, link.serve()]).then(() => next())
     })
-    // Defer the check, because the `Server` constructor creates its adapter before its engine.
+    // Answer requests only once this server has an engine or a listener; until then it only emits. Defer the check,
+    // because the `Server` constructor creates its adapter before its engine.
     queueMicrotask(() => {
       if (namespace.server.engine !== undefined || namespace.eventNames().length > 0)
         void link.serve()
@@ -198,6 +199,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     const otherCount = this.#hub.link.others.size
     const counts: number[] = []
     const collect = (clientCount: number): void => {
+      // Expect this server's count and, unless the broadcast is local, one total for all other servers.
       if (counts.push(clientCount) < (isLocal ? 1 : 2)) return
       onCount(counts.reduce((a, b) => a + b))
       for (let count = 0; count < otherCount; count += 1) onCount(0)
@@ -238,7 +240,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     })
   }
 
-  /** For `allSockets`. */
+  /** Returns the ids of the sockets in these rooms on all servers, for Socket.IO's `allSockets`. */
   override async sockets(rooms: Set<string>): Promise<Set<string>> {
     const sockets = (await this.fetchSockets({ rooms, except: new Set() })) as { id: string }[]
     return new Set(sockets.map(({ id }) => id))

@@ -1,6 +1,9 @@
 /**
  * Connects one Socket.IO server with the others, for all its namespaces. A topic carries the messages, and a group
  * tracks which servers are alive. So a namespace costs nothing in the ensemble, and there are no heartbeats.
+ *
+ * With Socket.IO's connection state recovery, a starting server first *replays* the topic's history, to learn what
+ * reconnecting clients may have missed. It publishes an empty message, a *mark*, and has caught up when it reads that.
  */
 import { randomBytes } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
@@ -38,7 +41,7 @@ export const maxWaitMs = 3_000
 export const recoveryAddress = 'recovery'
 const mark = encode({ type: 'mark' }, false)
 
-/** Where an answer goes. A server of 0.3.0 has no key, and can only read plain answers. */
+/** The server that gets an answer, and its public key. A server of 0.3.0 has no key, and gets unencrypted answers. */
 export interface Address {
   readonly server: string
   readonly key?: string | undefined
@@ -56,8 +59,8 @@ export interface Envelope {
 /** The callbacks through which a link notifies its server. */
 export interface LinkListener {
   /**
-   * If set, receives each message for all servers or for `recoveryAddress` before `onMessage`, from the topic's oldest
-   * on.
+   * Set with connection state recovery. Receives every message that is addressed to all servers or to
+   * `recoveryAddress`, including the replayed ones, before `onMessage` does.
    */
   readonly recovery: { onRead(envelope: Envelope): void } | undefined
   onMessage(message: unknown, from: string): void
@@ -90,13 +93,13 @@ export class Link {
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
   /** For each sender, the parts received so far of its incomplete message. */
-  readonly #parts = new Map<string, Uint8Array[]>()
+  readonly #incompleteMessages = new Map<string, Uint8Array[]>()
   /** Callbacks queued until `started` resolves; `undefined` afterwards. */
-  #held: (() => void)[] | undefined = []
+  #queuedUntilStart: (() => void)[] | undefined = []
   /** Resolves once this server has announced that it answers requests; `undefined` while it is emit-only. */
   #serving: Promise<unknown> | undefined
   /** Tells the other servers that this one answers requests now. Only set if it has joined as an emitter. */
-  #announce: (() => Promise<void>) | undefined
+  #announceServing: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
   /** Set while the link replays the topic's history, which ends at the link's own first message. */
   #endReplay: (() => void) | undefined
@@ -123,9 +126,9 @@ export class Link {
       this.#run(session, signal, onStarted),
     )
     this.started = withMaxWait(started).then(() => {
-      const held = this.#held ?? []
-      this.#held = undefined
-      for (const act of held) act()
+      const queued = this.#queuedUntilStart ?? []
+      this.#queuedUntilStart = undefined
+      for (const act of queued) act()
     })
   }
 
@@ -137,14 +140,14 @@ export class Link {
   serve(): Promise<unknown> {
     // If the session has ended, the next one joins with the right weight.
     return (this.#serving ??= withMaxWait(
-      Promise.resolve(this.#announce?.().catch(() => undefined)),
+      Promise.resolve(this.#announceServing?.().catch(() => undefined)),
     ))
   }
 
   /** Calls `act` once this server has started. Later messages wait behind it, and so keep their order. */
   whenStarted(act: () => void): void {
-    if (this.#held === undefined) act()
-    else this.#held.push(act)
+    if (this.#queuedUntilStart === undefined) act()
+    else this.#queuedUntilStart.push(act)
   }
 
   /** Resolves with true when the message is committed, or with false when its failure is reported. */
@@ -158,7 +161,7 @@ export class Link {
       return Promise.resolve(false)
     }
     const publish = (): Promise<boolean> => this.#publish(bytes, to?.server ?? null)
-    return (this.#lastSent = this.#held?.length
+    return (this.#lastSent = this.#queuedUntilStart?.length
       ? new Promise<boolean>((resolve) => this.whenStarted(() => resolve(publish())))
       : publish())
   }
@@ -191,6 +194,7 @@ export class Link {
     return sent.reduce(async (earlier, last) => (await last) && earlier)
   }
 
+  /** Reads the topic and tracks the other servers for the duration of one session. Resumes at the last offset. */
   async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
     const failed = new AbortController()
     const either = AbortSignal.any([signal, failed.signal])
@@ -210,6 +214,7 @@ export class Link {
     })
   }
 
+  /** Waits for the end of the replay, joins the group of servers, and follows its members until `signal` aborts. */
   async #trackServers(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
     const folder = childPath(this.#app.path, 'socket.io')
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
@@ -225,7 +230,7 @@ export class Link {
     }
     const details = { name: this.#app.id, data: this.id }
     const joining = group.join({ ...details, weight: this.#serving === undefined ? 0 : 1 })
-    this.#announce = async () => (await joining).update(details)
+    this.#announceServing = async () => (await joining).update(details)
     try {
       await untilAborted.awaitAtMost(joining)
       const changes = group.changes({ signal })
@@ -246,7 +251,7 @@ export class Link {
     const left = [...this.others].filter((server) => !servers.includes(server))
     this.others = new Set(servers.filter((server) => server !== this.id))
     this.emitters = new Set(members.filter(({ weight }) => weight === 0).map(idOf))
-    for (const server of left) this.#parts.delete(server)
+    for (const server of left) this.#incompleteMessages.delete(server)
     this.#listener.onLeft(left)
   }
 
@@ -262,16 +267,20 @@ export class Link {
     }
   }
 
+  /**
+   * Collects the parts of a message, and passes it on once complete. `onMessage` gets only live messages from other
+   * servers, while `recovery` also gets this server's own and the replayed ones.
+   */
   #onPart([from, to, index, count, bytes]: Part, offset: string): void {
     if (from === this.id) this.#onReplayed()
     const recovery = to === null || to === recoveryAddress ? this.#listener.recovery : undefined
     const isDelivered = from !== this.id && (to === null || to === this.id) && !this.#endReplay
     if (!isDelivered && recovery === undefined) return
-    const parts = index === 0 ? [] : (this.#parts.get(from) ?? [])
-    this.#parts.delete(from)
+    const parts = index === 0 ? [] : (this.#incompleteMessages.get(from) ?? [])
+    this.#incompleteMessages.delete(from)
     // An earlier part failed to publish, and the sender has reported that. Drop the message.
     if (parts.length !== index) return
-    if (parts.push(bytes) < count) return void this.#parts.set(from, parts)
+    if (parts.push(bytes) < count) return void this.#incompleteMessages.set(from, parts)
     const whole = Buffer.concat(parts)
     const message = this.#decode(whole)
     recovery?.onRead({ message, from, to, offset, size: whole.length })
@@ -290,7 +299,7 @@ export class Link {
   }
 
   #onGap(reason: string): void {
-    this.#parts.clear()
+    this.#incompleteMessages.clear()
     if (this.#endReplay !== undefined) {
       // Retention has overtaken the replay, and may have deleted the mark that ends it. Publish another mark.
       void this.#publish(mark, recoveryAddress)

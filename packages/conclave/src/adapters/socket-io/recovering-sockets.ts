@@ -1,6 +1,9 @@
 /**
  * Implements Socket.IO's connection state recovery for one namespace. Stamps each packet with a cursor (its position in
  * the replay log), saves the session of a socket that disconnects, and replays missed packets on reconnect.
+ *
+ * The replay log holds the recent messages of all servers. `sid` is a socket's public id. `pid` is the private id that
+ * only its client knows: data for one client is *sealed* (encrypted) with it, and looked up by its digest, the `key`.
  */
 import { systemClock } from '@conclave/recipes'
 import { MessageType, type BroadcastOptions, type Session } from 'socket.io-adapter'
@@ -32,8 +35,8 @@ export interface Socket {
 }
 
 /**
- * Records that a client at cursor `from` has missed nothing up to `to`, so it can be idle for longer than the
- * retention.
+ * Records that nothing was sent to a client between the cursors `from` and `to`. An idle client's cursor can drop out
+ * of the log; the replay then starts at `to` instead.
  */
 type Shortcut = readonly [from: string, to: Cursor]
 
@@ -46,6 +49,7 @@ interface Progress {
   shortcut?: Shortcut
 }
 
+/** The session of a disconnected socket, as it is published to the other servers. */
 interface Saved {
   readonly nsp: string
   readonly sid: string
@@ -118,6 +122,7 @@ export class RecoveringSockets {
     return { ...packet, data: [...packet.data, cursor] }
   }
 
+  /** Publishes the session of a socket that has disconnected, so that any server can restore it. */
   persist({ sid, pid, rooms, data }: Omit<Session, 'missedPackets'>): void {
     const progress = this.#progress.get(sid)
     // A client without a cursor does not ask for its session.
@@ -139,15 +144,17 @@ export class RecoveringSockets {
   }
 
   /**
-   * Returns the session without its missed packets. `onConnected` sends them, with those that arrive during the
-   * middlewares.
+   * Claims the session of a client that reconnects with the cursor `given`. Returns `undefined` if the session is
+   * missing, too old or of another namespace, or if the log no longer reaches back to the cursor.
+   *
+   * `missedPackets` stays empty: `onConnected` sends them, with those that arrive while the middlewares run.
    */
   async restore(pid: string, given: string): Promise<Session | undefined> {
     const own = parseCursor(given)
     if (own.offset === '') return undefined
     const sealed = await this.#recovery.claim(tokenDigest(pid), own.server)
     if (sealed === undefined) return undefined
-    const { nsp, sid, rooms, data, disconnectedMs, shortcuts } = this.#open(sealed, pid) as Saved
+    const { nsp, sid, rooms, data, disconnectedMs, shortcuts } = this.#unseal(sealed, pid) as Saved
     if (nsp !== this.#nsp || systemClock.now() - disconnectedMs > this.#maxDisconnectionMs)
       return undefined
     const cursor = shortcuts.find(([from]) => from === given)?.[1] ?? own
@@ -172,7 +179,7 @@ export class RecoveringSockets {
     this.#recovery.connected.set(key, {
       release: () => socket._onclose('transport close'),
       deliver: (sealed) => {
-        const packet = this.stamp(this.#openPacket(sealed, pid), (visit) => visit(socket))
+        const packet = this.stamp(this.#unsealPacket(sealed, pid), (visit) => visit(socket))
         socket.notifyOutgoingListeners(packet)
         socket.packet(packet)
       },
@@ -190,7 +197,10 @@ export class RecoveringSockets {
     for (const sid of this.#progress.keys()) this.onRemoved(sid)
   }
 
-  /** Sends what a restored socket has missed. Returns the cursor that its client has afterwards. */
+  /**
+   * Sends what a restored socket has missed, and returns its client's new cursor. Returns '' for a socket that was not
+   * restored, and `undefined` if the log has lost messages.
+   */
   #replay(socket: Socket, key: string): string | undefined {
     const restored = this.#restored.get(socket.id)
     if (restored === undefined) return ''
@@ -204,7 +214,7 @@ export class RecoveringSockets {
       last = formatCursor(at === missed.length - 1 ? log.cursor : cursor)
       const { type, data } =
         'sealed' in message
-          ? this.#openPacket(message.sealed, socket.pid)
+          ? this.#unsealPacket(message.sealed, socket.pid)
           : (message as Broadcast).data.packet
       socket.packet({ type, data: [...data, last] })
     }
@@ -228,11 +238,11 @@ export class RecoveringSockets {
     }
   }
 
-  #open(sealed: Uint8Array, pid: string): unknown {
+  #unseal(sealed: Uint8Array, pid: string): unknown {
     return decode(decrypt(sealed, pid), this.#link.hasParser)
   }
 
-  #openPacket(sealed: Uint8Array, pid: string): Packet {
-    return (this.#open(sealed, pid) as { packet: Packet }).packet
+  #unsealPacket(sealed: Uint8Array, pid: string): Packet {
+    return (this.#unseal(sealed, pid) as { packet: Packet }).packet
   }
 }

@@ -2,6 +2,9 @@
  * Hands the sessions of disconnected clients from one Socket.IO server to another, through the topic.
  * recovering-sockets.ts saves and restores the sockets of a namespace. ADR 0056 has the reasons.
  *
+ * When a client disconnects, its server publishes a `session` message. The server to which it reconnects publishes a
+ * `claim`. If the old server has not noticed the disconnect yet, it is first sent a `release`.
+ *
  * Invariants: a saved session goes to the first claim that follows it in the topic. A client's private id is never
  * published, and data for a single client is encrypted with that id.
  */
@@ -100,9 +103,10 @@ export class Recovery {
     this.connected.get(key)?.release()
     if (link.state !== 'connected') return undefined
     if (!this.#sessions.has(key) && link.others.has(server)) {
-      await this.#ask(key, { type: 'release', key, server })
+      await this.#sendAndWait(key, { type: 'release', key, server })
     }
-    return this.#ask(this.log.cursor.seq + 1, { type: 'claim', key })
+    // `seq + 1` is the number that `send` is about to give the claim.
+    return this.#sendAndWait(this.log.cursor.seq + 1, { type: 'claim', key })
   }
 
   /** Handles each message for all servers or for recovery, including this server's own and the topic's history. */
@@ -125,7 +129,8 @@ export class Recovery {
     }
   }
 
-  async #ask(id: string | number, message: Logged): Promise<Uint8Array | undefined> {
+  /** Publishes a message, and waits a limited time until `onRead` resolves the wait with this id. */
+  async #sendAndWait(id: string | number, message: Logged): Promise<Uint8Array | undefined> {
     const answer = new Promise<Uint8Array | undefined>((resolve) => this.#waiting.set(id, resolve))
     void this.send(message)
     return withMaxWait(answer).finally(() => this.#waiting.delete(id))

@@ -108,7 +108,11 @@ export class ReplayLog<Message extends Numbered> {
     this.#inFlight.clear()
   }
 
-  /** Returns the wanted messages after `cursor`, each with its own cursor, or `undefined` if the log may have a gap. */
+  /**
+   * Returns the wanted messages after `cursor`, each with its own cursor, or `undefined` if the log may have a gap.
+   * Skips messages of the client's former server up to `cursor.seq`, which the client got before they were committed.
+   * Ends with this server's uncommitted messages.
+   */
   after(cursor: Cursor, isWanted: (message: Message) => boolean): [Message, Cursor][] | undefined {
     const start = this.#byOffset.get(cursor.offset)
     if (start === undefined) return undefined
@@ -119,7 +123,7 @@ export class ReplayLog<Message extends Numbered> {
       const { message, from, offset } = entry
       if (from === server && message.seq !== undefined) {
         if (message.seq <= seq) continue
-        // The client's server has failed to publish a message.
+        // A skipped number means that the client's former server failed to publish a message.
         if (message.seq !== (seq += 1)) return undefined
       }
       if (isWanted(message)) missed.push([message, { offset, server, seq }])

@@ -1,7 +1,7 @@
 /**
- * Routes the messages of one Socket.IO server to its namespaces, and tracks the pending replies to its requests. If
- * another server leaves, is emit-only, or lacks the namespace, the hub substitutes an empty reply, so that the request
- * does not time out.
+ * Routes the messages of one Socket.IO server to its namespaces, and tracks the pending replies to its requests, such
+ * as `fetchSockets`. Socket.IO's `ClusterAdapter` (the *base class* of the adapters) waits for one reply from each
+ * server. So the hub substitutes an empty reply for a server that leaves, only emits, or lacks the namespace.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
 import { Deadline, systemClock } from '@conclave/recipes'
@@ -33,7 +33,9 @@ interface Request {
   readonly id: string
   readonly message: ClusterMessage
   readonly receiver: Receiver
+  /** The servers that are expected to answer: all others, except those that only emit. */
   readonly asked: ReadonlySet<string>
+  /** The servers whose reply, real or substituted, is still outstanding. */
   readonly missing: Set<string>
   /** For a broadcast: the clients of other servers that it has reached, and their acknowledgements. */
   clientCount: number
@@ -115,7 +117,7 @@ export class ServerHub implements LinkListener {
         release()
       }
       const timer = setTimeout(end, opts?.flags?.timeout ?? defaultRequestMs).unref()
-      this.#begin({ id: requestId, message, receiver, end })
+      this.#trackRequest({ id: requestId, message, receiver, end })
     })
     return link.send({ ...message, key: link.seal.publicKey })
   }
@@ -144,7 +146,7 @@ export class ServerHub implements LinkListener {
   }
 
   onLeft(servers: readonly string[]): void {
-    for (const request of this.#requests.values()) this.#onAbsent(request, servers)
+    for (const request of this.#requests.values()) this.#substituteReplies(request, servers)
   }
 
   onGap(): void {
@@ -152,22 +154,26 @@ export class ServerHub implements LinkListener {
     for (const receiver of this.receivers.values()) receiver.onGap()
   }
 
-  #begin(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
+  #trackRequest(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
     const { others, emitters, isKnown } = this.link
     // The other servers are not known yet, so let the request time out.
     if (!isKnown) return
     const asked = new Set([...others].filter((server) => !emitters.has(server)))
     const request = { ...given, asked, missing: new Set(others), clientCount: 0, ackCount: 0 }
     this.#requests.set(request.id, request)
-    if (others.size === 0) this.#onAllCounted(request)
-    else this.#onAbsent(request, emitters)
+    if (others.size === 0) this.#onAllReplied(request)
+    else this.#substituteReplies(request, emitters)
   }
 
-  #onAbsent(request: Request, servers: Iterable<string>): void {
+  #substituteReplies(request: Request, servers: Iterable<string>): void {
     const absence = { type: 'absent', data: { requestId: request.id } } as const
     for (const server of servers) this.#onAnswer(request, absence, server)
   }
 
+  /**
+   * Handles one answer. Each server replies once to a request. For a broadcast, that reply is its number of clients,
+   * and one acknowledgement per client follows, so the request stays open until those have arrived too.
+   */
   #onAnswer(request: Request, given: ClusterResponse | Absence, from: string): void {
     const { id, message, receiver, asked, missing } = request
     const answer = given.type === 'absent' ? emptyAnswer(message, id, from) : given
@@ -183,11 +189,11 @@ export class ServerHub implements LinkListener {
     if (answer.type === MessageType.BROADCAST_CLIENT_COUNT) {
       request.clientCount += answer.data.clientCount
     } else receiver.receive(answer)
-    if (missing.size === 0) this.#onAllCounted(request)
+    if (missing.size === 0) this.#onAllReplied(request)
   }
 
   /** Runs once all servers have replied. For a broadcast, reports the total client count of the other servers. */
-  #onAllCounted({ id, message, receiver, clientCount, ackCount, end }: Request): void {
+  #onAllReplied({ id, message, receiver, clientCount, ackCount, end }: Request): void {
     if (ackCount >= clientCount) end()
     if (message.type === MessageType.BROADCAST) receiver.receive(countOf(message, id, clientCount))
   }

@@ -9,7 +9,9 @@ import { isAnyArrayBuffer, isDate, isMap, isSet } from 'node:util/types'
 import { MessageType } from 'socket.io-adapter'
 
 type Key = string | number
+/** Where a binary value belongs in the JSON, and its length. */
 type Attachment = readonly [path: readonly Key[], length: number]
+/** Where a value that JSON changes belongs, and how to restore it. */
 type Original = readonly [path: readonly Key[], kind: keyof typeof revivers, text: string]
 
 const maxDepth = 100
@@ -39,23 +41,27 @@ function isForClients(message: unknown): boolean {
   return clientTypes.includes((message as { readonly type?: unknown }).type)
 }
 
+/**
+ * Encodes `[value, attachments, originals]` as a line of JSON, followed by the bytes of the attachments. Example: `{ a:
+ * Buffer.of(1, 2) }` becomes `[{"a":null},[[["a"],2]],[]]`, a newline and two bytes.
+ */
 function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer {
   const attachments: Attachment[] = []
   const originals: Original[] = []
   const parts: Uint8Array[] = []
   const path: Key[] = []
-  const below = (key: Key, item: unknown): unknown => {
+  const copyChild = (key: Key, item: unknown): unknown => {
     if (depth + path.push(key) > maxDepth)
       throw new Error(`it is circular, or deeper than ${maxDepth} levels`)
     // Always preserve dates: an emit-only worker may not be configured with the servers' parser.
     const original =
       keepsTypes || item instanceof Date ? originalOf(item, depth + path.length) : undefined
     if (original !== undefined) originals.push([[...path], ...original])
-    const copy = original?.[0] === 'bigint' ? original[1] : detach(item)
+    const copy = original?.[0] === 'bigint' ? original[1] : copyWithoutBinary(item)
     path.pop()
     return copy
   }
-  const detach = (item: unknown, isJson = false): unknown => {
+  const copyWithoutBinary = (item: unknown, isJson = false): unknown => {
     if (typeof item !== 'object' || item === null) return item
     const bytes = bytesOf(item)
     if (bytes !== undefined) {
@@ -64,11 +70,11 @@ function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer 
       return null
     }
     const { toJSON } = item as { readonly toJSON?: unknown }
-    if (typeof toJSON === 'function' && !isJson) return detach(toJSON.call(item), true)
-    if (Array.isArray(item)) return item.map((one, at) => below(at, one))
-    return Object.fromEntries(Object.entries(item).map(([key, one]) => [key, below(key, one)]))
+    if (typeof toJSON === 'function' && !isJson) return copyWithoutBinary(toJSON.call(item), true)
+    if (Array.isArray(item)) return item.map((one, at) => copyChild(at, one))
+    return Object.fromEntries(Object.entries(item).map(([key, one]) => [key, copyChild(key, one)]))
   }
-  const text = JSON.stringify([detach(value), attachments, originals])
+  const text = JSON.stringify([copyWithoutBinary(value), attachments, originals])
   // A newline is a safe separator, because `JSON.stringify` escapes line breaks.
   return Buffer.concat([Buffer.from(`${text}\n`), ...parts])
 }

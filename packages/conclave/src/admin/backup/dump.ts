@@ -104,6 +104,7 @@ async function lineOf(
     if (error instanceof CoordinationError && error.code === 'NO_NODE') return undefined
     throw error
   }
+  // The server shows `user:x` to a session that may not see the password hash.
   if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x'))) {
     throw new CoordinationError(
       'NO_AUTH',

@@ -16,7 +16,9 @@ export interface Unreadable {
 }
 
 interface Parent {
+  /** How many children were ever created, which is the next sequence number. */
   readonly createCount: number
+  /** The number of children that the scan has not returned so far. */
   unseenCount: number
   /** The number of non-ephemeral children, which a load will create. */
   persistentCount: number

@@ -70,6 +70,7 @@ export async function* linesOf(
 
 /** Converts a UTF-16 dump to UTF-8, and passes other input through unchanged. */
 async function* inUtf8(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  // Buffers the input until there are the two bytes that reveal the encoding; `undefined` afterwards.
   let start: Uint8Array | undefined = new Uint8Array()
   let decoder: TextDecoder | undefined
   const converted = (bytes?: Uint8Array): Uint8Array => {

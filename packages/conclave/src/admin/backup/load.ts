@@ -118,7 +118,7 @@ class Loading {
     const data = dataOf(line)
     const bytes = data.length + Buffer.byteLength(path + JSON.stringify(acl ?? []))
     if (this.#batch.length >= maxBatchCount || this.#batchBytes + bytes > maxBatchBytes) {
-      await this.#write()
+      await this.#flushBatch()
     }
     this.#batch.push({ line, data })
     this.#batchBytes += bytes
@@ -126,7 +126,7 @@ class Loading {
 
   /** Flushes the pending batch and the sequence numbers, and returns the counts. */
   async finish(): Promise<Loaded> {
-    await this.#write()
+    await this.#flushBatch()
     await this.#sequences.applyTo(this.#target)
     return { ...this.#counts }
   }
@@ -137,13 +137,13 @@ class Loading {
     await this.#target.setQuota(path, quota ?? {})
   }
 
-  async #write(): Promise<void> {
+  async #flushBatch(): Promise<void> {
     const batch = this.#batch
     const [first] = batch
     if (first === undefined) return
     this.#batch = []
     this.#batchBytes = 0
-    if (!this.#isBegun) await this.#createAbove(first.line.path)
+    if (!this.#isBegun) await this.#createAncestors(first.line.path)
     this.#isBegun = true
     const found = await Promise.all(batch.map(({ line }) => this.#exists(line.path)))
     const taken = batch.find(({ line }, at) => found[at] === true && line.path !== '/')
@@ -173,7 +173,7 @@ class Loading {
   }
 
   /** Creates the missing ancestors of the dump's first znode. */
-  async #createAbove(path: string): Promise<void> {
+  async #createAncestors(path: string): Promise<void> {
     for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) {
       const above = path.slice(0, end)
       if (await this.#exists(above)) continue

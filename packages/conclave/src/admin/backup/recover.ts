@@ -69,7 +69,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const protection = protectionOption(bag, discovery?.source ?? { type: 'list', addresses: [] })
   const network = { listen: {}, addresses: [], ...protection }
   const recovery = { ...orderOption(bag), discovery, network }
-  return recoverWith(recovery).catch((error: unknown) => {
+  return recoverStopped(recovery).catch((error: unknown) => {
     if (!(error instanceof CoordinationError) || error.code !== 'DIR_LOCKED') throw error
     return recoverRunning(recovery, options.minToken?.toString(), error)
   })
@@ -106,7 +106,7 @@ export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
       throw new CoordinationError('CONFIG_MISMATCH', 'the order is more than an hour old')
     }
     const minEpoch = Math.max(options.minEpoch, Number(order['minEpoch']) || 0)
-    if (isOurs) await recoverWith({ ...options, minEpoch, force: order['force'] === true })
+    if (isOurs) await recoverStopped({ ...options, minEpoch, force: order['force'] === true })
   } catch (error) {
     if (error instanceof CoordinationError && error.code === 'DIR_LOCKED') throw error
     onWait?.(`the recovery that was ordered for ${dir} is not done: ${messageOf(error)}`)
@@ -122,7 +122,7 @@ function orderOption({ dir, minToken, force }: Bag): Pick<Recovery, 'dir' | 'min
   }
 }
 
-async function recoverWith(recovery: Recovery): Promise<Recovered> {
+async function recoverStopped(recovery: Recovery): Promise<Recovered> {
   const { dir, minEpoch, force } = recovery
   return seedFrom(await StoppedStore.open(dir), {
     minEpoch,

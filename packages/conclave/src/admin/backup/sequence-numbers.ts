@@ -24,7 +24,7 @@ const refusals: readonly string[] = ['NO_AUTH', 'QUOTA_EXCEEDED']
 
 /** Returns how many children were ever created below a znode, which is its next sequence number. */
 export function createCountOf({ cversion, numChildren }: Stat): number {
-  // `cversion` counts creates and deletes, and wraps at 32 bits.
+  // `cversion` is creates + deletes, and `numChildren` is creates - deletes. `>>>` handles the wrap at 32 bits.
   return (cversion + numChildren) >>> 1
 }
 
@@ -55,7 +55,7 @@ export interface SequenceTarget {
 export class NextSequences {
   readonly #stated = new Map<string, number>()
   readonly #guessed = new Map<string, number>()
-  #allowance = maxGuessedSkips
+  #guessBudget = maxGuessedSkips
 
   /** Notes a `nextSequence` line. */
   state(parent: string, next: number): void {
@@ -86,9 +86,10 @@ export class NextSequences {
     )
   }
 
+  /** Advances one counter. Returns false if that is refused, or if it is a guess that exceeds the remaining budget. */
   async #skip(target: SequenceTarget, path: string, count: number): Promise<boolean> {
     const isGuess = !this.#stated.has(path)
-    if (isGuess && count > this.#allowance) return false
+    if (isGuess && count > this.#guessBudget) return false
     checkSkipped(path, count)
     try {
       await target.skipSequences(path, count)
@@ -96,7 +97,7 @@ export class NextSequences {
       if (error instanceof CoordinationError && refusals.includes(error.code)) return false
       throw error
     }
-    if (isGuess) this.#allowance -= count
+    if (isGuess) this.#guessBudget -= count
     return true
   }
 }

@@ -147,6 +147,7 @@ class Pages {
 
   async #page(query: URLSearchParams): Promise<Answer> {
     const path = query.get('znode')
+    // The page's script polls with `part=main`, and gets only the `<main>` element.
     const isPart = query.get('part') === 'main'
     const body = await this.#body(path, query, isPart)
     const main = mainPart(
@@ -255,6 +256,7 @@ class Pages {
     const problem = foreignChange((name) => pageRequest.header(name))
     if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
     try {
+      // The page's script sends a small form in a header, because Fastify refuses form bodies by default.
       const small = pageRequest.header('conclave-form')
       const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
       return plain(200, await change(this.#tree, form))

@@ -130,7 +130,8 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     return section(title, items.length, items.length === 0 ? empty : [table(shown), links], key)
   }
   return html`
-    ${finder(overview, filter, status.ready, readMs)} ${isPartial(overview) && leftOut(overview)}
+    ${searchForm(overview, filter, status.ready, readMs)}
+    ${isPartial(overview) && incompleteNotice(overview)}
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
@@ -144,7 +145,7 @@ function isPartial({ isComplete, unreadable }: Overview): boolean {
   return !isComplete || unreadable.length > 0
 }
 
-function leftOut({ isComplete, unreadable, znodeCount }: Overview): Markup {
+function incompleteNotice({ isComplete, unreadable, znodeCount }: Overview): Markup {
   const parents = unreadable.slice(0, maxUnreadable).map(({ path }) => path)
   const others = unreadable.length > maxUnreadable ? ['others'] : []
   const reason = isComplete
@@ -162,7 +163,7 @@ function section(title: string, count: number | undefined, body: Content, id?: s
   </section>`
 }
 
-function finder(
+function searchForm(
   { znodeCount, isComplete }: Overview,
   filter: string,
   isReady: boolean,

@@ -39,8 +39,8 @@ export class RecentEvents {
   readonly #names = new Map<string, string>()
   #events: readonly RecentEvent[] = []
   #term: LeaderTerm | undefined
-  #lostMs = -Infinity
-  #hasBegun = false
+  #leaderLostMs = -Infinity
+  #hasSeenStatus = false
 
   constructor(peer: Peer | SharedPeer, clock: Clock) {
     this.#clock = clock
@@ -59,11 +59,11 @@ export class RecentEvents {
   /** Notes who leads. The leader of the first status was elected at an unknown time. */
   onStatus(status: Status): void {
     const { ready, leader, epoch } = status
-    if (this.#hasBegun) this.#onRole(status)
+    if (this.#hasSeenStatus) this.#onRole(status)
     else if (ready && leader !== undefined) {
       this.#term = { leader, epoch, sinceMs: this.#clock.wallMs(), isExact: false }
     }
-    this.#hasBegun = true
+    this.#hasSeenStatus = true
   }
 
   /** Returns the recorded events merged with these lost sessions, newest first. */
@@ -81,7 +81,7 @@ export class RecentEvents {
   async follow(path: string, changes: AsyncIterable<MemberChange>): Promise<void> {
     const beganMs = this.#clock.wallMs()
     for await (const { type, member } of changes) {
-      if (member.name !== undefined) this.#learn(member.session, member.name)
+      if (member.name !== undefined) this.#rememberName(member.session, member.name)
       // The stream starts with a `joined` for each existing member. Skip those.
       if (type === 'changed' || (type === 'joined' && member.joinedMs < beganMs)) continue
       const tone = type === 'joined' ? 'good' : 'bad'
@@ -112,7 +112,7 @@ export class RecentEvents {
     const nowMs = this.#clock.wallMs()
     if (phase === 'broadcast' && leader !== undefined && leader !== 0) {
       if (this.#term?.epoch === epoch) return
-      const isExact = role === 'leader' || nowMs - this.#lostMs < electionMs
+      const isExact = role === 'leader' || nowMs - this.#leaderLostMs < electionMs
       this.#term = { leader, epoch, sinceMs: nowMs, isExact }
       this.#add({
         type: 'election',
@@ -123,12 +123,12 @@ export class RecentEvents {
     } else if (this.#term !== undefined) {
       const text = `Peer ${this.#term.leader} no longer leads`
       this.#term = undefined
-      this.#lostMs = nowMs
+      this.#leaderLostMs = nowMs
       this.#add({ type: 'election', atMs: nowMs, tone: 'bad', text, cause: causeIn(reason) })
     }
   }
 
-  #learn(session: string, name: string): void {
+  #rememberName(session: string, name: string): void {
     this.#names.delete(session)
     this.#names.set(session, name)
     const [oldest] = this.#names.keys()

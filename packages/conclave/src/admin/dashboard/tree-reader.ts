@@ -12,7 +12,7 @@ import type { ConnectOptions } from '../../session/remote/connect-options.ts'
 
 const freshMs = 1_000
 const timeoutMs = 5_000
-const laterMs = 500
+const refreshDelayMs = 500
 /** The number of groups whose members are followed. */
 const maxFollowed = 20
 
@@ -33,12 +33,12 @@ export class TreeReader {
   #session: Promise<Session> | undefined
   #reading: Promise<Overview> | undefined
   #last: LastOverview | undefined
-  #isBusy = false
+  #isReading = false
   /** When the last reading ended, and how long it took. */
-  #readMs = -Infinity
+  #readEndedMs = -Infinity
   #tookMs = 0
   /** The peer's last applied zxid when that read began. */
-  #readAt = -1
+  #readZxid = -1
   readonly #followed = new Set<string>()
   readonly #follow: FollowGroup
   readonly #proofs: Proofs
@@ -92,14 +92,14 @@ export class TreeReader {
    * that reading takes at most a tenth of the time: a read of 500 ms is cached for 4.5 s.
    */
   overview(): Promise<Overview> {
-    if (this.#reading !== undefined && (this.#isBusy || this.#isFresh())) return this.#reading
-    this.#isBusy = true
+    if (this.#reading !== undefined && (this.#isReading || this.#isFresh())) return this.#reading
+    this.#isReading = true
     const beganMs = this.#clock.nowMs()
-    if (!isShared(this.#peer)) this.#readAt = this.#peer.lastApplied
+    if (!isShared(this.#peer)) this.#readZxid = this.#peer.lastApplied
     const reading = this.#read().finally(() => {
-      this.#isBusy = false
-      this.#readMs = this.#clock.nowMs()
-      this.#tookMs = this.#readMs - beganMs
+      this.#isReading = false
+      this.#readEndedMs = this.#clock.nowMs()
+      this.#tookMs = this.#readEndedMs - beganMs
     })
     reading.then(
       (overview) => (this.#last = { overview, wallMs: this.#clock.wallMs() }),
@@ -115,15 +115,15 @@ export class TreeReader {
    * if reads are faster, or if the cache is fresh or empty.
    */
   lastIfSlow(quickMs: number): LastOverview | undefined {
-    if (this.#tookMs < quickMs || (!this.#isBusy && this.#isFresh())) return undefined
+    if (this.#tookMs < quickMs || (!this.#isReading && this.#isFresh())) return undefined
     // Defer the refresh, so that it does not delay this response. The page's script usually triggers it sooner.
-    this.#clock.after(laterMs, () => void this.overview().catch(() => undefined))
+    this.#clock.after(refreshDelayMs, () => void this.overview().catch(() => undefined))
     return this.#last
   }
 
   #isFresh(): boolean {
-    const ageMs = this.#clock.nowMs() - this.#readMs
-    const isUnchanged = !isShared(this.#peer) && this.#peer.lastApplied === this.#readAt
+    const ageMs = this.#clock.nowMs() - this.#readEndedMs
+    const isUnchanged = !isShared(this.#peer) && this.#peer.lastApplied === this.#readZxid
     return isUnchanged || ageMs < Math.max(freshMs, 9 * this.#tookMs)
   }
 

@@ -35,7 +35,9 @@ export class HostRequests {
   readonly #closed: AbortSignal
   readonly #fatal: () => AbortSignal
 
-  /** When `closed` aborts, all requests reject with its reason. Once `fatal()` has aborted, retries stop. */
+  /**
+   * `closed` rejects all requests with its reason. `fatal()` aborts if the peer can never reopen, which stops retries.
+   */
   constructor(dir: string, clock: Clock, closed: AbortSignal, fatal: () => AbortSignal) {
     this.#fatal = fatal
     this.#dir = dir
@@ -60,6 +62,10 @@ export class HostRequests {
     return this.#withRetries(asked, call, (response) => Promise.resolve(response))
   }
 
+  /**
+   * Sends the request until a running peer answers. `outcome` and `so` track what a cancellation error would say:
+   * whether the request may be applied, and what it was waiting for.
+   */
   async #withRetries<T>(
     asked: HostRequest,
     call: Call,

@@ -2,6 +2,9 @@
  * Rebuilds the tree of a stopped Apache ZooKeeper as its own restart does: loads the last complete snapshot, then
  * replays the logs.
  *
+ * A snapshot is *fuzzy*: ZooKeeper writes it while txns continue, so it can contain parts of txns after the zxid in its
+ * name. A *digest* is ZooKeeper's checksum of the whole tree at one zxid.
+ *
  * ZooKeeper starts with whatever files it finds, but an import must be complete or fail. Zxids must be contiguous
  * within an epoch, and the final tree must match ZooKeeper's last digest. Without a digest, every txn must apply
  * cleanly. Anything that cannot be verified is reported to `onNote`.
@@ -35,7 +38,7 @@ export class Replay {
   zxid = 0 as Zxid
   readonly #listener: ReplayListener
   /** The digest that the tree must have if no more txns follow, and its file. */
-  #expected: (DigestAt & { readonly path: string }) | undefined
+  #expectedDigest: (DigestAt & { readonly path: string }) | undefined
   /** Describes the last epoch change in the logs, where a missing log would not show in the zxids. */
   #epochChange: string | undefined
 
@@ -46,11 +49,13 @@ export class Replay {
   /** Rebuilds the tree. Both lists must be sorted oldest first, and `snapshots` must not be empty. */
   async run(snapshots: readonly SourceFile[], logs: readonly SourceFile[]): Promise<void> {
     const snapshot = await this.#loadSnapshot(snapshots)
-    const missed = new MissedTxns(this.tree, snapshot.zxid > 0 || this.#newestWrite() > 0)
+    const isFuzzy = snapshot.zxid > 0 || this.#newestWrite() > 0
+    const missed = new MissedTxns(this.tree, isFuzzy)
     const first = logs.findLastIndex(({ zxid }) => zxid <= this.zxid + 1)
-    for (const log of logs.slice(Math.max(0, first))) await this.#replay(log, snapshot, missed)
+    for (const log of logs.slice(Math.max(0, first))) await this.#replayLog(log, snapshot, missed)
     const newest = snapshots.at(-1) ?? snapshot
-    // A snapshot from the leader can be named for an epoch that has no txn yet.
+    // The logs must reach the newest snapshot, even if that is incomplete and was not loaded. Its name can be the start
+    // of an epoch without txns, if the leader sent it.
     if (newest.zxid > this.zxid) {
       throw unusable(
         newest.path,
@@ -81,6 +86,7 @@ export class Replay {
     return `the server has no log that begins with ${snapshot.path}, and ${end}`
   }
 
+  /** Loads the newest complete snapshot, and returns its file. */
   async #loadSnapshot(snapshots: readonly SourceFile[]): Promise<SourceFile> {
     for (const file of snapshots.toReversed()) {
       this.tree = new FuzzyTree()
@@ -91,7 +97,8 @@ export class Replay {
         if (!(await readSnapshot(input, this.tree))) return false
         const end = await readSnapshotDigest(input)
         // As in ZooKeeper, ignore a digest that is older than the snapshot: it belongs to an earlier tree.
-        if (end !== undefined && end.zxid >= file.zxid) this.#expected = { ...end, path: file.path }
+        if (end !== undefined && end.zxid >= file.zxid)
+          this.#expectedDigest = { ...end, path: file.path }
         return true
       })
       if (isWhole) return file
@@ -102,7 +109,7 @@ export class Replay {
     throw unusable(snapshots.at(-1)?.path ?? '', why)
   }
 
-  async #replay(log: SourceFile, snapshot: SourceFile, missed: MissedTxns): Promise<void> {
+  async #replayLog(log: SourceFile, snapshot: SourceFile, missed: MissedTxns): Promise<void> {
     const counts = { all: 0, repeated: 0 }
     const isTorn = await this.#read(log, 'Import another server of the ensemble', (input) =>
       readLog(input, (txn) => {
@@ -119,6 +126,7 @@ export class Replay {
     )
   }
 
+  /** Applies a txn. Throws unless its zxid directly follows the previous one, or begins a new epoch. */
   #apply(txn: LoggedTxn, { path }: SourceFile, missed: MissedTxns): void {
     const { zxid, changes, digest } = txn
     const isContinuous = zxid === this.zxid + 1
@@ -137,13 +145,20 @@ export class Replay {
     }
     this.zxid = zxid
     // A snapshot is fuzzy: up to the zxid of its digest, the tree can already contain later txns.
-    if (zxid <= (this.#expected?.zxid ?? 0)) return
-    if (digest !== undefined) this.#expected = { zxid, digest, path }
-    else if (changes.length > 0 || !isContinuous) this.#expected = undefined
+    if (zxid <= (this.#expectedDigest?.zxid ?? 0)) return
+    if (digest !== undefined) this.#expectedDigest = { zxid, digest, path }
+    else if (changes.length > 0 || !isContinuous) this.#expectedDigest = undefined
   }
 
+  /**
+   * Verifies the final tree. A matching digest proves it complete. Otherwise reports the first case that applies:
+   * - The snapshot has writes from beyond the end of the logs.
+   * - A txn did not fit the tree, so an earlier txn is missing.
+   * - The digest differs.
+   * - There is no digest, and a log could be missing at an epoch change. This is only a note.
+   */
   #checkTree(snapshot: SourceFile, logs: readonly SourceFile[], missed: MissedTxns): void {
-    const expected = this.#expected
+    const expected = this.#expectedDigest
     if (expected !== undefined && hasDigest(this.tree.znodes(), expected.digest)) return
     const reached = Math.max(this.#newestWrite(), Number(expected?.zxid ?? 0))
     // Without an epoch change no txn can be missing, so a jump in a version is ZooKeeper's own doing.
@@ -176,7 +191,7 @@ export class Replay {
     advice: string,
     read: (input: RecordInput) => Promise<T>,
   ): Promise<T> {
-    const input = new RecordInput(this.#reported(file))
+    const input = new RecordInput(this.#chunksWithProgress(file))
     try {
       return await read(input)
     } catch (error) {
@@ -188,7 +203,7 @@ export class Replay {
     }
   }
 
-  async *#reported(file: SourceFile): AsyncGenerator<Uint8Array> {
+  async *#chunksWithProgress(file: SourceFile): AsyncGenerator<Uint8Array> {
     for await (const chunk of bytesOfFile(file)) {
       this.#listener.onRead(chunk.length, this.tree.size)
       yield chunk

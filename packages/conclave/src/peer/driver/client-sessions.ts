@@ -68,7 +68,7 @@ export class ClientSessions {
     this.#host.submit({ type: 'session-move-requested', call, session, replaces })
   }
 
-  /** Returns false if no client made this call. */
+  /** Passes a granted session to the client that asked for it. Returns false if no client made this call. */
   onOpened(call: CallId, session: SessionId): boolean {
     const asker = this.#take(call)
     if (asker === undefined) return false
@@ -76,7 +76,7 @@ export class ClientSessions {
     return true
   }
 
-  /** Returns false if no client made this call. */
+  /** Tells a client that it gets no session. Returns false if no client made this call. */
   onFailed(call: CallId): boolean {
     const asker = this.#take(call)
     asker?.onFailed()

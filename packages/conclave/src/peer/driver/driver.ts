@@ -1,9 +1,10 @@
 /**
- * The driver: the loop of a peer. It collects events, passes them to the core in one step per turn of the
- * event loop, and performs the effects of the step on disk, links and sessions.
+ * The driver: the main loop of a peer. The protocol lives in the *core*, a pure state machine without I/O. The driver
+ * queues *events* (messages, requests, finished disk writes), and passes them to the core in one batch per turn of the
+ * event loop, a *step*. The core returns *effects* (append to the log, send, reply), which the driver performs.
  *
- * Any error in here stops the peer, but not the process: the driver rejects the unanswered calls, leaves the
- * data as it is, and reports the failure. It never throws into the application, prints or exits.
+ * Any error in here stops the peer, but not the process: the driver rejects the unanswered calls, leaves the data as it
+ * is, and reports the failure. It never throws into the application, prints or exits.
  */
 import {
   CoordinationError,
@@ -68,10 +69,12 @@ export class Driver implements SessionHost {
   /** Events for the next steps. */
   readonly events = new EventLanes()
   #isScheduled = false
+  /** The wall clock minus the monotonic clock in the last step. A jump shows that the machine was suspended. */
   #wallAheadMs: number | undefined
   readonly #pulse: LoopPulse
   #lastCall: CallId = 0
   readonly state = new ReplicaState(this)
+  /** The application's sessions, if this peer runs in a worker thread. */
   readonly #guests: GuestSessions | undefined
   readonly #sessions: SessionRegistry
   readonly #callbacks: ApplicationCallbacks
@@ -100,7 +103,7 @@ export class Driver implements SessionHost {
     return this.#sessions.clients
   }
 
-  /** The log may call this before `start()`. */
+  /** Turns the log's callbacks into events. The log may call it before `start()`. */
   readonly logListener: LogListener = {
     onSynced: (seq) => {
       if (storeChannel.hasSubscribers) storeChannel.publish({ type: 'synced', seq })
@@ -116,7 +119,7 @@ export class Driver implements SessionHost {
     onThreadMissing: (reason) => storeChannel.publish({ type: 'log-thread-missing', reason }),
   }
 
-  /** The transport may call this before `start()`. */
+  /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
     onLinkUp: (peer, { directoryId }) => {
       this.#listener.onLink(peer, true)
@@ -211,7 +214,8 @@ export class Driver implements SessionHost {
   }
 
   /**
-   * Starts the graceful shutdown. Resolves once the core has handed over its duties. `close-requested` has the details.
+   * Starts the graceful shutdown, and resolves once the core has handed over its duties. `stays` is true if another
+   * process will reopen this peer, which then remains a member. See the event `close-requested`.
    */
   handOver(stays: boolean, withinMs: number, overtimeMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
@@ -340,7 +344,9 @@ export class Driver implements SessionHost {
     this.measured.longestLoopDelay.add(this.#guests?.stalledMs(nowMs) ?? 0, nowMs)
   }
 
-  /** Performs deliveries first, so that an application in another thread continues during the writes. */
+  /**
+   * Performs a step's effects. Replies go first, so that an application in another thread need not wait for the I/O.
+   */
   #perform(effects: readonly Effect[]): void {
     // A step can open a session and already deliver to it.
     for (const effect of effects)

@@ -31,8 +31,8 @@ export function storageError(what: string, cause: unknown): CoordinationError {
 }
 
 /**
- * Returns the calls that never left this peer, so they are certainly not applied (C1): those that no step
- * has taken yet, and those that the core reports as not applied.
+ * Returns the calls that never left this peer, and so can fail as `not-applied` (C1): the `waiting` ones, which the
+ * core (the peer's state machine) has not seen yet, and those that the core reports as not applied.
  */
 export function neverForwarded(
   core: PeerCore | undefined,
@@ -52,7 +52,7 @@ export function neverForwarded(
   return calls
 }
 
-/** Returns no effects if a broken core throws again. Its calls then count as possibly applied. */
+/** Makes the core fail all its calls. If a broken core throws, returns nothing, so they count as possibly applied. */
 function effectsOfFailing(
   core: PeerCore | undefined,
   ...why: Parameters<PeerCore['failAll']>

@@ -1,6 +1,7 @@
 /**
- * Records the last steps of a peer, to explain later why it stopped. A line has types, counts, peers and
- * zxids, but never data of the application.
+ * Records the last steps of a peer, to explain later why it stopped. A *step* is one iteration of its main loop, which
+ * turns events (inputs) into effects (I/O to perform). A line has types, counts, peers and zxids,
+ * but never data of the application.
  *
  * Every step is recorded, so recording must be cheap: it reuses the record of the oldest step, and makes
  * text only in `lines()`.

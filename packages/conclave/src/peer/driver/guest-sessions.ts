@@ -1,6 +1,8 @@
 /**
  * The driver's interface to guest sessions: those of the application's thread, when the peer runs in a worker.
  * `onOpened`, `onFailed` and `deliver` return false if the call or session does not belong to a guest.
+ *
+ * The driver is the peer's main loop. A *step* is one iteration of it, and *deliveries* are replies and watch events.
  */
 import type { CallId, Delivery, Effect, Replica, SessionId } from '@conclave/core/internal'
 import type { CoordinationError } from '@conclave/core'

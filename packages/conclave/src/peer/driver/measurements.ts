@@ -24,8 +24,10 @@ export class Measurements {
   readonly longestLoopDelay = new RecentMaximum()
   #readyEpoch = 0
   #electionCount = 0
+  /** The sequence number of the append that is being timed, and when it began. */
   #appendedSeq = idle
   #appendedMs = 0
+  /** The last zxid of the page that is being timed, and when it was appended. */
   #proposed = idle
   #proposedMs = 0
 

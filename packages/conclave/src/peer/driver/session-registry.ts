@@ -1,8 +1,9 @@
 /**
- * Tracks the application's sessions on one peer: opens them, routes the core's deliveries (replies and watch events) to
- * them, and checks their deadlines. A deadline is the end of a session's lease.
+ * Tracks the application's sessions on one peer: opens them, routes replies and watch events (*deliveries*) to them,
+ * and checks their deadlines. A deadline is the end of a session's lease.
  *
- * Invariant S8: a session checks its deadline before a step of the core can extend it.
+ * Invariant S8: a session must notice that its lease has run out, even if it is renewed right afterwards. So deadlines
+ * are checked before each *step*, the batch of events in which the peer may renew them.
  */
 import {
   CoordinationError,
@@ -134,7 +135,7 @@ export class SessionRegistry {
     sessionChannel.publish({ type: 'ended', session: publicSessionId(to), reason: ending.reason })
   }
 
-  /** Calls `onApplied` of the session whenever pages were applied, until it returns false. */
+  /** Calls `onApplied` of the session whenever the peer has applied more writes, until it returns false. */
   awaitApplied(session: SessionListener): void {
     this.#awaitingApplied.add(session)
   }

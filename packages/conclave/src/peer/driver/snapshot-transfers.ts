@@ -1,10 +1,10 @@
 /**
- * Sends snapshots to other peers and receives them. Performs the effects of each transfer in order, and
- * answers them with events.
+ * Performs the disk I/O for snapshots that are sent to other peers or received from them. The core (the peer's pure
+ * state machine) requests each operation as an *effect*. The effects of a transfer run in order, and each is answered
+ * with an event.
  *
- * A failed transfer ends with `snapshot-failed`, and does not change the snapshot in use. But the whole peer
- * must stop if sending finds corruption in the snapshot in use, or if this peer's disk refuses what
- * it receives: the next attempt would fail in the same way, and so on without end.
+ * A failed transfer ends with `snapshot-failed`, and leaves the current snapshot unchanged. Two failures stop the whole
+ * peer, because every retry would fail too: a corrupt snapshot when sending, and a disk error when receiving.
  */
 import {
   messageOf,

@@ -1,4 +1,7 @@
-/** Performs the effects on the log and on checkpoints, and returns the results as events. */
+/**
+ * Performs the log and checkpoint I/O that the core (the peer's pure state machine) requests, and returns the results
+ * to it as events.
+ */
 import {
   formatZxid,
   messageOf,

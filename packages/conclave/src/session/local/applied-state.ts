@@ -56,7 +56,8 @@ export interface StateScan {
 }
 
 /**
- * Where a watch starts: with the existing znodes, after a zxid, or after all that the application can have read (W4).
+ * Where a watch starts: with the existing znodes, after a zxid, or `now`. `now` means after the newest state that the
+ * application can have read, so that no change is missed between a read and the watch (W4).
  */
 export type BeginningFrom = 'initial' | Zxid | 'now'
 

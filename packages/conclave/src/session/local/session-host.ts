@@ -1,7 +1,9 @@
 /**
- * The interface between a session and the peer that hosts it. A session submits events, reads the applied state
- * and receives deliveries. It knows neither driver nor log nor links, so the peer may run in another thread:
- * then thread/thread-host.ts is the host.
+ * The interface between a session and its *host*, the peer that serves it. The session submits events (its requests),
+ * reads the peer's tree, and receives *deliveries* (replies and watch events). The peer works in *steps*: it handles a
+ * batch of queued events, and then delivers the results.
+ *
+ * The session knows nothing else of the peer, so the peer may run in another thread: see thread-host.ts.
  */
 import type {
   CallId,
@@ -33,7 +35,7 @@ export interface SessionHost {
    */
   deadlineMs(session: SessionId): number
   /**
-   * Calls `onApplied` after steps that apply a page, until it returns false. It is called at the latest when
+   * Calls `onApplied` after steps that apply committed writes, until it returns false. It is called at the latest when
    * `zxid` is applied.
    */
   awaitApplied(session: SessionListener, zxid: Zxid): void

@@ -2,6 +2,9 @@
  * The reads of one session, `sync` and `reached`. Local reads are the hot path: they copy only the data and
  * create only the caller's promise.
  *
+ * A *quorum round* is the leader's check with a majority that it still leads. `sync` and linearizable reads wait for
+ * one.
+ *
  * Invariants: C5, C6 a session reads after its own earlier writes; C7, C8 a linearizable read sees every write
  * that was acknowledged before it, and never reuses the quorum round of another read.
  */
@@ -100,7 +103,10 @@ export class SessionReads {
     return answered
   }
 
-  /** Runs a query of the state: at once, or after earlier writes, or after a quorum round. */
+  /**
+   * Runs a query of the tree: at once if possible, otherwise after the session's pending writes and, if linearizable, a
+   * quorum round. `name` and `path` are for error messages.
+   */
   ask<T>(
     name: string,
     path: string,
@@ -113,10 +119,10 @@ export class SessionReads {
     if (options?.read !== 'linearizable' && !this.#calls.hasWrites) {
       const answer = query()
       if (!(answer instanceof Promise) || options === undefined) return Promise.resolve(answer)
-      return this.#waitingRead(`${name} ${path}`, path, options, () => answer)
+      return this.#readAfterWaiting(`${name} ${path}`, path, options, () => answer)
     }
     this.#throwIfBusy(`${name} ${path}`, path)
-    return this.#waitingRead(`${name} ${path}`, path, options, query)
+    return this.#readAfterWaiting(`${name} ${path}`, path, options, query)
   }
 
   /** Throws `BUSY` if `maxSessionReads` reads are waiting. */
@@ -129,7 +135,7 @@ export class SessionReads {
   }
 
   /** Runs a query after the session's own writes; a linearizable one also after a quorum round. */
-  #waitingRead<T>(
+  #readAfterWaiting<T>(
     what: string,
     path: string,
     options: ReadOptions | undefined,

@@ -23,7 +23,7 @@ export class SessionWatches {
     number,
     { readonly path: string; readonly watch: SessionWatch<WatchEvent> }
   >()
-  #last = 0
+  #lastNumber = 0
 
   constructor(host: SessionHost, session: SessionId, identities: SessionIdentities) {
     this.#host = host
@@ -31,11 +31,12 @@ export class SessionWatches {
     this.#identities = identities
   }
 
+  /** Starts a watch. Its initial changes are available `now`, or come `later` if the peer is in another thread. */
   begin(path: string, { depth, from, bounds, signal }: CheckedWatch): Watch {
     const first = this.#host.state.beginning(from ?? 'now', path, depth, this.#identities.list)
     const session = this.#session
-    this.#last += 1
-    const number = this.#last
+    this.#lastNumber += 1
+    const number = this.#lastNumber
     const onEnd = (): void => {
       forget?.()
       if (this.#byNumber.delete(number)) {

@@ -28,10 +28,10 @@ interface UnansweredCall {
   readonly resolve: (value: unknown) => void
   readonly reject: (error: CoordinationError) => void
   /** `null` if the call has neither signal nor timeout. */
-  limits: CallLimits | null
+  cancelState: CancelState | null
 }
 
-interface CallLimits {
+interface CancelState {
   /** Removes the listener of the signal and the timer. */
   readonly release: () => void
   /** Set when the caller cancels, to build the error once the core has reported the outcome. */
@@ -105,8 +105,8 @@ export class UnansweredCalls {
   settle(item: Settling): void {
     const unanswered = this.#writes.take(item.call) ?? this.#syncs.take(item.call)
     if (unanswered === undefined) return
-    const { subject, limits, resolve, reject } = unanswered
-    limits?.release()
+    const { subject, cancelState, resolve, reject } = unanswered
+    cancelState?.release()
     switch (item.type) {
       case 'reply':
         resolve(answerTo(subject, item.result, item.zxid))
@@ -122,7 +122,7 @@ export class UnansweredCalls {
         )
         break
       case 'failed': {
-        const cancellation = item.code === 'ABORTED' ? limits?.cancellation : undefined
+        const cancellation = item.code === 'ABORTED' ? cancelState?.cancellation : undefined
         reject(
           cancellation === undefined
             ? failure(subject, item.code, item.outcome, item.detail)
@@ -142,8 +142,8 @@ export class UnansweredCalls {
     const waiting = [...this.#writes, ...this.#syncs]
     this.#writes.clear()
     this.#syncs.clear()
-    for (const { call, subject, limits, reject } of waiting) {
-      limits?.release()
+    for (const { call, subject, cancelState, reject } of waiting) {
+      cancelState?.release()
       const isUnknown = typeof subject !== 'string' && !unsent.has(call)
       reject(errorOf(describe(subject), isUnknown ? 'unknown' : 'not-applied'))
     }
@@ -153,7 +153,7 @@ export class UnansweredCalls {
   /** Removes a cancelled sync. Returns whether it was unanswered. */
   forgetSync(call: CallId): boolean {
     const unanswered = this.#syncs.take(call)
-    unanswered?.limits?.release()
+    unanswered?.cancelState?.release()
     return unanswered !== undefined
   }
 
@@ -164,7 +164,7 @@ export class UnansweredCalls {
     options: Call | undefined,
   ): Promise<T> {
     return new Promise<unknown>((resolve, reject) => {
-      const unanswered = { call, subject, resolve, reject, limits: null }
+      const unanswered = { call, subject, resolve, reject, cancelState: null }
       queue.push(unanswered)
       if (options !== undefined) this.#watchCancellation(unanswered, options)
     }) as Promise<T>
@@ -173,12 +173,13 @@ export class UnansweredCalls {
   /** Informs the core if the caller cancels. */
   #watchCancellation(unanswered: UnansweredCall, options: Call): void {
     const release = onCancelled(options, this.#clock, (cancellation) => {
-      if (unanswered.limits !== null) unanswered.limits.cancellation = cancellation
+      if (unanswered.cancelState !== null) unanswered.cancelState.cancellation = cancellation
       this.#onCancel(unanswered.call)
     })
-    if (release !== undefined) unanswered.limits = { release, cancellation: undefined }
+    if (release !== undefined) unanswered.cancelState = { release, cancellation: undefined }
   }
 
+  /** Runs the queued reads that no longer have an unanswered write before them. */
   #runReads(): void {
     if (this.#reads.length === 0) return
     const oldest = this.#writes.first?.call ?? Infinity

@@ -1,7 +1,7 @@
 /**
  * Delivers a remote session's replies and watch events in the order of their arrival. A server's watch event has only a
  * path, so the znode must be read before the event is delivered. The event reserves its position in the queue, and
- * later arrivals wait behind it (W4).
+ * later arrivals wait behind it. So no reply shows a change before its event (W4).
  */
 import { Fifo, type Zxid } from '@conclave/core/internal'
 
@@ -11,10 +11,10 @@ export interface Position {
 }
 
 export class InOrder {
-  readonly #queue = new Fifo<{ deliver: (() => void) | undefined; readonly isHeld?: boolean }>()
+  readonly #queue = new Fifo<{ deliver: (() => void) | undefined; readonly hasZxid?: boolean }>()
   readonly #lastZxid: () => Zxid
-  /** For each delivery that waits, the last zxid that the session had received when it arrived. */
-  readonly #heldZxids = new Fifo<Zxid>()
+  /** For each delivery that `run()` has queued, the session's last zxid at that time. */
+  readonly #queuedZxids = new Fifo<Zxid>()
 
   constructor(lastZxid: () => Zxid) {
     this.#lastZxid = lastZxid
@@ -22,25 +22,25 @@ export class InOrder {
 
   /** Returns true if a queued delivery shows a state older than this zxid. */
   holdsStateBefore(zxid: number): boolean {
-    return (this.#heldZxids.first ?? Infinity) < zxid
+    return (this.#queuedZxids.first ?? Infinity) < zxid
   }
 
   /** Delivers now, or after all earlier reserved positions have been filled. */
   run(deliver: () => void): void {
     if (this.#queue.size === 0) deliver()
     else {
-      this.#heldZxids.push(this.#lastZxid())
-      this.#queue.push({ deliver, isHeld: true })
+      this.#queuedZxids.push(this.#lastZxid())
+      this.#queue.push({ deliver, hasZxid: true })
     }
   }
 
   /** Reserves a position for a later delivery. */
   hold(): Position {
-    const place: { deliver: (() => void) | undefined } = { deliver: undefined }
-    this.#queue.push(place)
+    const slot: { deliver: (() => void) | undefined } = { deliver: undefined }
+    this.#queue.push(slot)
     return {
       fill: (deliver) => {
-        place.deliver = deliver
+        slot.deliver = deliver
         this.#deliverReady()
       },
     }
@@ -52,7 +52,7 @@ export class InOrder {
       deliver !== undefined;
       deliver = this.#queue.first?.deliver
     ) {
-      if (this.#queue.shift()?.isHeld === true) this.#heldZxids.shift()
+      if (this.#queue.shift()?.hasZxid === true) this.#queuedZxids.shift()
       deliver()
     }
   }

@@ -28,7 +28,7 @@ export class RemoteQuotas {
   async set(path: string, limits: QuotaLimits, call: Call | undefined): Promise<void> {
     const whole = this.#chroot.whole(path)
     const checked = checkQuota(whole, limits)
-    refuseRelated(path, await this.#related(whole, call))
+    refuseRelated(path, await this.#findRelated(whole, call))
     await writeQuota(this.#writes, whole, checked, call)
   }
 
@@ -45,24 +45,29 @@ export class RemoteQuotas {
   }
 
   /** Returns an ancestor or descendant of `path` that has a quota. */
-  async #related(path: string, call: Call | undefined): Promise<string | undefined> {
+  async #findRelated(path: string, call: Call | undefined): Promise<string | undefined> {
     const above = ancestorsOf(path).slice(1)
     const found = await Promise.all(
       above.map((one) => this.#reads.exists(quotaPaths(one).limits, call)),
     )
     const index = found.findIndex((stat) => stat !== undefined)
     if (index >= 0) return above[index]
-    return this.#below(path, path, call)
+    return this.#findBelow(path, path, call)
   }
 
-  async #below(path: string, asked: string, call: Call | undefined): Promise<string | undefined> {
+  /** Searches depth-first from `path` for a descendant of `root` that has a quota. */
+  async #findBelow(
+    path: string,
+    root: string,
+    call: Call | undefined,
+  ): Promise<string | undefined> {
     const at = quotaRoot + path
     if ((await this.#reads.exists(at, call)) === undefined) return undefined
     const names = await this.#reads.children(at, call)
-    if (names.includes(limitsName) && isAncestor(asked, path)) return path
+    if (names.includes(limitsName) && isAncestor(root, path)) return path
     for (const name of names) {
       if (name.startsWith('zookeeper_')) continue
-      const found = await this.#below(`${path}/${name}`, asked, call)
+      const found = await this.#findBelow(`${path}/${name}`, root, call)
       if (found !== undefined) return found
     }
     return undefined

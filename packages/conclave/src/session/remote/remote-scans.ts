@@ -65,26 +65,30 @@ export class RemoteScans {
     return undefined
   }
 
+  /**
+   * Loads a consistent snapshot of the subtree. A temporary watch tells which znodes change during the load, and must
+   * be read again. Servers before ZooKeeper 3.6 refuse that watch, and `OneShotSubtree` takes over.
+   */
   #read(options: SubtreeOptions, call: ReadOptions): Promise<ReadSubtree> {
     const { path, chroot } = options
     const what = `scan ${path}`
     return new Promise((resolve, reject: (error: Error) => void) => {
       let reading: SubtreeReading | undefined
       let oneShots: OneShotSubtree | undefined
-      const over = (): void => {
+      const cleanUp = (): void => {
         release?.()
         reading?.cancel()
         oneShots?.cancel()
         this.#client.watches.remove(watcher)
       }
       const fail = (error: CoordinationError): void => {
-        over()
+        cleanUp()
         reject(error)
       }
       const { order } = this.#calls
       const listener: SubtreeListener = {
         onRead: (subtree, zxid) => {
-          over()
+          cleanUp()
           order.run(() => {
             if (subtree.length > 0) resolve({ subtree, zxid })
             else reject(readRefusal(wireErrors.noNode, what, path))

@@ -1,7 +1,7 @@
 /**
- * One watch of a remote session. A server reports only the path of a change, so each event is completed by a read, and
- * everything after the event waits for that read (W4). If a znode changes faster than it can be read, its last state is
- * reported once; its version shows the number of sets.
+ * One watch of a session on a ZooKeeper server. The server's event has only a path, so the znode is read before the
+ * change is reported. Later replies wait for that read, so that none shows a change before its event (W4). If a znode
+ * changes faster than it can be read, its last state is reported once; its version shows the number of sets.
  *
  * Changes during a disconnection are lost: the watch then reports a `gap`.
  *
@@ -32,6 +32,7 @@ export interface RemoteWatchOptions {
   /** The path without the chroot. */
   readonly path: string
   readonly depth: Depth
+  /** Where the watch starts: with the existing znodes, after a zxid, or now (`undefined`). */
   readonly from: 'initial' | Zxid | undefined
   /**
    * True if the session has made no request and received no change yet. It then has no state that could be stale when
@@ -67,7 +68,7 @@ export class RemoteWatch implements Watcher {
   readonly #dependencies: RemoteWatchDependencies
   readonly #watch: SessionWatch<RemoteChange>
   /** The last zxid that the session had seen when the watch began, or after its last gap. */
-  #seen: Zxid
+  #seenZxid: Zxid
   /** The client's count of lost connections when the watch began. */
   #breakCount: number
   readonly #pending = new Map<string, PendingPath>()
@@ -92,7 +93,7 @@ export class RemoteWatch implements Watcher {
     const { from } = options
     const { lastZxid, breakCount } = dependencies.client
     this.#hasBegun = from !== 'initial'
-    this.#seen = typeof from === 'number' ? from : lastZxid
+    this.#seenZxid = typeof from === 'number' ? from : lastZxid
     this.#breakCount = breakCount
   }
 
@@ -103,30 +104,33 @@ export class RemoteWatch implements Watcher {
     this.#cancelInFlight()
   }
 
+  /** Called once the server has registered the watch. Starts to load the existing znodes, if they are wanted. */
   onArmed(zxid: Zxid | undefined): void {
     const { from, path, depth, maxInitialBytes } = this.#options
     const { client, chroot } = this.#dependencies
     if (from !== 'initial') {
-      this.#onWatchedFrom(zxid ?? (from === undefined ? this.#seen : client.lastZxid))
+      this.#onWatchedFrom(zxid ?? (from === undefined ? this.#seenZxid : client.lastZxid))
       return
     }
     this.#initialLoad = new SubtreeReading(
       client,
       { path, depth, chroot, maxBytes: maxInitialBytes },
       {
-        onRead: (subtree, readAt) => this.#begin(subtree, readAt),
+        onRead: (subtree, readAt) => this.#deliverSnapshot(subtree, readAt),
         onFailed: (error) => this.#dependencies.onRefused(error),
       },
     )
   }
 
+  /** Handles an event. `whole` is the server's path, which includes the chroot. */
   onEvent(event: ZnodeEvent, whole: string, zxid: Zxid | undefined): void {
     const path = this.#dependencies.chroot.own(whole)
     if (path === undefined) return
     if (this.#initialLoad !== undefined) this.#initialLoad.onEvent(event, path)
-    else if (this.#sees(path)) this.#readAndDeliver(event, path, whole, zxid)
+    else if (this.#covers(path)) this.#readAndDeliver(event, path, whole, zxid)
   }
 
+  /** Handles a lost connection: restarts the initial load if it is running, and otherwise reports a gap. */
   onBroken(): void {
     this.#cancelInFlight()
     this.#pending.clear()
@@ -134,10 +138,11 @@ export class RemoteWatch implements Watcher {
       this.#initialLoad.restart()
       return
     }
-    this.#seen = this.#dependencies.client.lastZxid
+    this.#seenZxid = this.#dependencies.client.lastZxid
     this.#dependencies.order.run(() => this.#watch.pushGap('reconnected'))
   }
 
+  /** Ends the watch, or falls back to one-shot watches if the server has no persistent ones. */
   onRefused(why: number | NoAnswer): void {
     const dependencies = this.#dependencies
     if (why !== wireErrors.unimplemented) {
@@ -155,13 +160,13 @@ export class RemoteWatch implements Watcher {
       order,
       { path, depth, chroot, maxBytes: maxInitialBytes },
       {
-        onRead: (subtree, readAt) => this.#begin(subtree, readAt),
+        onRead: (subtree, readAt) => this.#deliverSnapshot(subtree, readAt),
         onFailed: (error) => dependencies.onRefused(error),
       },
       {
-        wantsAll: !this.#hasBegun,
+        wantsSnapshot: !this.#hasBegun,
         maxPending,
-        onArmed: (zxid) => this.#onWatchedFrom(zxid),
+        onWatching: (zxid) => this.#onWatchedFrom(zxid),
         onChange: (change) => this.#watch.push(change),
         onOverflow: () => this.#watch.pushGap('overflow'),
         onBroken: () => this.onBroken(),
@@ -173,24 +178,28 @@ export class RemoteWatch implements Watcher {
   #onWatchedFrom(zxid: Zxid): void {
     const { from, hasSeenNothing } = this.#options
     // After a reconnect the watch was registered late, and may have missed a change that the application waits for.
-    const isPrompt = this.#dependencies.client.breakCount === this.#breakCount
-    if (typeof from !== 'number' && hasSeenNothing && isPrompt) return
-    const reason = from === this.#seen ? 'forgotten' : 'reconnected'
-    if (zxid > this.#seen) this.#watch.pushGap(reason)
+    const isSameConnection = this.#dependencies.client.breakCount === this.#breakCount
+    if (typeof from !== 'number' && hasSeenNothing && isSameConnection) return
+    const reason = from === this.#seenZxid ? 'forgotten' : 'reconnected'
+    if (zxid > this.#seenZxid) this.#watch.pushGap(reason)
   }
 
-  #begin(subtree: Subtree, readAt: Zxid): void {
+  #deliverSnapshot(subtree: Subtree, readAt: Zxid): void {
     this.#initialLoad = undefined
     this.#hasBegun = true
     this.#dependencies.order.run(() => this.#watch.begin(snapshotsOf(subtree, readAt)))
   }
 
-  #sees(path: string): boolean {
+  #covers(path: string): boolean {
     const { depth, path: root } = this.#options
     if (depth !== 'children' || path === root) return true
     return path.length > 1 && parentOf(path) === root
   }
 
+  /**
+   * Reserves the event's position in the delivery order, reads the znode, and then reports the change. With
+   * `maxPending` reads in flight, events are dropped instead, and one gap is reported for them.
+   */
   #readAndDeliver(event: ZnodeEvent, path: string, whole: string, zxid: Zxid | undefined): void {
     const { order, client } = this.#dependencies
     const hadCapacity = this.#hasCapacity
@@ -207,9 +216,9 @@ export class RemoteWatch implements Watcher {
     this.#pending.set(path, pending)
     pending.count += 1
     if (event === 'deleted') pending.deletedCount += 1
-    const place = order.hold()
+    const position = order.hold()
     if (event === 'deleted' && zxid !== undefined) {
-      place.fill(() => this.#deliver(event, path, pending, undefined, zxid))
+      position.fill(() => this.#deliver(event, path, pending, undefined, zxid))
       return
     }
     const request = getRequest(whole)
@@ -217,7 +226,7 @@ export class RemoteWatch implements Watcher {
       onAnswer: ({ error, zxid: readAt, body }) => {
         const reading = error === wireErrors.ok ? request.read(body, readAt) : undefined
         this.#inFlight.delete(call)
-        place.fill(() => {
+        position.fill(() => {
           this.#deliver(event, path, pending, reading, readAt)
           // The server was too busy to answer.
           if (reading === undefined && !isAbsence(error)) this.#watch.pushGap('overflow')
@@ -226,10 +235,10 @@ export class RemoteWatch implements Watcher {
       onNoAnswer: () => {
         this.#inFlight.delete(call)
         // The connection is lost, and that causes a gap.
-        place.fill(() => undefined)
+        position.fill(() => undefined)
       },
     })
-    this.#inFlight.set(call, place)
+    this.#inFlight.set(call, position)
     client.submit(call)
   }
 
@@ -261,9 +270,9 @@ export class RemoteWatch implements Watcher {
   #cancelInFlight(): void {
     const asked = [...this.#inFlight]
     this.#inFlight.clear()
-    for (const [call, place] of asked) {
+    for (const [call, position] of asked) {
       this.#dependencies.client.cancel(call)
-      place.fill(() => undefined)
+      position.fill(() => undefined)
     }
   }
 }

@@ -76,27 +76,27 @@ export class RemoteWrites {
 
   async #create(request: Request<'create'>, call: Call | undefined): Promise<CreatedZnode> {
     refuseSequentialContainer(request)
-    const whole = this.#whole(request)
+    const whole = this.#withChroot(request)
     const created = request.parents
       ? await this.#createWithParents(whole, request, call)
-      : await this.#single(createRequest(whole), request, call)
-    return { path: this.#own(created.path), stat: created.stat }
+      : await this.#sendOrThrow(createRequest(whole), request, call)
+    return { path: this.#withoutChroot(created.path), stat: created.stat }
   }
 
   #set(request: Request<'set'>, call: Call | undefined): Promise<Stat> {
     const { path, data, version } = request
-    return this.#single(setRequest(this.#chroot.whole(path), data, version), request, call)
+    return this.#sendOrThrow(setRequest(this.#chroot.whole(path), data, version), request, call)
   }
 
   #setAcl(request: Request<'set-acl'>, call: Call | undefined): Promise<Stat> {
     const { path, acl, version } = request
-    return this.#single(setAclRequest(this.#chroot.whole(path), acl, version), request, call)
+    return this.#sendOrThrow(setAclRequest(this.#chroot.whole(path), acl, version), request, call)
   }
 
   async #delete(request: Request<'delete'>, call: Call | undefined): Promise<void> {
     const path = this.#chroot.whole(request.path)
     if (request.recursive) await this.#deleteSubtree(path, request, call)
-    else await this.#single(deleteRequest(path, request.version), request, call)
+    else await this.#sendOrThrow(deleteRequest(path, request.version), request, call)
   }
 
   async #commit(
@@ -106,8 +106,8 @@ export class RemoteWrites {
     for (const operation of request.operations) {
       if (operation.type === 'create') refuseSequentialContainer(operation)
     }
-    const whole = request.operations.map((operation) => this.#whole(operation))
-    const outcome = await this.#single(multiRequest(whole), request, call)
+    const whole = request.operations.map((operation) => this.#withChroot(operation))
+    const outcome = await this.#sendOrThrow(multiRequest(whole), request, call)
     if (outcome.type === 'refused') {
       const { index, error } = outcome
       this.#calls.noteRefusal(error)
@@ -115,28 +115,29 @@ export class RemoteWrites {
     }
     const { zxid, results } = outcome
     const own = ({ path, stat }: CreatedZnode): TransactionResult => {
-      return { type: 'create', path: this.#own(path), stat }
+      return { type: 'create', path: this.#withoutChroot(path), stat }
     }
     if (results.every(isComplete)) {
       return { zxid, results: results.map((one) => (one.type === 'create' ? own(one) : one)) }
     }
     const completed = results.map(async (one) =>
-      one.type === 'create' ? own(await this.#created(one, zxid, request, () => call)) : one,
+      one.type === 'create' ? own(await this.#withStat(one, zxid, request, () => call)) : one,
     )
     return { zxid, results: await Promise.all(completed) }
   }
 
-  async #single<T>(
+  /** Sends one request and returns its result. Throws if the server refuses it. */
+  async #sendOrThrow<T>(
     frame: ClientRequest<T>,
     request: TreeRequest,
     call: Call | undefined,
   ): Promise<T> {
-    const reply = await this.#ask(frame, request, call)
+    const reply = await this.#send(frame, request, call)
     if (reply.type === 'done') return reply.value
     throw writeRefusal(reply.error, request, 'path' in request ? request.path : '/')
   }
 
-  #ask<T>(
+  #send<T>(
     frame: ClientRequest<T>,
     request: TreeRequest,
     call: Call | undefined,
@@ -145,6 +146,10 @@ export class RemoteWrites {
     return this.#calls.ask(frame, 'path' in request ? { what, path: request.path } : { what }, call)
   }
 
+  /**
+   * Tries a plain create. If the parent is missing, creates the missing ancestors and the znode in one transaction.
+   * Starts again if another session has created or deleted an ancestor in between. `whole` includes the chroot.
+   */
   async #createWithParents(
     whole: CreateOperation,
     request: Request<'create'>,
@@ -154,7 +159,7 @@ export class RemoteWrites {
     const isRace = (error: number, index: number, last: number): boolean =>
       error === wireErrors.noNode || (error === wireErrors.nodeExists && index < last)
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const reply = await this.#ask(
+      const reply = await this.#send(
         createRequest(whole),
         request,
         remaining.callFor(describeWrite(request)),
@@ -167,14 +172,15 @@ export class RemoteWrites {
       })
       const outcome = await this.#multi([...ancestors, whole], request, remaining)
       if (outcome.type === 'committed') {
-        return this.#created(lastCreated(outcome), outcome.zxid, request, () =>
+        return this.#withStat(lastCreated(outcome), outcome.zxid, request, () =>
           remaining.callFor(describeWrite(request)),
         )
       }
       const { index, error } = outcome
       this.#calls.noteRefusal(error)
       const at = ancestors[index]?.path ?? whole.path
-      if (!isRace(error, index, ancestors.length)) throw writeRefusal(error, request, this.#own(at))
+      if (!isRace(error, index, ancestors.length))
+        throw writeRefusal(error, request, this.#withoutChroot(at))
     }
     throw tooManyConflicts(describeWrite(request), request.path)
   }
@@ -183,14 +189,14 @@ export class RemoteWrites {
    * Returns a created znode with its stat. Some servers do not send the stat, so it is read; if that fails, the
    * known part is returned, because the znode was created in any case.
    */
-  async #created(
+  async #withStat(
     { path, stat }: Creating,
     zxid: Zxid,
     request: TreeRequest,
     callFor: () => Call | undefined,
   ): Promise<CreatedZnode> {
     if (stat !== undefined) return { path, stat }
-    const asked = attempt(() => this.#ask(existsRequest(path), request, callFor()))
+    const asked = attempt(() => this.#send(existsRequest(path), request, callFor()))
     const found = await asked.catch(() => undefined)
     const isSameZnode = found?.type === 'done' && found.value.czxid === zxid
     return { path, stat: isSameZnode ? found.value : statAt(zxid) }
@@ -205,7 +211,7 @@ export class RemoteWrites {
     const ancestors = ancestorsOf(path).slice(1)
     const call = remaining.callFor(describeWrite(request))
     const replies = await Promise.all(
-      ancestors.map((one) => this.#ask(existsRequest(one), request, call)),
+      ancestors.map((one) => this.#send(existsRequest(one), request, call)),
     )
     return ancestors.filter((_path, index) => {
       const reply = replies[index]
@@ -213,6 +219,10 @@ export class RemoteWrites {
     })
   }
 
+  /**
+   * Tries a plain delete. If the znode has children, lists its descendants and deletes all in one transaction. Starts
+   * again if another session has created or deleted a descendant in between.
+   */
   async #deleteSubtree(
     path: string,
     request: Request<'delete'>,
@@ -221,7 +231,7 @@ export class RemoteWrites {
     const remaining = new RemainingTime(call, this.#calls.clock)
     const { version } = request
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const reply = await this.#ask(
+      const reply = await this.#send(
         deleteRequest(path, version),
         request,
         remaining.callFor(describeWrite(request)),
@@ -229,7 +239,7 @@ export class RemoteWrites {
       if (reply.type === 'done') return
       if (reply.error !== wireErrors.notEmpty)
         throw writeRefusal(reply.error, request, request.path)
-      const below = await this.#subtree(path, request, remaining)
+      const below = await this.#listDescendants(path, request, remaining)
       const operations = [...below.reverse(), path].map((one): Operation => {
         return { type: 'delete', path: one, version: one === path ? version : anyVersion }
       })
@@ -239,14 +249,14 @@ export class RemoteWrites {
       const isConflict = error === wireErrors.notEmpty || error === wireErrors.noNode
       const at = operations[index]?.path ?? path
       if (!isConflict || (at === path && error === wireErrors.noNode)) {
-        throw writeRefusal(error, request, this.#own(at))
+        throw writeRefusal(error, request, this.#withoutChroot(at))
       }
     }
     throw tooManyConflicts(describeWrite(request), request.path)
   }
 
   /** Returns all paths below `root`, parents first. */
-  async #subtree(
+  async #listDescendants(
     root: string,
     request: Request<'delete'>,
     remaining: RemainingTime,
@@ -257,13 +267,13 @@ export class RemoteWrites {
       const paths = open.splice(0, listsAtATime)
       const call = remaining.callFor(describeWrite(request))
       const replies = await Promise.all(
-        paths.map((path) => this.#ask(childrenRequest(path), request, call)),
+        paths.map((path) => this.#send(childrenRequest(path), request, call)),
       )
       const below = replies.flatMap((reply, index) => {
         const path = paths[index] as string
         if (reply.type === 'done') return reply.value.map((name) => childPath(path, name))
         if (reply.error === wireErrors.noNode) return []
-        throw readRefusal(reply.error, describeWrite(request), this.#own(path))
+        throw readRefusal(reply.error, describeWrite(request), this.#withoutChroot(path))
       })
       // `push(...below)` could exceed the engine's limit on arguments.
       for (const path of below) {
@@ -279,7 +289,7 @@ export class RemoteWrites {
     request: TreeRequest,
     remaining: RemainingTime,
   ): Promise<MultiOutcome> {
-    return this.#single(
+    return this.#sendOrThrow(
       multiRequest(operations),
       request,
       remaining.callFor(describeWrite(request)),
@@ -287,12 +297,12 @@ export class RemoteWrites {
   }
 
   /** Returns the operation with the chroot in its path. */
-  #whole<Given extends Operation>(operation: Given): Given {
+  #withChroot<Given extends Operation>(operation: Given): Given {
     const path = this.#chroot.whole(operation.path)
     return path === operation.path ? operation : { ...operation, path }
   }
 
-  #own(path: string): string {
+  #withoutChroot(path: string): string {
     return this.#chroot.own(path) ?? path
   }
 }

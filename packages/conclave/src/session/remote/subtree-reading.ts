@@ -56,9 +56,10 @@ export class SubtreeReading {
   /** The znodes that were read; `undefined` while a read is in flight. */
   readonly #found = new Map<string, ReadResult | undefined>()
   #bytes = 0
-  #open: string[] = []
+  /** A stack of the paths that are still to be read. */
+  #toRead: string[] = []
   /** Parents whose children have changed. Their stats are read again after everything else. */
-  readonly #parents = new Set<string>()
+  readonly #staleParents = new Set<string>()
   #inFlight = new Set<ClientCall>()
   #repeatCount = 0
   #isOver = false
@@ -76,7 +77,7 @@ export class SubtreeReading {
   onEvent(event: ZnodeEvent, path: string): void {
     const { path: root, depth } = this.#options
     if (this.#isOver) return
-    if (event !== 'changed' && path !== root) this.#parents.add(parentOf(path))
+    if (event !== 'changed' && path !== root) this.#staleParents.add(parentOf(path))
     if (levelOf(root, path) <= levelsBelow[depth]) {
       if (event === 'deleted') this.#drop(path)
       else this.#visitAgain(path)
@@ -90,8 +91,8 @@ export class SubtreeReading {
     this.#cancelInFlight()
     this.#found.clear()
     this.#bytes = 0
-    this.#open = []
-    this.#parents.clear()
+    this.#toRead = []
+    this.#staleParents.clear()
     this.#visitAgain(this.#options.path)
     this.#advance()
   }
@@ -101,9 +102,10 @@ export class SubtreeReading {
     this.#cancelInFlight()
   }
 
+  /** Queues a read of the path. An earlier result stays until the reply replaces it. */
   #visit(path: string): void {
     this.#found.set(path, this.#found.get(path))
-    this.#open.push(path)
+    this.#toRead.push(path)
   }
 
   #visitAgain(path: string): void {
@@ -120,11 +122,12 @@ export class SubtreeReading {
     }
   }
 
+  /** Sends the next reads, and reports the subtree once none is left. Fails if too many had to be repeated. */
   #advance(): void {
     if (this.#repeatCount > maxRepeats + this.#found.size)
       this.#fail(overrun(this.#options, 'changes faster'))
     else this.#sendReads()
-    if (this.#inFlight.size === 0) this.#askForParents()
+    if (this.#inFlight.size === 0) this.#rereadParents()
     if (this.#isOver || this.#inFlight.size > 0) return
     this.#isOver = true
     const all = [...this.#found].filter((one): one is [string, ReadResult] => one[1] !== undefined)
@@ -133,34 +136,34 @@ export class SubtreeReading {
 
   #sendReads(): void {
     while (!this.#isOver && this.#inFlight.size < maxInFlight) {
-      const path = this.#open.pop()
+      const path = this.#toRead.pop()
       if (path === undefined) return
       // The znode was deleted after it was listed.
       if (!this.#found.has(path)) continue
-      this.#askForData(path)
+      this.#readData(path)
       if (showsChildren(this.#options, path)) {
         const whole = this.#options.chroot.whole(path)
-        this.#ask(childrenRequest(whole), path, (names) => this.#onChildren(path, names))
+        this.#send(childrenRequest(whole), path, (names) => this.#onChildren(path, names))
       }
     }
   }
 
-  #askForParents(): void {
-    for (const path of this.#parents) {
+  #rereadParents(): void {
+    for (const path of this.#staleParents) {
       if (this.#isOver || this.#inFlight.size >= maxInFlight) return
-      this.#parents.delete(path)
+      this.#staleParents.delete(path)
       if (!this.#found.has(path)) continue
       this.#repeatCount += 1
-      this.#askForData(path)
+      this.#readData(path)
     }
   }
 
-  #askForData(path: string): void {
+  #readData(path: string): void {
     const request = getRequest(this.#options.chroot.whole(path))
-    this.#ask(request, path, (reading) => this.#onReading(path, reading))
+    this.#send(request, path, (reading) => this.#onReading(path, reading))
   }
 
-  #ask<T>(request: ClientRequest<T>, path: string, onValue: (value: T) => void): void {
+  #send<T>(request: ClientRequest<T>, path: string, onValue: (value: T) => void): void {
     const call = new ClientCall(request, {
       onAnswer: ({ error, zxid, body }) => {
         const value = error === wireErrors.ok ? request.read(body, zxid) : undefined

@@ -51,7 +51,7 @@ export class ThreadBackend implements PeerBackend {
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
     })
-    this.#host = new ThreadHost(thread, this.#clock, options.limits, () => this.#listen())
+    this.#host = new ThreadHost(thread, this.#clock, options.limits, () => this.#updateChannels())
     thread.listen(
       (message) => this.#onMessage(message),
       () => this.#host.afterTurn(),
@@ -235,7 +235,7 @@ export class ThreadBackend implements PeerBackend {
   }
 
   /** Tells the peer's thread which diagnostics channels have subscribers, if that has changed. */
-  #listen(): void {
+  #updateChannels(): void {
     const channels = wantedChannels()
     if (channels.join() === this.#channels) return
     this.#channels = channels.join()

@@ -57,6 +57,7 @@ export class ThreadHost implements SessionHost {
     if (!this.#isOver) this.#thread.send({ type: 'submit', event })
   }
 
+  /** Returns the end of the session's lease. Read-only sessions have negative ids, and never expire. */
   deadlineMs(session: SessionId): number {
     const { sharedState } = this.#thread
     const deadlineMs =
@@ -64,6 +65,7 @@ export class ThreadHost implements SessionHost {
     return deadlineMs - sleptMs(this.clock, sharedState.wallAheadMs)
   }
 
+  /** Returns what shared memory says about the session, which can be ahead of the messages read so far. */
   unseen(session: SessionId): UnseenEvents {
     return this.#sharedStates.get(session) ?? { lapseCount: 0, hasEnded: false }
   }

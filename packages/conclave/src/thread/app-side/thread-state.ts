@@ -1,7 +1,9 @@
 /**
  * Serves reads in the application's thread, from a cache or by asking the worker that holds the tree. Scans and the
- * initial events of a watch (its *beginning*) arrive as a *series* of parts. ADR 0018 explains how the ordering
- * guarantees C4, C6 and W4 hold.
+ * initial events of a watch (its *beginning*) arrive as a *series* of parts.
+ *
+ * Despite the cache, reads never go back in time (C4), see the session's own writes (C6), and show no change before its
+ * watch event (W4). ADR 0018 explains why.
  */
 import type { Identity, ScannedZnode, Zxid } from '@conclave/core/internal'
 import type { Depth, ReadResult } from '@conclave/core'
@@ -27,7 +29,7 @@ import type {
 /** Sends reads to the peer's thread. */
 export interface StateSource {
   readonly sharedState: SharedPeerState
-  /** Must be called before a read. Returns the zxid of the state that the application sees in this turn. */
+  /** Returns the zxid that the application sees in this turn of the event loop. Must be called before each read. */
   see(): Zxid
   ask(request: WorkerRequest): Promise<unknown>
   askNow(request: UrgentRequest): unknown

@@ -61,11 +61,12 @@ export class WorkerChannel {
   readonly #ending = new AbortController()
   /** Aborts when the thread is ended. */
   readonly ended: AbortSignal = this.#ending.signal
-  readonly #parts: ThreadParts
+  readonly #thread: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
   readonly #pending = new Map<number, OpenRequest>()
-  readonly #reading = new TransientMap<number, Reading>()
+  /** The receivers that wait for a part, by the number of their series. */
+  readonly #partReceivers = new TransientMap<number, Reading>()
   #onMessage: (message: PeerMessage) => void = () => undefined
   #afterTurn: () => void = () => undefined
   #lastNumber = 0
@@ -73,7 +74,7 @@ export class WorkerChannel {
   #isOverdue = false
   readonly #inbox: Mail[] = []
   /** Number of messages that were read from the first mail. */
-  #taken = 0
+  #nextIndex = 0
   #isScheduled = false
   /** Number of mails that were read completely, modulo 2 ** 32. */
   #mailCount = 0
@@ -85,7 +86,7 @@ export class WorkerChannel {
 
   constructor(parts: ThreadParts) {
     const { port, sharedState, clock } = parts
-    this.#parts = parts
+    this.#thread = parts
     this.sharedState = sharedState
     this.#clock = clock
     this.#outbox = new Outbox(
@@ -96,14 +97,16 @@ export class WorkerChannel {
     )
     port.on('message', (packet: Packet) => {
       this.#inbox.push(unpackMail(packet))
-      if (!this.#isScheduled) this.#takeTurn()
+      if (!this.#isScheduled) this.#readMail()
     })
   }
 
   /**
-   * Must be called before a read. Returns the zxid of the state that the application sees in this turn of its
-   * event loop. The peer may already have applied more. But while mail with older answers is still unread, the
-   * application must not see more, or later reads would go back in time (C6).
+   * Returns the zxid of the state that the application sees, which stays fixed (*pinned*) for this turn of its event
+   * loop. Must be called before a read.
+   *
+   * That is the peer's last applied zxid only if all mail has been read. Example: if the peer is at zxid 12 and an
+   * unread mail has a reply from zxid 10, returning 12 would make that reply go back in time (C6).
    */
   see(): Zxid {
     if (this.#pinned !== undefined) return this.#pinned
@@ -154,7 +157,7 @@ export class WorkerChannel {
     const askedMs = this.#clock.nowMs()
     for (;;) {
       const { answerCount } = this.sharedState
-      const received = receiveMessageOnPort(this.#parts.urgentPort) as
+      const received = receiveMessageOnPort(this.#thread.urgentPort) as
         | { readonly message: UrgentAnswer }
         | undefined
       if (received !== undefined) this.#isOverdue = false
@@ -204,11 +207,12 @@ export class WorkerChannel {
     }
   }
 
+  /** Starts a series, and passes each part to `reading` as it arrives. `continue()` requests the next part. */
   follow(request: SeriesRequest, reading: Reading): FollowedSeries {
     const series = (this.#lastNumber += 1)
     let isOver = false
     const wait = (): void => {
-      if (this.#finalError === undefined) this.#reading.set(series, ownReading)
+      if (this.#finalError === undefined) this.#partReceivers.set(series, ownReading)
       else this.#clock.soon(() => reading.reject(this.#finalError as Error))
     }
     const ownReading: Reading = {
@@ -228,7 +232,7 @@ export class WorkerChannel {
       end: () => {
         if (!isOver) this.send({ type: 'end', series })
         isOver = true
-        this.#reading.delete(series)
+        this.#partReceivers.delete(series)
       },
     }
   }
@@ -243,30 +247,30 @@ export class WorkerChannel {
         reject(error)
       }
       this.#pending.clear()
-      for (const { reject } of this.#reading.values()) reject(error)
-      this.#reading.clear()
-      this.#parts.port.close()
-      this.#parts.urgentPort.close()
+      for (const { reject } of this.#partReceivers.values()) reject(error)
+      this.#partReceivers.clear()
+      this.#thread.port.close()
+      this.#thread.urgentPort.close()
     }
-    await this.#parts.worker.terminate()
+    await this.#thread.worker.terminate()
   }
 
   /**
    * Reads at most one mail, or a part of it, per turn. So all reads of a turn see the same state, and a watch
    * that begins in this turn does not report changes that could already be read.
    */
-  #takeTurn(): void {
+  #readMail(): void {
     const [mail] = this.#inbox
     if (mail === undefined) return
     this.#pin(mail.at)
     const endMs = this.#clock.nowMs() + maxTurnMs
     do {
-      const count = Math.min(messagesPerClockCheck, mail.messages.length - this.#taken)
-      for (let taken = 0; taken < count; taken += 1) this.#takeOne(mail)
-    } while (this.#taken < mail.messages.length && this.#clock.nowMs() < endMs)
-    if (this.#taken === mail.messages.length) {
+      const count = Math.min(messagesPerClockCheck, mail.messages.length - this.#nextIndex)
+      for (let taken = 0; taken < count; taken += 1) this.#dispatchNext(mail)
+    } while (this.#nextIndex < mail.messages.length && this.#clock.nowMs() < endMs)
+    if (this.#nextIndex === mail.messages.length) {
       this.#inbox.shift()
-      this.#taken = 0
+      this.#nextIndex = 0
       this.#mailCount = (this.#mailCount + 1) | 0
     }
     if (this.#inbox.length > 0) this.#schedule()
@@ -277,7 +281,7 @@ export class WorkerChannel {
     this.#isScheduled = true
     this.#clock.soon(() => {
       this.#isScheduled = false
-      this.#takeTurn()
+      this.#readMail()
     })
   }
 
@@ -293,16 +297,16 @@ export class WorkerChannel {
     this.#pinned = undefined
   }
 
-  #takeOne({ messages }: Mail): void {
-    const message = messages[this.#taken]
+  #dispatchNext({ messages }: Mail): void {
+    const message = messages[this.#nextIndex]
     if (message === undefined) return
-    this.#taken += 1
+    this.#nextIndex += 1
     switch (message.type) {
       case 'reply':
         return this.#settle(message.number, message.reply)
       case 'part': {
-        const reading = this.#reading.get(message.series)
-        this.#reading.delete(message.series)
+        const reading = this.#partReceivers.get(message.series)
+        this.#partReceivers.delete(message.series)
         if (message.error === undefined) reading?.resolve(message)
         else reading?.reject(unpackError(message.error))
         return

@@ -15,7 +15,9 @@ import type { ReadType } from '../../session/local/applied-state.ts'
 import type { ToPeer } from './messages.ts'
 import { PacketReader, PacketWriter, type Packet } from './packet.ts'
 
+/** The first number of a message. `beginning` asks for the initial changes of a watch. */
 const tags = { cloned: 0, write: 1, watchAdded: 2, watchRemoved: 3, beginning: 4, read: 5 } as const
+/** The first number of a write request. */
 const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
 const depths: readonly Depth[] = ['node', 'children', 'subtree']
 const reads: readonly ReadType[] = ['get', 'find', 'exists', 'children']
@@ -143,7 +145,7 @@ function writeRequest(request: WriteRequest | Operation): void {
   }
 }
 
-/** An operation of a transaction has neither `parents` nor `recursive`. */
+/** Decodes a write. `isOperation` is true inside a transaction, where `parents` and `recursive` are not encoded. */
 function readRequest(reader: PacketReader, isOperation: boolean): WriteRequest | Operation {
   switch (reader.number()) {
     case kinds.set:

@@ -71,7 +71,9 @@ export class SharedPeerState {
     storeMs(this.#longs, long.appSeen, nowMs)
   }
 
-  /** The wall clock minus the monotonic clock, in the peer's last step. */
+  /**
+   * The wall clock minus the monotonic clock, as the peer last saw it. A jump reveals that the machine was suspended.
+   */
   get wallAheadMs(): number {
     return loadMs(this.#longs, long.wallAhead)
   }
@@ -94,7 +96,7 @@ export class SharedPeerState {
     return Atomics.load(this.#words, word.mail)
   }
 
-  /** Must be called before the mail is sent. */
+  /** Counts a batch of messages. Must be called before the batch is sent. */
   noteMail(): void {
     Atomics.add(this.#words, word.mail, 1)
   }
@@ -105,7 +107,7 @@ export class SharedPeerState {
     Atomics.notify(this.#words, word.answers)
   }
 
-  /** Number of answered urgent requests. */
+  /** The number of synchronous requests that the peer's thread has answered. */
   get answerCount(): number {
     return Atomics.load(this.#words, word.answers)
   }

@@ -1,6 +1,7 @@
 /**
- * The worker's side of the application's sessions. Passes their requests to the driver, and the driver's deliveries
- * (replies and watch events) to the application's thread.
+ * Connects the application's sessions to a peer that runs in a worker thread. This code runs in the worker, where those
+ * sessions are called *guests*. It passes their requests to the driver (the peer's main loop, which handles events in
+ * batches called *steps*), and replies and watch events back to the application's thread.
  *
  * An application whose event loop is blocked reads no messages. The session limits bound its pending calls, and this
  * file bounds its watch events: if too many are unread, further ones are dropped, and each affected watch gets one
@@ -32,6 +33,7 @@ const refreshMs = 50
 
 interface Guest {
   readonly sharedState: SharedSessionState
+  /** True if the session's lease had run out at the last check. */
   isLate: boolean
   /** Watches that have missed changes. */
   readonly overflowed: Set<number>
@@ -42,7 +44,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #outbox: Outbox<ToApplication>
   readonly #keepsStalled: boolean
   readonly #guests = new Map<SessionId, Guest>()
-  readonly #names = new CallNames()
+  readonly #callIds = new CallNames()
   #driver: Driver | undefined
   #nextPollMs = 0
   /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the shared state. */
@@ -78,11 +80,11 @@ export class ApplicationSessions implements GuestSessions {
     const driver = this.#driver
     if (driver === undefined) return
     if (event.type === 'call-aborted') {
-      const call = this.#names.hereOf(event.call)
+      const call = this.#callIds.hereOf(event.call)
       if (call !== undefined) driver.submit({ ...event, call })
     } else if ('call' in event) {
       const call = driver.nextCall()
-      this.#names.add(event.call, call)
+      this.#callIds.add(event.call, call)
       // This thread owns the event, so mutate it. V8 reads a copy made by spread more slowly.
       driver.submit(Object.assign(event, { call }))
     } else {
@@ -101,6 +103,7 @@ export class ApplicationSessions implements GuestSessions {
     this.#sendApplied()
   }
 
+  /** Returns when the application last counted as alive. */
   aliveMs(nowMs: number): number {
     return this.#keepsStalled ? nowMs : Math.min(nowMs, this.#sharedState.appSeenMs)
   }
@@ -109,8 +112,9 @@ export class ApplicationSessions implements GuestSessions {
     return Math.max(0, nowMs - this.#sharedState.appSeenMs - pulseMs)
   }
 
+  /** Forwards a granted session. Like `onFailed` and `deliver`, returns false if it is not the application's. */
   onOpened(effect: Effect & { readonly type: 'open-session' }): boolean {
-    const call = this.#names.take(effect.call)
+    const call = this.#callIds.take(effect.call)
     if (call === undefined) return false
     const { sharedState } = this.#add(effect.session, this.#deadlineOf(effect.session))
     this.#outbox.add({
@@ -122,7 +126,7 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   onFailed(effect: Effect & { readonly type: 'fail-session' }): boolean {
-    const call = this.#names.take(effect.call)
+    const call = this.#callIds.take(effect.call)
     if (call === undefined) return false
     this.#outbox.add({ type: 'session-failed', effect: { ...effect, call } })
     return true
@@ -145,14 +149,16 @@ export class ApplicationSessions implements GuestSessions {
     const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs
     this.#isFull = this.#unreadBytes > this.#maxUnreadBytes
     const isDue = nowMs >= this.#nextPollMs || hasSlept
-    if (isDue) this.#poll(nowMs)
+    if (isDue) this.#publishDeadlines(nowMs)
     // Write the clock offset after the deadlines. A suspension of the machine moves them earlier, and the application
     // must not combine the old deadlines with the new offset.
     this.#sharedState.wallAheadMs = aheadMs
     if (isDue && this.#unreadBytes < this.#maxUnreadBytes / 2) this.tellAllGaps()
   }
 
+  /** Runs after a step's deliveries: sends them, and publishes the applied zxid in shared memory. */
   onDelivered(replica: Replica): void {
+    // A new tree, as after a snapshot, invalidates the application's whole read cache.
     if (replica !== this.#replica) {
       this.#replica = replica
       replica.tree.onChange = (path) => this.#sharedState.noteChange(path)
@@ -172,7 +178,7 @@ export class ApplicationSessions implements GuestSessions {
   onGone(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
     const names = new Set<CallId>()
     for (const call of unsent) {
-      const name = this.#names.take(call)
+      const name = this.#callIds.take(call)
       if (name !== undefined) names.add(name)
     }
     this.tellAllGaps()
@@ -186,16 +192,17 @@ export class ApplicationSessions implements GuestSessions {
     for (const [to, guest] of this.#guests) this.#sendGaps(to, guest)
   }
 
+  /** Forwards replies and watch events. Pending gaps go before a reply, which may show the dropped changes. */
   #deliverAll(guest: Guest, to: SessionId, items: readonly Delivery[]): void {
     const sent: Delivery[] = []
     for (const item of items) {
       if (item.type === 'watch-event') {
-        if (this.#fits(guest, item.watch, costOf(item.event))) sent.push(item)
+        if (this.#admitEvent(guest, item.watch, costOf(item.event))) sent.push(item)
       } else if ('call' in item) {
-        const call = this.#names.take(item.call)
+        const call = this.#callIds.take(item.call)
         if (call === undefined) continue
         if (guest.overflowed.size > 0) sent.push(...takeGaps(guest))
-        sent.push(renamed(item, call))
+        sent.push(withCallId(item, call))
       } else {
         if (item.type === 'ended') sent.push(...takeGaps(guest))
         sent.push(item)
@@ -225,7 +232,8 @@ export class ApplicationSessions implements GuestSessions {
     return this.#driver?.deadlineMs(session) ?? -Infinity
   }
 
-  #poll(nowMs: number): void {
+  /** Copies each session's lease deadline to shared memory, and tells the application if one has just passed. */
+  #publishDeadlines(nowMs: number): void {
     let nextMs = nowMs + refreshMs
     let hasLapsed = false
     for (const [session, guest] of this.#guests) {
@@ -244,7 +252,7 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   /** Returns true if the application can receive this change. Otherwise its watch will get a gap. */
-  #fits(guest: Guest, watch: number, bytes: number): boolean {
+  #admitEvent(guest: Guest, watch: number, bytes: number): boolean {
     if (guest.overflowed.has(watch) || this.#isFull) {
       guest.overflowed.add(watch)
       this.#hasOverflowed = true
@@ -269,7 +277,7 @@ export class ApplicationSessions implements GuestSessions {
   }
 }
 
-function renamed(item: Extract<Delivery, { readonly call: CallId }>, call: CallId): Delivery {
+function withCallId(item: Extract<Delivery, { readonly call: CallId }>, call: CallId): Delivery {
   if (item.type !== 'reply') return { ...item, call }
   return { type: 'reply', call, zxid: item.zxid, result: item.result }
 }

@@ -1,6 +1,7 @@
 /**
- * Maps the application's ids of unanswered calls to the driver's ids, and back. Both increase with every
- * call, mostly by one, so a run of consecutive calls needs only one entry.
+ * Translates the ids of unanswered calls between two threads. The application's thread numbers its calls, and the
+ * driver (the peer's main loop in the worker) gives each a number of its own. Both mostly increase by one, so a run of
+ * consecutive calls needs only one entry: 5→12, 6→13, 7→14 is `{ application: 5, driver: 12, count: 3 }`.
  */
 import type { CallId } from '@conclave/core/internal'
 
@@ -45,6 +46,7 @@ export class CallNames {
     return run.application + (driver - run.driver)
   }
 
+  /** Finds the run that contains the id, by binary search. */
   #find(side: 'application' | 'driver', call: CallId): Run | undefined {
     let low = 0
     let high = this.#runs.length

@@ -49,9 +49,10 @@ export interface ProgramData {
   readonly wallAheadMs: number
 }
 
+/** Handles the messages of the application's thread, once the peer is open. */
 class PeerService {
   readonly #started: StartedPeer
-  readonly #guests: ApplicationSessions
+  readonly #sessions: ApplicationSessions
   readonly #series: SeriesTable
   readonly #backups: BackupTable
   readonly #sharedState: SharedPeerState
@@ -72,7 +73,7 @@ class PeerService {
     },
   ) {
     this.#started = started
-    this.#guests = guests
+    this.#sessions = guests
     this.#backups = new BackupTable(started.peer)
     this.#sharedState = dependencies.sharedState
     this.#urgentPort = dependencies.urgentPort
@@ -84,9 +85,9 @@ class PeerService {
   onMessage(message: Exclude<ToPeer, { readonly type: 'discovered' }>): void {
     switch (message.type) {
       case 'submit':
-        return this.#guests.submit(message.event)
+        return this.#sessions.submit(message.event)
       case 'ask':
-        this.#guests.tellAllGaps()
+        this.#sessions.tellAllGaps()
         void this.#answer(message.number, message.request)
         return
       case 'cancel':
@@ -95,7 +96,7 @@ class PeerService {
       case 'ask-now':
         return this.#answerNow(message.number, message.request)
       case 'begin':
-        this.#guests.tellAllGaps()
+        this.#sessions.tellAllGaps()
         return this.#series.begin(message.series, message.request)
       case 'continue':
         return this.#series.continue(message.series)
@@ -104,10 +105,11 @@ class PeerService {
       case 'listen':
         return this.#diagnostics.listen(message.channels)
       case 'await-applied':
-        return this.#guests.awaitApplied(message.zxid)
+        return this.#sessions.awaitApplied(message.zxid)
     }
   }
 
+  /** Answers a synchronous request, and wakes the application's thread, which blocks until then. */
   #answerNow(number: number, request: UrgentRequest): void {
     const answer: UrgentAnswer = { number, reply: this.#replyNow(request) }
     this.#urgentPort.postMessage(answer)
@@ -117,7 +119,8 @@ class PeerService {
   async #answer(number: number, request: WorkerRequest): Promise<void> {
     let reply: Reply
     try {
-      const value = request.type === 'read' ? this.#read(request) : this.#begin(number, request)
+      const value =
+        request.type === 'read' ? this.#read(request) : this.#startRequest(number, request)
       reply = { value: value instanceof Promise ? await value : value }
     } catch (error) {
       reply = { error: packError(error) }
@@ -126,7 +129,7 @@ class PeerService {
     this.#outbox.add({ type: 'reply', number, reply })
   }
 
-  #begin(
+  #startRequest(
     number: number,
     request: Exclude<WorkerRequest, { readonly type: 'read' }>,
   ): Promise<unknown> {
@@ -230,6 +233,7 @@ function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
   return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null }
 }
 
+/** Opens the peer, sends `opened` or `refused`, serves requests, and sends `closed` at the end. */
 async function serve(data: ProgramData): Promise<void> {
   const { port, urgentPort, memory, options, channels } = data
   alignClock(data.wallAheadMs)
@@ -280,6 +284,7 @@ async function serve(data: ProgramData): Promise<void> {
   send({ type: 'closed', reply, status: peer.status() })
 }
 
+// A `reader` thread runs no peer. A `spare` thread is started ahead of need, and reports when it has loaded.
 const job = workerData as ThreadJob
 if (job === 'reader') serveReader(parentPort as MessagePort)
 else parentPort?.once('message', (data: ProgramData) => void serve(data))

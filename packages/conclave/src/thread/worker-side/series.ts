@@ -1,6 +1,7 @@
 /**
- * Runs scans and the first reads of watches in the peer's thread. The application fetches the results in
- * parts, so that a million znodes neither block an event loop nor need the memory for one large message.
+ * Streams large results from the peer's thread to the application's: scans, and the initial changes of a watch (its
+ * *beginning*). Such a stream is a *series*. The application fetches it in parts, so that a million znodes neither
+ * block an event loop nor need the memory for one large message.
  */
 import { mayRead, TransientMap } from '@conclave/core/internal'
 import type { Change } from '@conclave/core'
