@@ -1,6 +1,9 @@
 /**
  * Encodes and decodes *announcements*, in which peers describe themselves to each other during discovery. Trailing
  * fields from later versions are ignored.
+ *
+ * An announcement is a MessagePack array; the type `Announcement` documents its fields. Fields were appended over time,
+ * so the trailing groups are optional.
  */
 import {
   addressFields,
@@ -41,6 +44,7 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   )
 }
 
+/** Returns the optional trailing fields, which older versions do not send. */
 function laterFields({
   name,
   sightings,
@@ -54,6 +58,7 @@ function laterFields({
   return healing === undefined ? fields : [...fields, healingFields(healing)]
 }
 
+/** Returns the fields with which peers agree on the automatic recovery ("healing") of a lost ensemble. */
 function healingFields(one: HealingClaims): unknown[] {
   const restart = [one.view, one.holdMs, one.hasAgreed]
   const later =

@@ -3,6 +3,9 @@
  * tuples, packed by msgpackr. Pages and snapshot chunks have frames of their own, whose bytes are sent as
  * they are: a page is packed only once.
  *
+ * Peers are linked by two connections, or *lanes*: `liveness` for heartbeats and votes, and `data` for replication. A
+ * *page* is a batch of txns that the leader has already encoded.
+ *
  * Every frame of the liveness lane also says how many bytes its sender has sent and received on the data
  * connection, so that each side can detect lost bytes.
  *
@@ -75,6 +78,7 @@ export class Codec {
     const batch = new Batch((tuples) => {
       pieces.push(this.#pack('control', tuples, this.#limits.maxControlBytes))
     })
+    // Older peers know neither the successor in `goodbye` (added in version 2) nor `leader-ack` (added in version 5).
     for (const message of messages) {
       if (message.type === 'proposal' || message.type === 'snap-chunk') {
         batch.flush()
@@ -161,7 +165,7 @@ export class Codec {
   }
 }
 
-/** Collects tuples until they fill a frame. */
+/** Collects tuples until they fill a frame. A weight is an estimate of the encoded size, in bytes. */
 class Batch {
   readonly #write: (tuples: unknown[]) => void
   #tuples: unknown[] = []
@@ -198,6 +202,10 @@ class Batch {
     this.#weight += weight
   }
 
+  /**
+   * Adds a message with a list of requests, split into messages of about `batchBytes`. A request can share data with
+   * the one before it, so the first request of each message is weighed on its own.
+   */
   #addList<T>(
     message: TupleMessage,
     list: readonly T[],

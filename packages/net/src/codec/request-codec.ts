@@ -49,7 +49,7 @@ const { maxTextLength } = forwardingBounds
  * Maximum number of operations in a transaction, and of entries in an ACL. The frame limits the fields of
  * all together.
  */
-const maxListed = 131_072
+const maxItemCount = 131_072
 const none: readonly never[] = []
 const passwordBytes = 16
 const surrogate = /\p{Surrogate}/u
@@ -68,8 +68,8 @@ export function weighForwarded(
   { identities, request }: ForwardedRequest,
   before: ForwardedRequest | undefined,
 ): number {
-  const isShown = identities === before?.identities
-  return weighRequest(request) + (isShown ? 0 : weighIdentities(identities))
+  const sharesIdentities = identities === before?.identities
+  return weighRequest(request) + (sharesIdentities ? 0 : weighIdentities(identities))
 }
 
 function weighIdentities(identities: readonly Identity[]): number {
@@ -104,14 +104,14 @@ function weighOperation(
  * long. So each list is written once, and the requests refer to it by its index.
  */
 export function writeForwardedRequests(requests: readonly ForwardedRequest[]): unknown[] {
-  const places = new Map<readonly Identity[], number>()
+  const listIndexes = new Map<readonly Identity[], number>()
   const tuples = requests.map(({ session, requestId, hostedSince, identities, request }) => {
     const shown = identities.length === 0 ? none : identities
-    let place = places.get(shown)
-    if (place === undefined) places.set(shown, (place = places.size))
-    return [session, requestId, hostedSince, place, writeRequest(request)]
+    let listIndex = listIndexes.get(shown)
+    if (listIndex === undefined) listIndexes.set(shown, (listIndex = listIndexes.size))
+    return [session, requestId, hostedSince, listIndex, writeRequest(request)]
   })
-  const lists = [...places.keys()].map((list) => list.map(({ scheme, id }) => [scheme, id]))
+  const lists = [...listIndexes.keys()].map((list) => list.map(({ scheme, id }) => [scheme, id]))
   return [lists, tuples]
 }
 
@@ -191,10 +191,10 @@ function writeRequest(request: WriteRequest): unknown[] {
 }
 
 function writeOperations(operations: readonly Operation[]): unknown[][] {
-  if (operations.length > maxListed) {
+  if (operations.length > maxItemCount) {
     throw new ProtocolError(
       'MESSAGE_TOO_LONG',
-      `a transaction of ${String(operations.length)} operations exceeds ${String(maxListed)}`,
+      `a transaction of ${String(operations.length)} operations exceeds ${String(maxItemCount)}`,
     )
   }
   return operations.map(writeOperation)
@@ -278,7 +278,7 @@ function readRequestOf(kind: Kind, tuple: Tuple): WriteRequest {
     case 'transaction':
       return {
         type: 'transaction',
-        operations: tuple.list('operations', maxListed).map(readOperation),
+        operations: tuple.list('operations', maxItemCount).map(readOperation),
       }
     case 'set-acl':
       return readSetAcl(tuple)
@@ -331,7 +331,7 @@ function readCreate(tuple: Tuple): CreateOperation {
     data: tuple.bytesOrNull('data'),
     mode: readMode(tuple),
     sequential: tuple.boolean('sequential'),
-    acl: tuple.listOrNull('acl', maxListed)?.map(readEntry) ?? null,
+    acl: tuple.listOrNull('acl', maxItemCount)?.map(readEntry) ?? null,
   }
 }
 
@@ -358,7 +358,7 @@ function readSetAcl(tuple: Tuple): SetAclOperation {
   return {
     type: 'set-acl',
     path: readPath(tuple),
-    acl: tuple.list('acl', maxListed).map(readEntry),
+    acl: tuple.list('acl', maxItemCount).map(readEntry),
     version: readVersion(tuple),
   }
 }

@@ -42,6 +42,7 @@ export const protocolVersions: VersionRange = { min: 1, max: 5 }
 export interface HandshakeSelf {
   readonly identity: Identity
   readonly versions: VersionRange
+  /** A random id of this run of the peer, by which others detect a restart. */
   readonly boot: string
   /** Empty if there is no secret. Then the proofs prove nothing, and only loopback protects the port. */
   readonly secret: Uint8Array
@@ -114,6 +115,7 @@ export class DiallerHandshake {
     return { type: 'done', frame: null, remote: this.#challenge.remote }
   }
 
+  /** Checks the acceptor's certificate, version and identity, and answers with our proof. */
   #onChallenge(body: Uint8Array): HandshakeStep {
     const hello = decodeHello(body)
     if (hello === null) return this.#refuse('NOT_A_PEER')
@@ -150,6 +152,7 @@ export class DiallerHandshake {
 /** The side that accepts a connection, which may come from a stranger. */
 export class AcceptorHandshake {
   readonly #self: HandshakeSelf
+  /** Returns true for a peer whose address we know, and which we can therefore dial. */
   readonly #isListed: (peer: PeerId) => boolean
   /** Set by the hello. Then only a proof is accepted. */
   #greeting: {
@@ -190,6 +193,10 @@ export class AcceptorHandshake {
     return this.#refuse(code, this.#greeting?.remote.hello ?? null)
   }
 
+  /**
+   * Checks the dialler's certificate, version and identity, and answers with a challenge. A probe only asks for our
+   * state, for discovery, so its identity is not checked.
+   */
   #onHello(body: Uint8Array): HandshakeStep {
     const hello = decodeHello(body)
     if (hello === null) return this.#refuse('NOT_A_PEER', null)
@@ -224,7 +231,8 @@ export class AcceptorHandshake {
     const isKnock = hello.purpose === 'knock'
     if (this.#isListed(hello.from)) {
       // The larger id dials; the smaller may only *knock* (ask to be dialled). So a pair never makes two links at once.
-      if (hello.from > identity.id === isKnock) return this.#refuse('NOT_A_PEER', hello)
+      const shouldDial = hello.from > identity.id
+      if (shouldDial === isKnock) return this.#refuse('NOT_A_PEER', hello)
     } else if (isKnock) {
       // A guest: we do not know its address, so it must dial, even with a smaller id.
       return this.#refuse('STRANGER', hello)

@@ -1,6 +1,6 @@
 /**
- * One end of a link in memory, with a queue of incoming data per lane. The bytes pass through the same
- * splitter and codec as those of a socket.
+ * One end of an in-memory link between two peers. A link has two FIFO *lanes*, one for heartbeats and one for data, and
+ * each end queues the incoming bytes per lane. The bytes pass through the same splitter and codec as those of a socket.
  */
 import { laneOf, isBytes, type Message, type PeerId } from '@conclave/core/internal'
 import type { Codec } from '../codec/codec.ts'
@@ -34,6 +34,7 @@ function sizeOf(arrival: Arrival): number {
 /** One end of a link, with its queues of incoming data. */
 export class MemoryLinkEnd {
   readonly remote: RemoteHello
+  /** True once the transport's listener has been told of this link. Nothing is sent before. */
   announced = false
   readonly #options: MemoryLinkEndOptions
   readonly #arrivals: Readonly<Record<Lane, Arrival[]>> = { liveness: [], data: [] }

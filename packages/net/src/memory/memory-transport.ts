@@ -73,6 +73,7 @@ export interface NetworkOfTransports {
 /** The transport of a peer in a `MemoryNetwork`. */
 export class MemoryTransport implements Transport {
   readonly port: number
+  /** This transport's address in the network: its server id, or its port if it uses discovery. */
   readonly place: number
   readonly #discovery: MemoryTransportOptions['discovery']
   readonly #clock: Clock
@@ -158,6 +159,10 @@ export class MemoryTransport implements Transport {
     this.#network.attemptLinks()
   }
 
+  /**
+   * Exchanges announcements (descriptions of each peer's state) with the peer at `address`. As over TCP, a probe across
+   * a partition times out, and a probe of an unused port fails at once, with `isVacant`.
+   */
   probe(address: MemberAddress): Promise<ProbeResult> {
     const own = this.#announcement()
     const failure = `${formatAddress(address)} cannot be reached`
@@ -224,6 +229,7 @@ export class MemoryTransport implements Transport {
       other.#listed.some(({ id }) => id === peer),
     )
     let ours: HandshakeStep = { type: 'continue', frame: dialler.open() }
+    // Pass frames back and forth until both sides are done. A refusal is delivered too, so that both sides report it.
     for (;;) {
       if (ours.type === 'done') break
       if (ours.type === 'refused') this.refused(ours.facts)

@@ -4,6 +4,10 @@
  * its sender has sent and received there. Bytes are lost if they do not arrive within the silent-peer
  * deadline, and no others arrive either.
  *
+ * A link between two peers has one connection for data and one for heartbeats. For example, if heartbeats say "5,000
+ * sent" while our received count stays at 4,000 for the whole deadline (`silentPeerMs`), inbound bytes are lost.
+ * Outbound bytes are checked in the same way, against the other side's received count.
+ *
  * This code counts ticks, not time. After our own event loop was blocked there is one tick and not many,
  * so that our own pause is not mistaken for a fault of the network.
  */
@@ -16,16 +20,17 @@ export const ticksPerDeadline = 8
 
 export class DataWatch {
   /** The bytes that the other side says it has sent, and those that we had received at the last tick. */
-  #claimed = 0
-  #received = 0
+  #theirSent = 0
+  #lastOurReceived = 0
   /** Consecutive ticks with missing bytes and without new ones. */
   #missingTicks = 0
   /** The bytes that the other side says it has received, and whether it said so since the last tick. */
-  #reported = 0
-  #fresh = false
+  #theirReceived = 0
+  #hasNewReport = false
   /** The other side's received count and our sent count, at the last tick with a report. */
-  #lastReported = 0
-  #sent = 0
+  #lastTheirReceived = 0
+  #lastOurSent = 0
+  /** Consecutive ticks with a report in which the other side has received none of our outstanding bytes. */
   #undeliveredTicks = 0
 
   /** Takes the byte counts of a heartbeat. Throws if they are impossible. */
@@ -36,9 +41,9 @@ export class DataWatch {
         `${theirs.received} bytes are said to have arrived, but only ${sentByUs} were sent`,
       )
     }
-    this.#claimed = Math.max(this.#claimed, theirs.sent)
-    this.#reported = Math.max(this.#reported, theirs.received)
-    this.#fresh = true
+    this.#theirSent = Math.max(this.#theirSent, theirs.sent)
+    this.#theirReceived = Math.max(this.#theirReceived, theirs.received)
+    this.#hasNewReport = true
   }
 
   /**
@@ -46,18 +51,18 @@ export class DataWatch {
    * so its count of sent bytes never lies inside one.
    */
   checkLength({ start, end }: FrameSpan): void {
-    if (this.#claimed <= start || this.#claimed >= end) return
+    if (this.#theirSent <= start || this.#theirSent >= end) return
     throw new ProtocolError(
       'FRAME_CORRUPT',
       `a frame of the data connection claims ${end - start} bytes, but its sender has begun ` +
-        `another within ${this.#claimed - start}: it was corrupted in transit; check the network, ` +
+        `another within ${this.#theirSent - start}: it was corrupted in transit; check the network, ` +
         'or use TLS',
     )
   }
 
   /** Returns true if no bytes are known to be in flight, in either direction. */
   hasAllArrived(ours: DataCount): boolean {
-    return this.#claimed <= ours.received && this.#reported >= ours.sent
+    return this.#theirSent <= ours.received && this.#theirReceived >= ours.sent
   }
 
   /**
@@ -65,18 +70,19 @@ export class DataWatch {
    * lost.
    */
   tick(ours: DataCount): boolean {
-    const missing = this.#claimed > ours.received && ours.received === this.#received
+    const missing = this.#theirSent > ours.received && ours.received === this.#lastOurReceived
     this.#missingTicks = missing ? this.#missingTicks + 1 : 0
-    this.#received = ours.received
+    this.#lastOurReceived = ours.received
 
     // Without a new report there is nothing to judge by: then the peer itself is silent, which the core
     // detects.
-    if (this.#fresh) {
-      const undelivered = this.#reported < this.#sent && this.#reported === this.#lastReported
+    if (this.#hasNewReport) {
+      const undelivered =
+        this.#theirReceived < this.#lastOurSent && this.#theirReceived === this.#lastTheirReceived
       this.#undeliveredTicks = undelivered ? this.#undeliveredTicks + 1 : 0
-      this.#lastReported = this.#reported
-      this.#sent = ours.sent
-      this.#fresh = false
+      this.#lastTheirReceived = this.#theirReceived
+      this.#lastOurSent = ours.sent
+      this.#hasNewReport = false
     }
     return this.#missingTicks > ticksPerDeadline || this.#undeliveredTicks > ticksPerDeadline
   }

@@ -37,7 +37,7 @@ export class Dialler {
   #attempt: Attempt | null = null
   #cancelWait: CancelTimer | null = null
   /** Attempts since the delay was reset. Each one doubles it. */
-  #repeats = 0
+  #backoffExponent = 0
   /** All attempts that failed with these addresses. Decides which one is next. */
   #failures = 0
   /** Since when no connection could be opened; `undefined` if the last one could. */
@@ -64,7 +64,7 @@ export class Dialler {
 
   /** Resets the delay. */
   forgetFailures(): void {
-    this.#repeats = 0
+    this.#backoffExponent = 0
   }
 
   /** Resets the delay and tries at once, unless an attempt is running. */
@@ -80,8 +80,11 @@ export class Dialler {
   dialLater(): void {
     if (this.#attempt !== null || this.#cancelWait !== null) return
     const { clock, random, limits } = this.#options
-    const backoffMs = Math.min(limits.maxBackoffMs, limits.minBackoffMs * 2 ** this.#repeats)
-    this.#repeats = Math.min(this.#repeats + 1, 30)
+    const backoffMs = Math.min(
+      limits.maxBackoffMs,
+      limits.minBackoffMs * 2 ** this.#backoffExponent,
+    )
+    this.#backoffExponent = Math.min(this.#backoffExponent + 1, 30)
     // At least half of the delay, so that it has an effect. The rest is random, so that peers do not try
     // at the same time.
     const delayMs = backoffMs * (0.5 + randomFraction(random) / 2)

@@ -28,6 +28,7 @@ export class HostLookups {
   readonly #queries = new Map<string, Query>()
   /** The last answer for each name, the oldest first, and whether it was slow. */
   readonly #answers = new Map<string, { readonly answer: Answer; readonly wasSlow: boolean }>()
+  /** When the running lookup started; `undefined` if none is running. */
   #begunMs: number | undefined
 
   constructor(
@@ -38,7 +39,10 @@ export class HostLookups {
     this.#lookUp = lookUp
   }
 
-  /** Returns the option `lookup` for one connection. */
+  /**
+   * Returns the `lookup` option for one connection. While DNS is slow, it answers from the cache if it can. `isWanted`
+   * must return false once the connection attempt is abandoned.
+   */
   for(isWanted: () => boolean): LookupFunction {
     return (host, options, callback) => {
       const query: Query = this.#queries.get(host) ?? { options, waiting: new Map() }
@@ -46,10 +50,10 @@ export class HostLookups {
       for (const one of query.waiting.keys()) if (!one()) query.waiting.delete(one)
       const last = this.#answers.get(host)
       const isSlow = this.#clock.nowMs() - (this.#begunMs ?? Infinity) > slowMs
-      const isAnswered = last !== undefined && (isSlow || last.wasSlow)
+      const usesCache = last !== undefined && (isSlow || last.wasSlow)
       // The name is looked up in any case, for the next connection.
-      query.waiting.set(isWanted, isAnswered ? () => undefined : callback)
-      if (isAnswered) queueMicrotask(() => callback(...last.answer))
+      query.waiting.set(isWanted, usesCache ? () => undefined : callback)
+      if (usesCache) queueMicrotask(() => callback(...last.answer))
       this.#next()
     }
   }
@@ -70,6 +74,7 @@ export class HostLookups {
       const [error] = answer
       this.#begunMs = undefined
       this.#queries.delete(host)
+      // Keep the cached answer only through a temporary DNS failure.
       if (error?.code !== 'EAI_AGAIN') this.#answers.delete(host)
       if (error === null) {
         this.#answers.set(host, { answer, wasSlow: this.#clock.nowMs() - begunMs > slowMs })

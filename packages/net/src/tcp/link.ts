@@ -26,7 +26,7 @@ export interface LinkOwner {
 
 export interface LinkOptions {
   readonly peer: PeerId
-  /** `boot` is from the other side, `counter` from the dialling side. */
+  /** Identifies this link: the boot id of the remote process, and the dialler's attempt counter. */
   readonly incarnation: Incarnation
   readonly remote: RemotePeer
   readonly liveness: Connection
@@ -152,7 +152,7 @@ export class Link {
     })
   }
 
-  /** Returns true the first time. */
+  /** Marks the link as broken and notifies the owner. Returns false if it was already broken. */
   #end(reason: string): boolean {
     if (this.#broken) return false
     this.#broken = true
@@ -220,6 +220,7 @@ export class Link {
     else this.conclude(reason)
   }
 
+  /** True if no bytes are known to be in flight, so that the stall timer can stop. */
   get #isQuiet(): boolean {
     const { data, liveness } = this.#options
     const count = { sent: data.sentBytes, received: data.receivedBytes }
@@ -230,6 +231,7 @@ export class Link {
     if (this.#cancelTick === undefined && !this.#broken && !this.#isQuiet) this.#onTick()
   }
 
+  /** Runs while bytes are in flight. Breaks the link if sent data does not arrive, or if a frame stalls halfway. */
   #onTick(): void {
     const { data, liveness, silentPeerMs, limits, clock } = this.#options
     const tickMs = silentPeerMs / ticksPerDeadline

@@ -53,7 +53,11 @@ export class Prober {
     this.#random = random ?? systemEntropy
   }
 
-  /** Never rejects, and never settles after `close`. `listening` is where this peer can be reached. */
+  /**
+   * Sends our announcement to `address`, trying each secret in turn. Returns the other side's announcement, and our own
+   * address as derived from `listening`, or else a failure. `isVacant` means that nothing listens at `address`. Never
+   * rejects, and never settles after `close`.
+   */
   async probe(
     address: MemberAddress,
     own: Announcement,

@@ -2,6 +2,9 @@
  * Accepts incoming connections, runs their handshakes, and pairs the two connections (*halves*) of a link.
  * Unauthenticated connections are limited in number, get a kilobyte of memory and five seconds each, and cannot affect
  * an existing link.
+ *
+ * A link joins two peers, with one connection for heartbeats and one for data. Two kinds of short connections also
+ * arrive here: a *knock* asks this peer to dial back, and a *probe* asks for its state, for discovery.
  */
 import type { PeerId } from '@conclave/core/internal'
 import type { Socket } from 'node:net'
@@ -122,6 +125,9 @@ export class Reception {
     this.#options.onRefused(facts, greeting.connection.address)
   }
 
+  /**
+   * Handles the end of a handshake: refuses a stale or duplicate connection, and dispatches others by their purpose.
+   */
   #onGreeted(greeting: Greeting, end: GreetingEnd, handshake: AcceptorHandshake): void {
     if (end.type === 'refused') this.#options.onRefused(end.facts, greeting.connection.address)
     if (end.type !== 'proved') return
@@ -148,7 +154,10 @@ export class Reception {
     }
   }
 
-  /** Returns false if the waiting half is from the same process and newer, or is the same half. */
+  /**
+   * Returns false if a waiting half from the same process makes this connection redundant: that half is from a later
+   * dial attempt, or from the same attempt and for the same purpose.
+   */
   #supersedesHalf({ hello }: RemoteHello): boolean {
     const half = this.#halves.get(hello.from)?.remote.hello
     if (half === undefined || half.incarnation.boot !== hello.incarnation.boot) return true
@@ -157,6 +166,7 @@ export class Reception {
       : half.incarnation.counter < hello.incarnation.counter
   }
 
+  /** Completes a link if its other half is waiting. Otherwise this connection waits, for up to `helloDeadlineMs`. */
   #join(proved: ProvedConnection): void {
     const { hello } = proved.remote
     const half = this.#halves.get(hello.from)

@@ -1,8 +1,13 @@
 /**
- * `Transport` over TCP: listens, keeps one link to every listed peer, accepts *guests* (unlisted peers) that know the
- * secret, and reports their events to the listener. `dialler.ts` and `reception.ts` make links; `link.ts` uses them.
+ * `Transport` over TCP. It keeps one *link* (two connections, for heartbeats and for data) to every peer listed by
+ * `setPeers`, and reports their events to the listener. It also accepts *guests*: unlisted peers that know the secret.
+ * `dialler.ts` and `reception.ts` make links; `link.ts` uses them.
  *
- * A link is replaced only by a newer link of the same peer, after both its connections are authenticated.
+ * Of two peers, the one with the larger id dials. The other only *knocks*: it connects briefly to ask to be dialled. A
+ * *probe* is another short connection, on which peers that use discovery exchange their state.
+ *
+ * A link is replaced only by a newer link of the same peer, after both its connections are authenticated. Links are
+ * told apart by their *incarnation*: a random boot id of the remote process, and a counter of dial attempts.
  */
 import {
   assert,
@@ -121,7 +126,7 @@ class TcpTransport implements ListeningTransport {
   readonly #neighbours = new Map<PeerId, Neighbour>()
   readonly #connections = new Set<Connection>()
   /** Peers with larger ids that do not list this one. They do not dial, so this peer does. */
-  readonly #hosts = new Set<PeerId>()
+  readonly #guestOf = new Set<PeerId>()
   #identity: Identity
   #counter = 0
   #closing: Promise<void> | null = null
@@ -140,7 +145,8 @@ class TcpTransport implements ListeningTransport {
       tls: options.tls ?? null,
       clock: this.#clock,
       limits: this.#limits,
-      handshake: (socket) => new AcceptorHandshake(this.#self(socket), (peer) => this.#lists(peer)),
+      handshake: (socket) =>
+        new AcceptorHandshake(this.#self(socket), (peer) => this.#isListed(peer)),
       factsOf: (code, peer) => this.#factsOf(code, peer),
       isObsolete: (remote) => this.#isObsolete(remote),
       onConnection: (connection) => this.#track(connection),
@@ -218,12 +224,12 @@ class TcpTransport implements ListeningTransport {
     }
     for (const [peer, neighbour] of this.#neighbours) {
       if (listed.has(peer)) continue
-      this.#hosts.delete(peer)
+      this.#guestOf.delete(peer)
       neighbour.dialler?.stop()
       neighbour.dialler = null
       if (neighbour.link === null) this.#neighbours.delete(peer)
     }
-    for (const [peer, addresses] of listed) this.#list(peer, addresses)
+    for (const [peer, addresses] of listed) this.#addListedPeer(peer, addresses)
   }
 
   close(): Promise<void> {
@@ -265,7 +271,7 @@ class TcpTransport implements ListeningTransport {
     }
   }
 
-  #lists(peer: PeerId): boolean {
+  #isListed(peer: PeerId): boolean {
     return (this.#neighbours.get(peer)?.dialler ?? null) !== null
   }
 
@@ -279,7 +285,7 @@ class TcpTransport implements ListeningTransport {
   }
 
   /** Dials a listed peer from now on, or updates its addresses. */
-  #list(peer: PeerId, addresses: PeerAddresses): void {
+  #addListedPeer(peer: PeerId, addresses: PeerAddresses): void {
     const neighbour = this.#neighbourOf(peer)
     if (neighbour.dialler?.readdress(addresses) === false) return
     neighbour.dialler ??= this.#diallerOf(peer, addresses)
@@ -287,7 +293,7 @@ class TcpTransport implements ListeningTransport {
   }
 
   #diallerOf(peer: PeerId, addresses: PeerAddresses): Dialler {
-    const dials = (): boolean => this.#identity.id > peer || this.#hosts.has(peer)
+    const dials = (): boolean => this.#identity.id > peer || this.#guestOf.has(peer)
     return new Dialler(addresses, {
       purposes: () => (dials() ? ['liveness', 'data'] : ['knock']),
       clock: this.#clock,
@@ -319,11 +325,13 @@ class TcpTransport implements ListeningTransport {
     return { code, by: 'us', ownId, peer, ourVersions, theirVersions: null }
   }
 
+  /** Reports a refused handshake to the listener, unless the refusal is a normal part of connecting. */
   #onRefused(facts: RefusalFacts, address: string): void {
     const { code, by, peer } = facts
-    if (by === 'them' && code === 'STRANGER') this.#hosts.add(peer)
+    // The other peer does not list this one and cannot dial back, so dial instead of knocking.
+    if (by === 'them' && code === 'STRANGER') this.#guestOf.add(peer)
     // The other peer lists this one now, and will dial.
-    const isListedNow = by === 'them' && code === 'NOT_A_PEER' && this.#hosts.delete(peer)
+    const isListedNow = by === 'them' && code === 'NOT_A_PEER' && this.#guestOf.delete(peer)
     // These refusals tell a peer how to connect. There is nothing to fix.
     if (code === 'STRANGER' || code === 'NO_DISCOVERY' || isListedNow) return
     // With discovery, server ids and addresses are out of date for a moment after every change.
@@ -359,6 +367,9 @@ class TcpTransport implements ListeningTransport {
     })
   }
 
+  /**
+   * Dials the knocking peer. If a link exists but the boot id differs, the peer has restarted: breaks the stale link.
+   */
   #onKnock({ hello }: RemoteHello): void {
     const neighbour = this.#neighbours.get(hello.from)
     if (neighbour === undefined) return
@@ -372,6 +383,7 @@ class TcpTransport implements ListeningTransport {
     }
   }
 
+  /** Turns two authenticated connections into a link, which replaces any earlier link to that peer. */
   #onPair(pair: ReadonlyMap<Purpose, ProvedConnection>): void {
     const liveness = pair.get('liveness')
     const data = pair.get('data')

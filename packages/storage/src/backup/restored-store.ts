@@ -192,7 +192,10 @@ async function removeRemains(path: string): Promise<void> {
   for (const name of [identityName, ...parts, ...inside]) await removeDirectory(join(path, name))
 }
 
-/** Creates the complete store of a peer. */
+/**
+ * Creates a complete store in `dir`: installs the backup as its snapshot, then writes one append with the new epoch,
+ * the new configuration, and pages (batches of txns) that expire the old sessions.
+ */
 export async function buildStore(
   backup: BackupReader,
   { dir, peerId, members, attempt, minEpoch = 0, chosen, lineage, clock }: RestoredStoreOptions,
@@ -227,8 +230,8 @@ export async function buildStore(
     const epoch = chosen?.epoch ?? Math.max(nextEpoch(last, attempt), minEpoch)
     // Peers that start in different epochs have different histories, so the epoch is part of the ensemble id. The
     // default epoch is left out, so that the id matches that of peers restored by older versions.
-    const isPlain = epoch === epochOf(last) + epochsSkipped * attempt
-    const origin = isPlain ? `${attempt}` : `${attempt}@${epoch}`
+    const isDefaultEpoch = epoch === epochOf(last) + epochsSkipped * attempt
+    const origin = isDefaultEpoch ? `${attempt}` : `${attempt}@${epoch}`
     const ensembleId =
       chosen?.ensembleId ?? ensembleIdOf(backup.sha256, members, `${origin}${newDirectoryId ?? ''}`)
     const pages = endSessions(replica, epoch, backup.header.takenMs)
@@ -271,9 +274,9 @@ async function install(backup: BackupReader, snapshot: Snapshot<Replica>): Promi
 }
 
 /**
- * Removes the old configuration from the snapshot's summary, since the new ensemble has its own. Until a page contains
- * a configuration, a peer must assume that it was restored twice, and does not count in quorums (Z19:
- * core/src/zab/lost-stores.ts).
+ * Removes the old configuration from the snapshot's summary, since the new ensemble has its own. This also marks the
+ * store as freshly restored. Its peer may have been restored before and have lost acknowledged writes, so it does not
+ * count in ordinary quorums until a page contains a configuration (Z19: core/src/zab/lost-stores.ts).
  */
 function withoutConfiguration(entry: DatabaseEntry): DatabaseEntry {
   const [key, value] = entry

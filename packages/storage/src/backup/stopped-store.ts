@@ -133,8 +133,8 @@ export class StoppedStore {
   }
 
   /**
-   * Returns the current configuration, or `null` before founding. Reads only the log, so the tree's size does not
-   * matter.
+   * Returns the current configuration, or `null` before the ensemble was founded. That is the newer of the last one
+   * recorded as committed and the last one in a page (a batch of txns). Does not load the snapshot.
    */
   configurationIn(found: RecoveredSegments): Configuration | null {
     const settled = found.state.configurations.at(-1)?.configuration ?? null
@@ -161,6 +161,7 @@ export class StoppedStore {
     return this.#logged.findLast(({ at }) => ends.some((end) => samePageEnd(end, at)))
   }
 
+  /** Collects the configuration in a page, if any, while `readLog` parses the pages. */
   #recordConfiguration(page: Page): Page {
     const txn = page.reconfigures ? pageCodec.decode(page).at(-1) : undefined
     if (txn?.type === 'configure') {

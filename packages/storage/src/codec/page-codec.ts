@@ -1,5 +1,6 @@
 /**
- * The page as bytes. The leader packs it once; the same bytes go to every socket and every disk.
+ * Encodes and decodes a page: a batch of consecutive txns, which is the unit of replication. The leader encodes a page
+ * once; the same bytes go to every socket and every disk.
  *
  *   u8   format version, 1          u8   flags, bit 0: reconfigures      u16  zero
  *   u64  first zxid                 u32  count of txns
@@ -159,6 +160,7 @@ function refusalOf(first: Zxid, count: number, last: Zxid, crc: number): string 
   if (counter < 1) return 'a page begins at counter 0'
   if (counter + count - 1 > maxCounter) return 'a page goes beyond the end of its epoch'
   if (last === 0 && crc !== 0) return 'a page has no predecessor, but the CRC of one'
+  // Within an epoch the counter continues (3:17, then 3:18). A later epoch starts at counter 1 (3:17, then 5:1).
   const follows =
     epochOf(last) === epoch ? counterOf(last) + 1 === counter : last < first && counter === 1
   return follows ? null : 'a page does not follow the one it names'

@@ -1,8 +1,9 @@
 /**
- * The txn as a tuple: type, time, session, request id, then the fields of its type in the order below.
- * That order is part of the page's format: see page-codec.ts.
+ * Converts a txn to and from a tuple, an array for MessagePack: type, time, session, request id, then the fields of its
+ * type in the order below. Tuples are stored and replicated in batches, called pages (page-codec.ts), so the order must
+ * never change.
  *
- * A txn is checked when it is packed, too: one invalid txn in a page would stop every peer.
+ * A txn is also validated when it is packed, because one invalid txn in a page would stop every peer.
  */
 import {
   assert,

@@ -1,6 +1,10 @@
 /**
  * The directory of one peer: its owner, its format, and the lock that keeps other peers out.
  *
+ * A peer either has a fixed server id from a static member list, or uses discovery and is identified by a random
+ * directory id. The log and the snapshot together are the *store*. A corrupt store is *quarantined*, and the recovery
+ * of a lost ensemble *switches* to a new store. Both keep the old files in a subfolder.
+ *
  *   conclave.json   format version, peer id, ensemble id once it is known; with discovery, the directory id
  *   lock/           an empty LevelDB, open as long as the directory is in use: its lock keeps out other
  *                   processes and is free again after a crash; directory-claim.ts keeps out other peers
@@ -62,13 +66,16 @@ export interface DirectoryIdentity {
   readonly switchingFrom: string | null
   /** During a store switch: the folder of the new store, or `null` for `restoring/`. */
   readonly switchingTo: string | null
-  /** The folder of the superseded store that this one replaces. The peer restores it if it receives no other data. */
+  /**
+   * After a recovery: the folder of the superseded store, which the peer restores if it receives no other data.
+   * Unrelated to `settingAside`, which is about corruption.
+   */
   readonly setAside: string | null
   /** Set if an automatic recovery has created this store. */
   readonly restart: RestartNote | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
-  /** The corrupt store that is being quarantined. After a crash, the next start finishes the work. */
+  /** The quarantine in progress, if any. After a crash, the next start finishes it. */
   readonly settingAside: SettingAside | null
 }
 
@@ -89,9 +96,9 @@ export interface SettingAside {
 
 export interface DirectoryOptions {
   readonly path: string
-  /** 0 with discovery. */
+  /** The server id from the static member list, or 0 if the peer uses discovery. */
   readonly peerId: PeerId
-  /** With discovery: the id for a directory that has none yet. */
+  /** Only with discovery: the directory id to store, if the directory has none yet. */
   readonly newDirectoryId?: DirectoryId | undefined
   /** Rejects the directory of another ensemble; 0 accepts any. */
   readonly ensembleId?: EnsembleId
@@ -104,7 +111,7 @@ export class Directory implements StoreDirectory {
   readonly crashedOwners: readonly ProcessDescription[]
   readonly #lock: DirectoryLock
   #identity: DirectoryIdentity
-  #replacing: Promise<void> = Promise.resolve()
+  #writingIdentity: Promise<void> = Promise.resolve()
   #closed: Promise<void> | null = null
 
   /** Internal: use `openDirectory`. */
@@ -132,11 +139,11 @@ export class Directory implements StoreDirectory {
   change(change: Partial<DirectoryIdentity>): Promise<void> {
     this.#identity = { ...this.#identity, ...change }
     const identity = this.#identity
-    this.#replacing = this.#replacing.then(() => {
+    this.#writingIdentity = this.#writingIdentity.then(() => {
       this.assertInPlace()
       return writeIdentity(this.path, identity)
     })
-    return this.#replacing
+    return this.#writingIdentity
   }
 
   isInPlace(): boolean {
@@ -149,12 +156,12 @@ export class Directory implements StoreDirectory {
 
   /** Resolves once all changes are durable. */
   get changed(): Promise<void> {
-    return this.#replacing
+    return this.#writingIdentity
   }
 
   /** Releases the directory for other peers. Idempotent. */
   close(): Promise<void> {
-    this.#closed ??= this.#replacing
+    this.#closed ??= this.#writingIdentity
       .catch(() => undefined)
       .then(() => unlock(this.path, this.#lock))
     return this.#closed
@@ -169,16 +176,18 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
   // The application may change its working directory while the peer runs.
   const path = resolve(options.path)
   await makeDirectory(path).catch((error: unknown) => {
-    throw isInTheWay(error) ? fileInTheWay(path, error) : error
+    throw isNotDirectoryError(error) ? fileInTheWay(path, error) : error
   })
   await assertOursOrEmpty(path)
   await assertSyncable(path)
   const lock = await takeLock(path)
   try {
+    // A clean close removes the holder file, so a holder that is still listed did not close the directory.
     const former = await readHolders(path)
     const wallMs = options.clock.wallMs()
     const formerHasEnded = former.every((holder) => hasEnded(holder, wallMs))
     await writeHolder(path, lock.claim, { wallMs, formerHasEnded })
+    // Finish a store switch that a crash interrupted. That replaces `conclave.json`, so the file is read again.
     const { switchingFrom = null, switchingTo = null } = (await readIdentity(path)) ?? {}
     if (switchingFrom !== null) await switchStores(path, switchingFrom, switchingTo)
     const found = await readIdentity(path)
@@ -255,7 +264,7 @@ export async function assertOwner(path: string, peerId: PeerId): Promise<void> {
 }
 
 /** True for the errors of a file where a directory is needed. */
-function isInTheWay(error: unknown): boolean {
+function isNotDirectoryError(error: unknown): boolean {
   return isError(error) && 'code' in error && /^(EEXIST|ENOTDIR)$/.test(String(error.code))
 }
 

@@ -27,8 +27,11 @@ export function ownProcess(): {
 }
 
 /**
- * Returns true if the process in `lock/holder` has certainly exited. Its predecessor must also have exited, or have
- * lost the directory more than `maxTrustMs` ago. Returns false for a process on another host, which cannot be checked.
+ * Returns true if the process in `lock/holder` has certainly exited, so that its sessions can be ended early. Returns
+ * false for a process on another host, which cannot be checked.
+ *
+ * The holder may itself have taken the directory from a live process (`formerHasEnded` is false). That process may
+ * still rely on its sessions, so the result is false until `maxTrustMs` after the takeover.
  */
 export function hasEnded(holder: Record<string, unknown> | null, wallMs: number): boolean {
   const { pid, host, process: start, boot, startedAt, formerHasEnded = true } = holder ?? {}
@@ -37,7 +40,8 @@ export function hasEnded(holder: Record<string, unknown> | null, wallMs: number)
   if (formerHasEnded !== true && !(heldMs > maxTrustMs)) return false
   if (process.platform !== 'linux') return pid !== process.pid && !isRunning(pid)
   if (start === null || boot === null || boot !== bootId()) return false
-  // /proc may hide the processes of other users, but signal 0 still shows whether they exist.
+  // The process has exited if its pid is unused, or now has another start time. /proc may hide the processes of other
+  // users: if signal 0 finds such a pid, assume that it is still the same process.
   return (startOf(pid) ?? (isRunning(pid) ? start : null)) !== start
 }
 

@@ -22,8 +22,8 @@ import {
 import { recoveredOf, type RecoveredWriteAheadLog } from '../wal/recovered-log.ts'
 
 /**
- * The content of a log after a record. Each record makes a new one, but successive contents share one
- * array of pages; each uses only the first `count` of them.
+ * One version of the log: its state, and the pages (batches of txns) after the position `start`. Each record creates a
+ * new version. To avoid copying, versions share the array `pages`, and each uses only its first `count` elements.
  */
 interface Content {
   readonly state: LogState
@@ -48,8 +48,8 @@ export class MemoryLog {
   #waiting: Append[] = []
   #open: OpenMemoryLog | null = null
   #isHeld = false
-  #isFailing = false
-  #failure: Error | null = null
+  #hasFailed = false
+  #nextFailure: Error | null = null
 
   /**
    * Creates an empty log. `state` gives the snapshot's name and, if the log replaces a corrupt one, the reason. Each
@@ -81,8 +81,8 @@ export class MemoryLog {
     this.#open = null
     this.#waiting = []
     this.#isHeld = false
-    this.#failure = null
-    this.#isFailing = false
+    this.#nextFailure = null
+    this.#hasFailed = false
   }
 
   /** Stops syncing until `releaseSyncs`. */
@@ -98,11 +98,11 @@ export class MemoryLog {
 
   /** Makes the next append fail. It is not durable. */
   failNext(error: Error): void {
-    this.#failure = error
+    this.#nextFailure = error
   }
 
   #add(from: OpenMemoryLog, append: Append): void {
-    if (from !== this.#open || this.#isFailing) return
+    if (from !== this.#open || this.#hasFailed) return
     this.#waiting.push(append)
     if (this.#isHeld) return
     this.#scheduleSync(() => {
@@ -114,10 +114,10 @@ export class MemoryLog {
     const synced = this.#waiting.splice(0, count)
     const last = synced.at(-1)
     if (last === undefined) return
-    if (this.#failure !== null) {
-      this.#isFailing = true
+    if (this.#nextFailure !== null) {
+      this.#hasFailed = true
       this.#waiting = []
-      this.#open?.listener.onFailed(this.#failure)
+      this.#open?.listener.onFailed(this.#nextFailure)
       return
     }
     this.#durable = last.after
@@ -142,6 +142,7 @@ export class MemoryLog {
   }
 }
 
+/** Returns the content without the pages up to and including `start`. */
 function without(content: Content, start: PageEnd): Content {
   if (content.start.last >= start.last) return content
   const pages = pagesOf(content).filter((page) => page.last > start.last)

@@ -32,8 +32,10 @@ type Entries = ReadonlyMap<string, Uint8Array>
 export class MemorySnapshot<T> {
   readonly #createSink: () => SnapshotSink<T>
   readonly #databases = new Map<string, Entries>([['1', new Map()]])
+  /** Incremented by each crash. The writes of a handle from an earlier generation never complete. */
   #generation = 0
-  #gate: (() => void)[] | null = null
+  /** Resumes the writes that `holdWrites` has paused; `null` while writes are not held. */
+  #heldWrites: (() => void)[] | null = null
   #failure: Error | null = null
 
   constructor(createSink: () => SnapshotSink<T>) {
@@ -48,7 +50,8 @@ export class MemorySnapshot<T> {
     return new OpenMemorySnapshot(name, this.#createSink, {
       find: (wanted) => this.#databases.get(wanted),
       keep: async (wanted, entries) => {
-        if (this.#gate !== null) await new Promise<void>((resolve) => this.#gate?.push(resolve))
+        if (this.#heldWrites !== null)
+          await new Promise<void>((resolve) => this.#heldWrites?.push(resolve))
         if (generation !== this.#generation) await new Promise(() => undefined)
         if (this.#failure !== null) throw this.#failure
         this.#databases.set(wanted, entries)
@@ -60,18 +63,18 @@ export class MemorySnapshot<T> {
   /** Simulates a crash: drops unsynced writes, and detaches the open snapshot. */
   crash(): void {
     this.#generation += 1
-    this.#gate = null
+    this.#heldWrites = null
     this.#failure = null
   }
 
   /** Stops writing until `releaseWrites`. */
   holdWrites(): void {
-    this.#gate ??= []
+    this.#heldWrites ??= []
   }
 
   releaseWrites(): void {
-    const waiting = this.#gate ?? []
-    this.#gate = null
+    const waiting = this.#heldWrites ?? []
+    this.#heldWrites = null
     for (const go of waiting) go()
   }
 
@@ -170,7 +173,7 @@ export class OpenMemorySnapshot<T> implements Snapshot<T> {
         this.#received = { name, summary, isSealed: false }
       },
       discard: () => {
-        // The driver also discards a transfer whose snapshot is in use by now.
+        // The peer also calls `discard` after a successful transfer. Keep a snapshot that the log already refers to.
         if (this.#received?.isSealed === true || this.#name === name) return
         this.#isReceiving = false
         this.#received = null

@@ -54,9 +54,9 @@ export interface DatabaseView {
   close(): Promise<void>
 }
 
-/** A thread that has opened the same database. */
+/** A worker thread that shares this open database: see `lendTo`. */
 export interface Borrower {
-  /** Closes it there. Idempotent. */
+  /** Closes the worker's handle of the database. Idempotent. */
   close(): Promise<void>
 }
 

@@ -121,6 +121,7 @@ const editTags = {
   newFile: 7,
 } as const
 
+/** Applies one edit. Skips the fields that are not needed here: levels, file sizes and keys. */
 function withEdit(before: Version, reader: Reader): Version {
   const tables = new Set(before.tables)
   let { log } = before

@@ -112,7 +112,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   readonly #options: LevelSnapshotOptions<T>
   #database: Database
   #installer: LevelInstaller<T> | null = null
-  #isBeginning = false
+  #isBeginningInstall = false
   #writing: Promise<void> | null = null
   /** The error of the first failed write. No more writes are accepted after it. */
   #failure: unknown = null
@@ -174,7 +174,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
       await this.#database.assertTablesWhole()
       this.#options.place?.assertInPlace()
       await batch.write(true)
-      // No `checkpoint-written` for a checkpoint that a restart does not find.
+      // Check again: if the directory moved during the write, a restart would not find this checkpoint.
       this.#options.place?.assertInPlace()
     } catch (error) {
       await batch.discard()
@@ -192,8 +192,8 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   async beginInstall(): Promise<SnapshotInstaller<T>> {
     const isFree = this.#installer === null || this.#installer.isDiscarded
-    assert(isFree && !this.#isBeginning, 'one snapshot is received at a time')
-    this.#isBeginning = true
+    assert(isFree && !this.#isBeginningInstall, 'one snapshot is received at a time')
+    this.#isBeginningInstall = true
     try {
       const { directory, place } = this.#options
       place?.assertInPlace()
@@ -203,13 +203,13 @@ export class LevelSnapshot<T> implements Snapshot<T> {
       this.#installer = await LevelInstaller.begin({ ...this.#options, name })
       return this.#installer
     } finally {
-      this.#isBeginning = false
+      this.#isBeginningInstall = false
     }
   }
 
   /**
-   * Called by the store when it appends the record that switches to the received snapshot. Returns the
-   * fields for that record. From now on nothing discards the snapshot.
+   * Protects the received snapshot from being discarded, and returns the fields for the log's `snapshot-installed`
+   * record. The store calls this just before it appends that record.
    */
   sealInstalled(at: PageEnd): {
     readonly directory: string
@@ -219,7 +219,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     return this.#installer.seal(at)
   }
 
-  /** Called by the store when that record is durable: switches to the received snapshot. */
+  /** Switches to the received snapshot. The store calls this once the `snapshot-installed` record is durable. */
   switchToInstalled(): void {
     const installer = this.#installer
     assert(installer !== null, 'only a received snapshot is installed')
@@ -229,6 +229,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     this.#retiring = this.#retire(replaced, this.#writing)
   }
 
+  /** Closes and deletes the replaced database, after any checkpoint that is still being written to it. */
   async #retire(replaced: Database, writing: Promise<void> | null): Promise<void> {
     try {
       await writing

@@ -47,6 +47,7 @@ async function assertTable(path: string): Promise<void> {
     for (const run of meta) await readBlocks(file, run)
     for (const run of await readIndexBlock(file, readHandle(reader))) await readBlocks(file, run)
   } catch (error) {
+    // Rethrow I/O errors. All others, including a read beyond the end of a buffer, mean corruption.
     if (isError(error) && 'code' in error && error.name !== 'RangeError') throw error
     throw new CorruptionError(`LevelDB in ${path}: ${String(error)}`, { cause: error })
   } finally {
@@ -118,6 +119,7 @@ function handlesIn(block: Buffer): BlockHandle[] {
   const reader = new Reader(block.subarray(0, block.length - 4 * (restarts + 1)))
   const handles: BlockHandle[] = []
   while (!reader.isAtEnd) {
+    // An entry is three lengths (shared key prefix, rest of the key, value), then the key's rest and the value.
     reader.varint()
     const keyBytes = reader.varint()
     const valueBytes = reader.varint()

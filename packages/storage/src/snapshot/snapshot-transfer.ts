@@ -1,5 +1,5 @@
 /**
- * A snapshot as it is sent to a learner: the entries of the database, one after another, as a stream of
+ * The format in which a leader sends its snapshot to another peer: the database's entries, in order, as a stream of
  * bytes. The stream is cut into chunks of about the same size, even within a value.
  *
  *   chunk   u8 version   u8 flags, bit 0: last   u16 zero   u32 number, from 0   bytes   u32 CRC-32
@@ -107,6 +107,7 @@ export function withLength(chunk: Uint8Array): Uint8Array {
 
 /** Restores the entries from chunks. */
 export class ChunkUnpacker {
+  /** The received bytes of an entry that continues in a later chunk. */
   #rest: Uint8Array[] = []
   #restBytes = 0
   #number = 0
@@ -149,6 +150,7 @@ export class ChunkUnpacker {
     return entries
   }
 
+  /** Returns the entries that `payload` completes, and buffers the incomplete entry at its end. */
   #split(payload: Uint8Array): PackedEntries {
     this.#rest.push(payload)
     this.#restBytes += payload.length

@@ -52,7 +52,7 @@ interface Call {
 }
 
 class ThreadReader implements SnapshotReader, Borrower {
-  readonly #onEnded: () => void
+  readonly #onExit: () => void
   #worker: Worker | undefined
   #summary: SnapshotSummary | undefined
   /** Messages from the worker that are not consumed yet, oldest first. */
@@ -62,9 +62,9 @@ class ThreadReader implements SnapshotReader, Borrower {
   #ended: Promise<void> = Promise.resolve()
   #exitError: Error | undefined
 
-  /** `onEnded` is called when the thread has ended. */
-  constructor(onEnded: () => void) {
-    this.#onEnded = onEnded
+  /** `onExit` is called when the thread has ended. */
+  constructor(onExit: () => void) {
+    this.#onExit = onExit
   }
 
   get summary(): SnapshotSummary {
@@ -77,12 +77,12 @@ class ThreadReader implements SnapshotReader, Borrower {
     this.#worker = worker
     this.#ended = new Promise((resolve) => {
       worker.on('exit', () => {
-        this.#onEnd(new Error('the thread that reads the snapshot has ended'))
-        this.#onEnded()
+        this.#fail(new Error('the thread that reads the snapshot has ended'))
+        this.#onExit()
         resolve()
       })
     })
-    worker.on('error', (error) => this.#onEnd(error))
+    worker.on('error', (error) => this.#fail(error))
     worker.on('message', (answer: FromReader) => this.#onAnswer(answer))
     this.#post(task)
     const answer = await this.#next()
@@ -119,11 +119,12 @@ class ThreadReader implements SnapshotReader, Borrower {
     this.#settle()
   }
 
-  #onEnd(error: Error): void {
+  #fail(error: Error): void {
     this.#exitError ??= error
     this.#settle()
   }
 
+  /** Settles the pending call with the oldest message, or with the exit error once no message is left. */
   #settle(): void {
     const call = this.#call
     if (call === undefined) return

@@ -40,11 +40,11 @@ export interface DirectoryNote {
 
 export class StoreLog implements Log {
   readonly #listener: LogListener
-  readonly #note: (note: DirectoryNote) => Promise<void>
+  readonly #writeNote: (note: DirectoryNote) => Promise<void>
   #log!: NamingLog
   #snapshot: SwitchedSnapshot | null = null
-  /** The append that installs the received snapshot. */
-  #switchAt: number | null = null
+  /** The sequence number of the pending append that installs a received snapshot. */
+  #switchSeq: number | null = null
   /** The pending update of `conclave.json`, written once the append `at` is durable. */
   #pendingNote: { readonly at: number; readonly note: DirectoryNote } | null = null
   /** The last durable append, if its report is waiting for an update of `conclave.json`. */
@@ -55,7 +55,7 @@ export class StoreLog implements Log {
   /** Internal: use `open`. */
   constructor(listener: LogListener, note: (note: DirectoryNote) => Promise<void>) {
     this.#listener = listener
-    this.#note = note
+    this.#writeNote = note
   }
 
   /**
@@ -99,13 +99,13 @@ export class StoreLog implements Log {
       this.#pendingNote = { at: seq, note: { ...this.#pendingNote?.note, ...note } }
     if (record.type !== 'snapshot-installed' || this.#snapshot === null) return record
     const installed = this.#snapshot.sealInstalled(record.at)
-    this.#switchAt = seq
+    this.#switchSeq = seq
     return { ...record, ...installed }
   }
 
   #onSynced(seq: number): void {
-    if (this.#switchAt !== null && this.#switchAt <= seq) {
-      this.#switchAt = null
+    if (this.#switchSeq !== null && this.#switchSeq <= seq) {
+      this.#switchSeq = null
       this.#snapshot?.switchToInstalled()
     }
     this.#unreported = seq
@@ -124,7 +124,7 @@ export class StoreLog implements Log {
     const { note } = this.#pendingNote
     this.#pendingNote = null
     this.#isWritingNote = true
-    this.#note(note).then(
+    this.#writeNote(note).then(
       () => {
         this.#isWritingNote = false
         this.#report()

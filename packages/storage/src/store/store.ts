@@ -1,15 +1,18 @@
 /**
- * The store of one peer: its log and its snapshot in one locked directory. The log decides: it names the
- * database of the snapshot in use, and a snapshot is accepted only at a page end of the log.
+ * Opens a peer's store: its write-ahead log and its snapshot, in one locked directory. The log holds pages (batches of
+ * txns), and the snapshot holds the state as of the end of one page. The log is opened first, because it records which
+ * LevelDB database is the current snapshot.
  *
- * Corruption is never repaired. A corrupt store is quarantined as a whole. The peer gets a new,
- * empty store whose log begins with the reason, and a leader sends it everything again (Z19).
- * Errors of the system (permissions, space, a disk that does not answer) are not corruption:
+ * Corruption is never repaired. A corrupt store is quarantined (moved to another folder) and replaced by an empty one,
+ * which a leader then refills, or "heals". System errors (permissions, a full or unresponsive disk) are not corruption:
  * opening fails with `STORAGE_FAILED`, and nothing is changed.
  *
- * Invariants: Z2, Z5, Z12 as in the log; Z17 the snapshot is never ahead of the log; Z19 a store that
- * replaces a corrupt one says so until it is healed (ZOOKEEPER-2325: a missing snapshot is not an empty
- * one).
+ * A peer either has a fixed server id from a static member list, or uses discovery. With discovery, the peer is
+ * identified by a random directory id, and the ensemble assigns ("binds") a server id to that directory.
+ *
+ * Invariants: the snapshot is never ahead of the log (Z17). A replacement store reports the corruption until it is
+ * healed, so that lost data is not mistaken for an empty tree (Z19, ZOOKEEPER-2325). The log ensures that epochs never
+ * decrease (Z2), that pages have no gaps (Z5), and that acknowledged records are durable (Z12).
  */
 import { join } from 'node:path'
 import {
@@ -56,17 +59,17 @@ import { openWriteAheadLog, type LogLimits } from '../wal/write-ahead-log.ts'
 export interface StoreOptions<T> {
   /** The directory of the store. Created if it is missing; locked until `close`. */
   readonly dir: string
-  /** 0 with discovery. */
+  /** The server id from the static member list, or 0 if the peer uses discovery. */
   readonly peerId: PeerId
-  /** With discovery: the id for a directory that has none yet. */
+  /** Only with discovery: the directory id to store, if the directory has none yet. */
   readonly newDirectoryId?: DirectoryId | undefined
   /** Rejects the directory of another ensemble. */
   readonly ensembleId?: EnsembleId
   readonly codec: PageCodec
-  /** Creates the sink for one load of the snapshot. */
+  /** Creates a builder that turns the snapshot's records into a replica (`T`), the in-memory state. */
   readonly sinkFactory: () => SnapshotSink<T>
   readonly emptyReplica: () => T
-  /** Returns the page end that a replica has reached. */
+  /** Returns the log position up to which a replica has applied txns. */
   readonly endOf: (replica: T) => PageEnd
   readonly listener: LogListener
   readonly clock: Clock
@@ -95,7 +98,7 @@ export interface Store<T> {
   readonly recovered: RecoveredState<T>
   /** True if the process that had this store before has certainly ended, and did not close it. */
   readonly followsCrash: boolean
-  /** The descriptions of that process, for `isDead`. */
+  /** Identifies the crashed process (pid, host, start time). Empty unless `followsCrash`. */
   readonly crashedOwners: readonly ProcessDescription[]
   /** Makes all appends durable, marks the end of the log, unlocks the directory. Idempotent. */
   close(): Promise<void>
@@ -107,8 +110,9 @@ export interface LockedDirectory {
   readonly identity: DirectoryIdentity
 }
 
-/** A store on disk. A recovery can replace it. */
+/** A store on disk. The recovery of a lost ensemble can replace its files, using `closeAfter`. */
 export interface DiskStore<T> extends Store<T> {
+  /** A notice for the operator if an automatic recovery created this store, otherwise `null`. */
   readonly restart: RestartNote | null
   /** Replaces `restart` durably. */
   noteRestart(restart: RestartNote): Promise<void>
@@ -136,14 +140,15 @@ export async function openStore<T>(options: StoreOptions<T>): Promise<DiskStore<
   }
 }
 
+/** Opens the store, or replaces it if it is corrupt. Also finishes a quarantine that a crash has interrupted. */
 async function openLocked<T>(
   directory: Directory,
   options: StoreOptions<T>,
 ): Promise<DiskStore<T>> {
-  const { settingAside } = directory.identity
-  if (settingAside !== null) {
+  const { settingAside: pendingQuarantine } = directory.identity
+  if (pendingQuarantine !== null) {
     await finishQuarantine(directory)
-    return openReplacement(directory, options, settingAside.reason)
+    return openReplacement(directory, options, pendingQuarantine.reason)
   }
   try {
     return await openParts(directory, options)
@@ -154,6 +159,7 @@ async function openLocked<T>(
   }
 }
 
+/** Creates an empty store in place of a quarantined one, and marks the quarantine as finished. */
 async function openReplacement<T>(
   directory: Directory,
   options: StoreOptions<T>,
@@ -169,7 +175,10 @@ async function openReplacement<T>(
   return store
 }
 
-/** Opens log and snapshot; creates them if there are none yet. Throws `CorruptionError`. */
+/**
+ * Opens the log and the snapshot, or creates them. `damaged` is the reason to record in a new log that replaces a
+ * quarantined one. Throws `CorruptionError`.
+ */
 async function openParts<T>(
   directory: Directory,
   options: StoreOptions<T>,
@@ -189,10 +198,12 @@ async function openParts<T>(
     log = await openLog(directory, options, damaged)
     const found = log.recovered.configuration?.ensembleId ?? 0
     assertEnsemble(directory.path, found, options.ensembleId ?? 0)
-    // With discovery, a peer without data may switch ensembles, and the log is updated before `conclave.json`.
+    // The log and `conclave.json` must name the same ensemble, with one exception. With discovery, a peer without data
+    // may switch ensembles, and may have crashed after updating the log but before updating `conclave.json`.
     const { formatVersion, ensembleId } = directory.identity
-    const mayChange = formatVersion === directoryFormats.bound && log.recovered.currentEpoch === 0
-    if (!mayChange) assertEnsemble(directory.path, found, ensembleId)
+    const maySwitchEnsemble =
+      formatVersion === directoryFormats.bound && log.recovered.currentEpoch === 0
+    if (!maySwitchEnsemble) assertEnsemble(directory.path, found, ensembleId)
     await updateIdentity(directory, {
       ensembleId: found,
       ...(log.recovered.damaged === null ? { unhealed: false } : {}),
@@ -210,10 +221,15 @@ async function openParts<T>(
     // Clean up only after the snapshot is verified, so that a corrupt store is quarantined with all its files.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
+    // Automatic recovery needs two more facts: whether the store that an earlier recovery replaced still exists, and
+    // when this peer last had a leader.
     const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
     const ledAtMs = await readLedAt(directory)
-    const noted = { ...(hasSetAside && { hasSetAside }), ...(ledAtMs !== undefined && { ledAtMs }) }
-    return new OpenStore(directory, { log, snapshot, recovered }, noted)
+    const recoveryFacts = {
+      ...(hasSetAside && { hasSetAside }),
+      ...(ledAtMs !== undefined && { ledAtMs }),
+    }
+    return new OpenStore(directory, { log, snapshot, recovered }, recoveryFacts)
   } catch (error) {
     // Close all files, since the caller may quarantine the store.
     await log?.close()
@@ -245,7 +261,7 @@ function openLog<T>(
   )
 }
 
-/** Writes facts from the log into the directory's identity, if they are new. */
+/** Updates `conclave.json` if the log has a new ensemble id, or shows that the store is healed. */
 async function updateIdentity(directory: Directory, { ensembleId = 0, unhealed }: DirectoryNote) {
   const { identity } = directory
   const isKnown = ensembleId === 0 || ensembleId === identity.ensembleId
@@ -264,16 +280,16 @@ class OpenStore<T> implements DiskStore<T> {
   readonly followsCrash: boolean
   readonly #directory: Directory
   /** The part of the identity that is not in `conclave.json`. */
-  readonly #noted: Partial<StoredIdentity>
+  readonly #recoveryFacts: Partial<StoredIdentity>
   #writingLedAt: Promise<void> | null = null
   #closed: Promise<void> | null = null
 
   constructor(
     directory: Directory,
     { log, snapshot, recovered }: Pick<Store<T>, 'log' | 'snapshot' | 'recovered'>,
-    noted: Partial<StoredIdentity>,
+    recoveryFacts: Partial<StoredIdentity>,
   ) {
-    this.#noted = noted
+    this.#recoveryFacts = recoveryFacts
     this.#directory = directory
     this.log = log
     this.snapshot = snapshot
@@ -297,12 +313,13 @@ class OpenStore<T> implements DiskStore<T> {
           hasSeenData,
           mayBind,
           isSuperseded,
-          ...this.#noted,
+          ...this.#recoveryFacts,
         }
   }
 
   mark(mark: DirectoryMark): Promise<void> {
     const formatVersion = directoryFormats.bound
+    // `mayBind` has no field of its own. It is stored as the format version that allows bound server ids.
     return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { [mark]: true })
   }
 

@@ -1,12 +1,10 @@
 /**
- * Folds log records into one state: the promises, the configurations, and where the history begins and
- * ends. This pure function has three uses: to reject a record that cannot follow, to restate the state in
- * the header of a segment, and to recover.
+ * A pure reducer that folds the write-ahead log's records into one state: the peer's epochs, the recent configurations
+ * (member lists), and the end of the last page (batch of txns). It is used to reject an invalid append, to summarize
+ * earlier segments in the header of a new one, and to recover. page-index.ts tracks the pages themselves.
  *
- * Not here: the pages and their positions (page-index.ts).
- *
- * Invariants: Z2 the epochs never decrease, and a peer joins only an epoch that it has accepted; Z5 a
- * page follows the one it names; Z18 a truncate removes the configurations that came after its page.
+ * Invariants: epochs never decrease, and a peer joins only an epoch that it has accepted (Z2). Each page names the
+ * previous one (Z5). A truncation also removes the configurations after the truncation point (Z18).
  */
 import {
   formatZxid,
@@ -29,16 +27,20 @@ export interface PlacedConfiguration {
 }
 
 export interface LogState {
+  /** The highest epoch that this peer has promised to a leader, `acceptedLeader`. */
   readonly acceptedEpoch: number
   readonly acceptedLeader: PeerId
+  /** The epoch of the last leader that this peer has synchronized with. */
   readonly currentEpoch: number
   /** Configurations that the log records as committed, oldest first. At most `maxConfigurations`. */
   readonly configurations: readonly PlacedConfiguration[]
   /** The end of the last page. */
   readonly tail: PageEnd
+  /** The position of the last snapshot received from a leader, if any. */
   readonly installed: PageEnd | null
   /** The name of the snapshot's directory; `null` if the log was created without one. */
   readonly snapshotDirectory: string | null
+  /** If this log replaces a corrupt one: the reason, until a leader has refilled the log. */
   readonly damaged: string | null
 }
 
@@ -55,7 +57,7 @@ export interface InstalledRecord {
 /** A record as it is appended: a `LogRecord`, or the richer form of `snapshot-installed`. */
 export type AppendedRecord = Exclude<LogRecord, { type: 'snapshot-installed' }> | InstalledRecord
 
-/** The last configuration, and earlier ones that a truncate can return to. */
+/** How many configurations are kept: the latest, and earlier ones that a truncation can revert to. */
 const maxConfigurations = 4
 
 export const emptyLogState: LogState = {

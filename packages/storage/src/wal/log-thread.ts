@@ -39,6 +39,7 @@ export interface LogThreadFiles extends Files {
  */
 const sharedBytes = 8 * 1024 * 1024
 
+/** Buffers of at least this size are copied with `fill` instead of `set`: see `#send`. */
 const minFilledBytes = 512
 
 const program = `(${serveLog.toString()})(require('node:fs'), require('node:worker_threads'))`
@@ -110,6 +111,7 @@ async function openOn(thread: LogThread, path: string, flags: number): Promise<L
 interface Call {
   readonly operation: (typeof operations)[number]
   readonly file: number
+  /** Depends on the operation: the flags of `open`, the position of `write`, or the length of `truncate`. */
   readonly at: number
   readonly data: readonly Uint8Array[]
   readonly resolve: (result: number) => void
@@ -153,7 +155,7 @@ class LogThread {
   static async start(source: string): Promise<LogThread> {
     const thread = new LogThread(source)
     await new Promise((resolve, reject) => {
-      // The first reply says that the thread runs.
+      // The thread sends one unsolicited reply when it starts. This placeholder call receives it, and is never sent.
       thread.#calls.push({ operation: 'open', file: 0, at: 0, data: [], resolve, reject })
     })
     return thread

@@ -1,5 +1,6 @@
 /**
- * A record as bytes: an envelope of 36 bytes, then the body.
+ * Encodes and decodes the records of the write-ahead log, which is stored in numbered segment files. A record is a
+ * 36-byte header, called the envelope, and a body. An append is a group of records that is written atomically.
  *
  *   u32  magic              u8   type            u8  flags, bit 0: ends its append    u16  zero
  *   u32  length of the body

@@ -3,6 +3,10 @@
  * corruption. A crash in the middle of an append leaves a torn tail. Corruption means that the disk
  * does not return what was written.
  *
+ * The log is a sequence of segment files. Each record has an *envelope*: a header with CRCs, the hash of the previous
+ * envelope (the *chain*), and the position up to which the log was then durable (`syncedTo`). An *append* is an atomic
+ * group of records. A *page* is a record with txns, and a *mark* is an empty record that an idle log writes.
+ *
  * An invalid record is corruption if something after it was written when the record was already
  * durable: an envelope whose `syncedTo` is after it, or a later segment, which is created only when
  * everything before it is durable. Otherwise it is the tail, which was never reported as durable,
@@ -12,8 +16,8 @@
  *
  * Not here: cutting and removing. write-ahead-log.ts does that with the result.
  *
- * Invariants: Z2, Z5 as in log-state.ts; Z12 an acknowledged record is found again, or its loss is found
- * as corruption, unless only the last append is corrupt, and before its mark was written.
+ * Invariants: epochs never decrease (Z2), and pages have no gaps (Z5). An acknowledged record is recovered, or its loss
+ * is reported as corruption (Z12). The exception is a corrupt last append without a mark after it, which looks torn.
  */
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -128,7 +132,11 @@ class Recovery {
     }
   }
 
-  /** Replays one segment. Returns false if it is the last one and has no valid header. */
+  /**
+   * Replays one segment up to its first invalid record. Records are buffered until their append is complete: `offset`
+   * is the read position, and `end` is the end of the last complete append. Returns false if this is the last segment
+   * and it has no valid header.
+   */
   async #replaySegment(segment: number): Promise<boolean> {
     const bytes = await this.#options.files.read(
       join(this.#options.directory, segmentName(segment)),
@@ -147,7 +155,7 @@ class Recovery {
       append.push({ record: this.#readBody(envelope, body, { segment, offset }), offset, envelope })
       offset += envelopeBytes + envelope.length
       if (!envelope.endsAppend) continue
-      for (const found of append) this.#take(found, segment)
+      for (const found of append) this.#applyRecord(found, segment)
       append = []
       end = offset
       syncedTo = envelope.syncedTo
@@ -176,10 +184,10 @@ class Recovery {
 
   /** Checks that the record continues the chain. Returns the chain value for the next record. */
   #checkChain(envelope: Envelope, chain: Buffer, bytes: Buffer, at: LogPosition): Buffer {
-    // The chain of the oldest segment continues from segments that are deleted.
-    const isFirst = at.offset === 0 && at.segment === this.#segments[0]
+    // The oldest record can only be checked in segment 1. Otherwise its predecessor has been purged.
+    const isOldestRecord = at.offset === 0 && at.segment === this.#segments[0]
     if (
-      isFirst
+      isOldestRecord
         ? at.segment === firstSegment && !envelope.chain.equals(chainStart)
         : !envelope.chain.equals(chain)
     ) {
@@ -199,12 +207,12 @@ class Recovery {
     }
   }
 
-  #take({ record, offset, envelope }: FoundRecord, segment: number): void {
+  #applyRecord({ record, offset, envelope }: FoundRecord, segment: number): void {
     this.#endsWithMark = record.type === 'mark'
     const at = { segment, offset }
     if (record.type === 'mark') return
     if (record.type === 'segment') {
-      this.#takeHeader(record.header, at)
+      this.#applyHeader(record.header, at)
       return
     }
     const refusal = refusalOf(this.#state, record)
@@ -220,7 +228,8 @@ class Recovery {
     return to.last < this.#index.start.last || this.#index.holds(to)
   }
 
-  #takeHeader(header: SegmentHeader, at: LogPosition): void {
+  /** Validates a segment's header. The oldest header supplies the initial state; later ones must match the replay. */
+  #applyHeader(header: SegmentHeader, at: LogPosition): void {
     const { directory, peerId } = this.#options
     if (header.formatVersion !== logFormatVersion) {
       throw new CoordinationError(
@@ -253,6 +262,7 @@ class Recovery {
     if (invalid.offset === 0 && invalid.segment !== firstSegment && this.#segments.length === 1) {
       throw corruptionAt(invalid, 'the only segment left has no header')
     }
+    // Search the rest of the segment for an envelope which proves that the invalid record was once durable.
     let offset = bytes.indexOf(magicBytes, invalid.offset + 1)
     for (; offset >= 0; offset = bytes.indexOf(magicBytes, offset + 1)) {
       const at = { segment: invalid.segment, offset }

@@ -1,14 +1,14 @@
 /**
- * The Log port on segment files. One durable write runs at a time. All appends that arrive meanwhile form
- * the next one (group commit). So the speed of the disk decides how long an append waits, not the number
- * of appends.
+ * The write-ahead log on disk, stored as numbered segment files. Most records are pages (batches of txns). One durable
+ * write runs at a time, and all appends that arrive meanwhile form the next write (group commit).
  *
- * A failed write is final, even if part of it was written: the log reports the failure once and ignores
- * all later appends. It is unknown whether the records are durable, and a second attempt could succeed
- * without making them so.
+ * Recovery cannot tell a corrupt last record from a write that a crash has torn. So an idle or closing log appends a
+ * *mark*, an empty record which proves that the records before it were durable.
  *
- * Invariants: Z12 `onSynced` is called only for durable records; Z5 a page that does not follow is not
- * accepted.
+ * A failed write is final: the log reports the failure once and ignores all later appends. It is unknown whether the
+ * records are durable, and a retry could succeed without making them so.
+ *
+ * Invariants: `onSynced` is called only for durable records (Z12). Each page directly follows the previous one (Z5).
  */
 import { join } from 'node:path'
 import {
@@ -87,7 +87,7 @@ export interface WriteAheadLogOptions {
   readonly damaged?: string
 }
 
-/** The options after the files were chosen. */
+/** The options, with the default for `files` filled in. */
 interface ChosenOptions extends WriteAheadLogOptions {
   readonly files: Files
   /** Ends the thread that the log has started for its files. */
@@ -121,9 +121,10 @@ export async function openWriteAheadLog(options: WriteAheadLogOptions): Promise<
   }
 }
 
+/** Recovers the existing segments and continues after them, or creates the first segment if there is none. */
 async function openWithFiles(given: ChosenOptions): Promise<WriteAheadLog> {
-  const { directory, peerId, codec, place: home } = given
-  const files = home === undefined ? given.files : filesInPlace(given.files, home)
+  const { directory, peerId, codec, place: dataDirectory } = given
+  const files = dataDirectory === undefined ? given.files : filesInPlace(given.files, dataDirectory)
   const options = { ...given, files }
   const { segmentBytes } = { ...defaultLogLimits, ...options.limits }
   // Offsets have 32 bits, and a segment ends only after the write that fills it.
@@ -170,9 +171,9 @@ export class WriteAheadLog implements Log {
   readonly #files: Files
   readonly #limits: LogLimits
   readonly #writer: SegmentWriter
-  /** Only durable pages. */
+  /** The positions of the durable pages. */
   readonly #index: PageIndex
-  /** Oldest first. The last one is being written. */
+  /** The segment numbers, oldest first. The last segment is being written. */
   readonly #segments: number[]
   /** The state after all appends so far, durable or not. */
   #state: LogState
@@ -212,7 +213,7 @@ export class WriteAheadLog implements Log {
     for (const record of records) {
       const refusal = refusalOf(state, record)
       assert(refusal === null, refusal ?? '')
-      const isEnd = record.type !== 'truncate' || this.#endsAt(record.to)
+      const isEnd = record.type !== 'truncate' || this.#canTruncateTo(record.to)
       assert(isEnd, 'Z5: a log is truncated to the end of a page')
       if (record.type === 'page') bytes += record.page.bytes.length
       state = replay(state, record)
@@ -287,8 +288,11 @@ export class WriteAheadLog implements Log {
     if (seq !== null && !this.#failed) this.#options.listener.onSynced(seq)
   }
 
-  /** True if the log can be truncated there: a page ends there, durable or not yet. */
-  #endsAt(to: PageEnd): boolean {
+  /**
+   * Returns true if `to` is a valid truncation point: the end of a durable or pending page, an installed snapshot, or a
+   * position in the purged part of the log, which cannot be checked.
+   */
+  #canTruncateTo(to: PageEnd): boolean {
     if (to.last < this.#index.start.last || this.#index.holds(to)) return true
     return [...this.#inFlight, ...this.#queue].some(({ records }) =>
       records.some(
@@ -299,6 +303,7 @@ export class WriteAheadLog implements Log {
     )
   }
 
+  /** Dequeues the appends for one write: as many as fit into `maxWriteBytes`, and at least one. */
   #takeGroup(): Append[] {
     let bytes = 0
     const count = this.#queue.findIndex((append) => {

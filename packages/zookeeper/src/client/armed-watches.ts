@@ -51,11 +51,12 @@ interface ArmedPath {
   /** The watchers of the path. Events are reported to those that are armed. */
   readonly watchers: Map<Watcher, { isArmed: boolean }>
   /** The mode that was last requested, and the one that the server has confirmed. */
-  asked: number | undefined
+  requested: number | undefined
   confirmed: number | undefined
+  /** The pending `addWatch` request. */
   call: ClientCall | undefined
-  /** True once a server may have set the watch. */
-  wasAsked: boolean
+  /** True if a request before `call` may have set the watch, so that cancelling `call` is not enough to remove it. */
+  mayBeOnServer: boolean
 }
 
 /** Sends calls to the server; `Client` implements it. */
@@ -76,15 +77,19 @@ export class ArmedWatches {
   /** False from a disconnect until the watches are restored. */
   #areOnServer = true
   /** True once a server has refused persistent watches. */
-  #areRefused = false
+  #isOneShotOnly = false
 
   constructor(calls: CallSink) {
     this.#calls = calls
   }
 
+  /**
+   * Registers a watcher. It is armed at once if it sets its own one-shot watches, or if a confirmed watch already
+   * covers it. Otherwise it is armed when the server confirms an `addWatch`.
+   */
   add(watcher: Watcher): void {
     const { path, isRecursive, isReader = false } = watcher
-    if (this.#areRefused && !isReader) {
+    if (this.#isOneShotOnly && !isReader) {
       watcher.onRefused(wireErrors.unimplemented)
       return
     }
@@ -93,10 +98,10 @@ export class ArmedWatches {
     if (armed === undefined) {
       armed = {
         watchers: new Map(),
-        asked: undefined,
+        requested: undefined,
         confirmed: undefined,
         call: undefined,
-        wasAsked: false,
+        mayBeOnServer: false,
       }
       this.#byPath.set(path, armed)
     }
@@ -105,9 +110,10 @@ export class ArmedWatches {
     if (isConfirmed) {
       watcher.onArmed(undefined)
       if (!this.#areOnServer && !isReader) watcher.onBroken()
-    } else if (!covers(armed.asked, mode)) this.#ask(path, armed, mode)
+    } else if (!covers(armed.requested, mode)) this.#sendAddWatch(path, armed, mode)
   }
 
+  /** Unregisters a watcher. After a path's last watcher, removes the watch from the server, if it may exist there. */
   remove(watcher: Watcher): void {
     const { path } = watcher
     const armed = this.#byPath.get(path)
@@ -117,7 +123,7 @@ export class ArmedWatches {
     if (watcher.isReader === true) return
     if (armed.call !== undefined && !armed.call.wasSent) {
       this.#calls.cancel(armed.call)
-      if (!armed.wasAsked) return
+      if (!armed.mayBeOnServer) return
     }
     this.#calls.submit(
       new ClientCall(
@@ -136,8 +142,8 @@ export class ArmedWatches {
 
   /** Reports an event to the watchers of the path, and to recursive watchers of its ancestors. */
   onEvent({ type, path }: WatcherEvent, zxid: Zxid | undefined): void {
-    // Persistent watches report each child. Otherwise, the watcher must read the list of children again.
-    const isListChange = type === eventTypes.childrenChanged && this.#areRefused
+    // Only one-shot watchers need `childrenChanged`, to read the list again. Persistent watches report each child.
+    const isListChange = type === eventTypes.childrenChanged && this.#isOneShotOnly
     const event = isListChange ? 'changed' : eventOf.get(type)
     if (event === undefined || path === null || !path.startsWith('/')) return
     this.#dispatch(path, path, event, zxid)
@@ -178,7 +184,7 @@ export class ArmedWatches {
 
   /** Fails all watchers, because the server lacks persistent watches or the session has ended. */
   refuseAll(why: number | NoAnswer): void {
-    if (why === wireErrors.unimplemented) this.#areRefused = true
+    if (why === wireErrors.unimplemented) this.#isOneShotOnly = true
     const paths = [...this.#byPath.values()]
     this.#byPath.clear()
     for (const { call } of paths) if (call !== undefined) this.#calls.cancel(call)
@@ -187,8 +193,8 @@ export class ArmedWatches {
     }
   }
 
-  #ask(path: string, armed: ArmedPath, mode: number): void {
-    armed.asked = mode
+  #sendAddWatch(path: string, armed: ArmedPath, mode: number): void {
+    armed.requested = mode
     const call = new ClientCall(
       {
         opcode: opcodes.addWatch,
@@ -212,7 +218,7 @@ export class ArmedWatches {
     const former = armed.call
     // The new request supersedes the previous one.
     if (former?.wasSent === false) this.#calls.cancel(former)
-    armed.wasAsked ||= former?.wasSent === true || armed.confirmed !== undefined
+    armed.mayBeOnServer ||= former?.wasSent === true || armed.confirmed !== undefined
     armed.call = call
     this.#calls.submit(call)
   }

@@ -69,6 +69,7 @@ export class Client implements ConnectionListener {
   #lastZxid: Zxid = zeroZxid
   /** When data last arrived from any server. */
   #heardMs: number
+  /** True from when a write fails with an unknown outcome until a `sync` succeeds. */
   #hasLostWrites = false
   /** Number of times that SASL has failed since it last succeeded. */
   #saslRefusalCount = 0
@@ -193,6 +194,7 @@ export class Client implements ConnectionListener {
     return this.#options.sasl
   }
 
+  /** Returns the handshake request for a new connection. */
   greeting(): ConnectRequest {
     this.#lease.onGreeting()
     return {
@@ -232,6 +234,7 @@ export class Client implements ConnectionListener {
     this.trouble = undefined
     this.#saslRefusalCount = 0
     this.#wasAuthRequired = false
+    // This server cannot deduplicate, so fail the writes that were queued for a resend.
     if (!connection.hasNumberedWrites) this.#retry(this.#unsent.takeAll(), false)
     this.#proofs.sendAll(connection)
     this.watches.restore(connection, this.#lastZxid, this.#options.limits.maxRestoredBytes)
@@ -296,6 +299,9 @@ export class Client implements ConnectionListener {
     }
   }
 
+  /**
+   * Handles a lost connection: updates the backoff, requeues or fails the in-flight calls, and schedules a reconnect.
+   */
   onBroken(connection: ServerConnection, why: string): void {
     if (this.#connection !== connection || this.#isOver) return
     const { clock } = this.#dependencies
@@ -329,7 +335,7 @@ export class Client implements ConnectionListener {
     this.#listener.onOpened()
   }
 
-  /** The session expired before it was reported as open, so another one can replace it. */
+  /** Starts over with a new session. Only used before the application was told that the session is open. */
   #requestNewSession(connection: ServerConnection): void {
     this.#sessionId = 0
     this.#password = new Uint8Array(passwordBytes)
@@ -389,6 +395,10 @@ export class Client implements ConnectionListener {
     })
   }
 
+  /**
+   * Runs the periodic checks. While connecting, it times out the attempt, and eventually the session. While connected,
+   * it drops a silent server, or else sends the heartbeats that are due.
+   */
   #onTick(): void {
     if (this.#isOver) return
     const nowMs = this.#dependencies.clock.nowMs()

@@ -70,7 +70,7 @@ export interface ConnectionListener {
   onDefect(error: unknown): void
 }
 
-const lastXid = 0x7fffffff
+const maxXid = 0x7fffffff
 
 export class ServerConnection implements WireListener {
   readonly server: Server
@@ -89,9 +89,9 @@ export class ServerConnection implements WireListener {
   #restoringCount = 0
   #isGreeted = false
   /** Holds the handshake response until SASL has succeeded. */
-  #pending: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
+  #pendingSasl: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
   /** True once the server has answered a request that servers before 3.6 do not know. */
-  #isRecent = false
+  #supportsRecentOpcodes = false
   #isOver = false
   #numbers: WriteNumbers | undefined
 
@@ -135,12 +135,15 @@ export class ServerConnection implements WireListener {
     return this.#sentBytes
   }
 
-  /** Returns false if the call must wait until all earlier ones are answered. */
+  /**
+   * Returns false if the call must wait for earlier replies. Until the server is known to be 3.6 or later, writes wait
+   * for the restoration of watches, and a call with a 3.6 opcode (`isRecent`) must be the only one in flight.
+   */
   canSend(call: ClientCall): boolean {
-    if (this.#isRecent) return true
+    if (this.#supportsRecentOpcodes) return true
     if (call.isWrite && this.#restoringCount > 0) return false
-    const isTrial = call.isRecent || this.#sent.first?.call.isRecent === true
-    return !isTrial || this.#sent.size === 0
+    const testsServerVersion = call.isRecent || this.#sent.first?.call.isRecent === true
+    return !testsServerVersion || this.#sent.size === 0
   }
 
   send(call: ClientCall): void {
@@ -152,7 +155,7 @@ export class ServerConnection implements WireListener {
 
   #xidFor(call: ClientCall): number {
     if (this.#numbers !== undefined && call.isWrite) return xidOfWrite(this.#numbers.assign(call))
-    this.#lastXid = this.#lastXid === lastXid ? 1 : this.#lastXid + 1
+    this.#lastXid = this.#lastXid === maxXid ? 1 : this.#lastXid + 1
     return this.#lastXid
   }
 
@@ -195,6 +198,7 @@ export class ServerConnection implements WireListener {
     if (this.#isOver) return
     const writer = new JuteWriter()
     writer.begin()
+    // Only a server on a local socket has a `name`.
     const protocolVersion = 'name' in this.server ? numberedWritesVersion : 0
     writeConnectRequest(writer, { ...this.#listener.greeting(), protocolVersion })
     writer.end()
@@ -204,7 +208,7 @@ export class ServerConnection implements WireListener {
   onData(chunk: Buffer): void {
     if (this.#isOver) return
     this.heardMs = this.#clock.nowMs()
-    const answered = this.#sent.size
+    const inFlightBefore = this.#sent.size
     try {
       this.#splitter.push(chunk)
       while (this.isOpen && this.#splitter.next(this.#reader)) this.#onFrame(this.#reader)
@@ -214,7 +218,7 @@ export class ServerConnection implements WireListener {
       else this.#listener.onDefect(error)
       return
     }
-    if (this.isOpen && this.#sent.size < answered) this.#listener.sendNext()
+    if (this.isOpen && this.#sent.size < inFlightBefore) this.#listener.sendNext()
   }
 
   onClosed(why: string): void {
@@ -223,7 +227,8 @@ export class ServerConnection implements WireListener {
     this.#listener.onBroken(this, why)
   }
 
-  #onResponse(response: ConnectResponse): void {
+  /** Handles the handshake response. Starts SASL if it is configured and the server has granted a session. */
+  #onConnectResponse(response: ConnectResponse): void {
     const { sasl } = this.#listener
     if (sasl === undefined || response.timeoutMs <= 0 || response.sessionId === 0) {
       this.#onGreeted(response)
@@ -231,7 +236,7 @@ export class ServerConnection implements WireListener {
     }
     // The frame's bytes are only valid until the next one arrives.
     const password = response.password && Uint8Array.from(response.password)
-    this.#pending = { response: { ...response, password }, exchange: new SaslExchange(sasl) }
+    this.#pendingSasl = { response: { ...response, password }, exchange: new SaslExchange(sasl) }
     this.#sendSasl(new Uint8Array())
   }
 
@@ -242,8 +247,8 @@ export class ServerConnection implements WireListener {
   }
 
   #onHandshakeFrame(reader: JuteReader): void {
-    if (this.#pending === undefined) {
-      this.#onResponse(readConnectResponse(reader))
+    if (this.#pendingSasl === undefined) {
+      this.#onConnectResponse(readConnectResponse(reader))
       return
     }
     const { xid, error } = readReplyHeader(reader)
@@ -251,9 +256,9 @@ export class ServerConnection implements WireListener {
       this.hangUp(`the server answered request ${String(xid)} during SASL`)
       return
     }
-    const step = this.#pending.exchange.onReply(error, reader)
+    const step = this.#pendingSasl.exchange.onReply(error, reader)
     if (step.type === 'send') this.#sendSasl(step.token)
-    else if (step.type === 'done') this.#onGreeted(this.#pending.response)
+    else if (step.type === 'done') this.#onGreeted(this.#pendingSasl.response)
     else this.#listener.onSaslRefused(this, step.why)
   }
 
@@ -262,7 +267,7 @@ export class ServerConnection implements WireListener {
     if (!this.#isGreeted) return
     if (response.lastRequestId !== undefined) {
       this.#numbers = new WriteNumbers(Number(response.lastRequestId))
-      this.#isRecent = true
+      this.#supportsRecentOpcodes = true
     }
     this.#listener.onUp(this)
   }
@@ -295,11 +300,12 @@ export class ServerConnection implements WireListener {
         return
       case xids.setWatches:
         this.#restoringCount = Math.max(0, this.#restoringCount - 1)
-        this.#isRecent ||= header.error === wireErrors.ok
+        this.#supportsRecentOpcodes ||= header.error === wireErrors.ok
         this.#listener.onRestored(header.error)
         this.#listener.sendNext()
         break
       case xids.dismissal:
+        // The peer is shutting down, and guarantees that it has not processed these calls.
         for (const { call } of this.#sent) call.markUnsent()
         this.hangUp('the peer is closing')
         return
@@ -318,6 +324,7 @@ export class ServerConnection implements WireListener {
     for (const call of calls) call.answer({ zxid: 0 as Zxid, error, body })
   }
 
+  /** Completes the oldest in-flight call with its reply. */
   #onReply({ xid, error }: ReplyHeader, zxid: Zxid | undefined, body: JuteReader): void {
     const first = this.#sent.first
     if (first?.xid !== xid) {
@@ -336,7 +343,7 @@ export class ServerConnection implements WireListener {
     }
     if (call.isRecent) {
       if (error === wireErrors.unimplemented) this.hangUp('the server is older than ZooKeeper 3.6')
-      else this.#isRecent = true
+      else this.#supportsRecentOpcodes = true
     }
     try {
       call.answer({ zxid: zxid ?? (0 as Zxid), error, body })

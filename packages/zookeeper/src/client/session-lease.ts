@@ -60,6 +60,7 @@ interface Contact {
 export class SessionLease {
   readonly #clock: Clock
   #sleptMs = 0
+  /** The wall clock minus the monotonic clock, at the last reading. */
   #wallAheadMs = Infinity
   #untilMs = -Infinity
   /** The shortest timeout that any server has granted. */
@@ -78,6 +79,7 @@ export class SessionLease {
 
   /** The end of the lease, on the monotonic clock. */
   get deadlineMs(): number {
+    // Called for its side effect: it updates `#sleptMs`.
     this.#nowMs()
     return this.#untilMs - this.#sleptMs
   }
@@ -120,7 +122,12 @@ export class SessionLease {
     this.#write = undefined
   }
 
-  /** Sends the heartbeats that are due. */
+  /**
+   * Sends a ping if one is due. Then sends a no-op write, if the leader should by now know of an earlier contact.
+   *
+   * For example, with a timeout of 10 s, a ping that is sent and answered at 0 s counts as reported at 2.8 s. If a
+   * write that is sent after that commits, the lease lasts until 8.5 s.
+   */
   beat(sender: HeartbeatSender): void {
     const nowMs = this.#nowMs()
     const isLow = this.#untilMs - nowMs < this.#ms('low')
@@ -155,6 +162,9 @@ export class SessionLease {
     })
   }
 
+  /**
+   * Records an answered ping or handshake. The leader learns of it within `reportMs`, dated up to `lagMs` too early.
+   */
   #noteContact(reportMs: number, lagMs = 0): void {
     this.#contacts.push({ sentMs: this.#sentMs - lagMs, reportedMs: this.#nowMs() + reportMs })
   }

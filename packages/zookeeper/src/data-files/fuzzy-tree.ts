@@ -42,8 +42,8 @@ export type LoggedChange =
     }
   | { readonly type: 'delete'; readonly path: string }
   | { readonly type: 'begin-session'; readonly session: Long }
-  /** With `isListed`, the txn lists the session's ephemerals, which precede this change as deletes. */
-  | { readonly type: 'end-session'; readonly session: Long; readonly isListed: boolean }
+  /** With `listsEphemerals`, the txn lists the session's ephemerals, which precede this change as deletes. */
+  | { readonly type: 'end-session'; readonly session: Long; readonly listsEphemerals: boolean }
 
 export interface LoggedTxn {
   readonly zxid: Zxid
@@ -95,6 +95,10 @@ export class FuzzyTree {
     }
   }
 
+  /**
+   * Replays a create. If the snapshot is ahead, the parent may be gone, and the create is skipped. Or the znode may
+   * exist already, and only gets its ACL, which the snapshot may lack.
+   */
   #create(change: LoggedChange & { readonly type: 'create' }, zxid: Zxid, timeMs: number): void {
     const { path, data, acl, owner, reap, parentCreateCount } = change
     const parent = path === '/' ? undefined : this.#znodes.get(parentOf(path))

@@ -33,6 +33,8 @@ export async function readLog(
       take(readTxn(record.txn))
       continue
     }
+    // The record is invalid or cut short. That is a normal end of the log if only zeros follow. The record itself is
+    // then either padding (all zeros) or a torn write.
     const rest = record?.txn ?? input.unread
     const isLast = !hasRecord(rest) && (record === undefined || (await input.restIsZero()))
     if (!isLast) throw malformed('a record is damaged, and more data follows it')
@@ -88,7 +90,7 @@ function readTxn(bytes: Buffer): LoggedTxn {
       bytes.readInt32BE(bytes.length - digestBytes) === digestVersion)
   const changes: readonly LoggedChange[] =
     opcode === opcodes.closeSession && isAtEnd
-      ? [{ type: 'end-session', session, isListed: false }]
+      ? [{ type: 'end-session', session, listsEphemerals: false }]
       : readChanges(opcode, reader, session)
   const digest = reader.remaining === digestBytes ? readDigest(reader) : undefined
   return { zxid, timeMs, changes, digest }
@@ -130,7 +132,7 @@ function readChanges(opcode: number, reader: JuteReader, session: Long): LoggedC
         ...(reader.strings() ?? []).map(
           (one) => ({ type: 'delete', path: checkedPath(one) }) as const,
         ),
-        { type: 'end-session', session, isListed: true },
+        { type: 'end-session', session, listsEphemerals: true },
       ]
     case opcodes.error:
       reader.int()

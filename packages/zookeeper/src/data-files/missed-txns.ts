@@ -1,10 +1,15 @@
 /**
- * Detects gaps in the transaction logs of Apache ZooKeeper during an import. Zxids cannot reveal every gap: each epoch
- * restarts at 1, without recording where the previous epoch ended. ZooKeeper 3.5 has no digests, so there this is the
- * only check.
+ * Detects missing txns while an import replays Apache ZooKeeper's transaction logs over a snapshot. Zxids cannot reveal
+ * every gap: each epoch restarts at 1, without recording where the previous epoch ended. ZooKeeper 3.5 has no digests,
+ * so there this is the only check.
  *
- * A fuzzy snapshot (one written while txns were applied) can be ahead of the replayed txn, but never behind it. So txns
- * are missing if a version jumps by more than 1, or if a txn needs an absent znode that no later txn deletes.
+ * A snapshot is normally *fuzzy*: txns were applied while it was written. So the tree can be ahead of the replayed txn,
+ * but never behind it. That leaves two signs of a gap.
+ *
+ * A *jump*: a txn sets version 7 of /a, but the tree has version 5. The txn for version 6 is missing.
+ *
+ * An *absence*: a txn writes /a, but the tree has no /a. If a later txn deletes /a, the snapshot was merely ahead. If
+ * none does, the txn that created /a is missing.
  */
 import { ancestorsOf, parentOf, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
@@ -24,11 +29,14 @@ export class MissedTxns {
   readonly #isFuzzy: boolean
   /** Znodes that were absent when a txn needed them, and that no later txn has deleted. */
   readonly #absent = new Map<string, Inconsistency & { readonly mayBeEphemeral: boolean }>()
-  /** Open sessions that began after the snapshot did. The logs have the creates of all their ephemerals. */
+  /** Open sessions that were created during the replay. Their ephemerals cannot be absent: the replay creates them. */
   readonly #newSessions = new Set<Long>()
   #jump: Inconsistency | undefined
 
-  /** Only the snapshot that a server writes before its first txn is not fuzzy. */
+  /**
+   * `isFuzzy` is false only for the snapshot that a server writes before its first txn. That snapshot cannot be ahead
+   * of the log, so a later delete does not explain an absence.
+   */
   constructor(tree: FuzzyTree, isFuzzy: boolean) {
     this.#tree = tree
     this.#isFuzzy = isFuzzy
@@ -50,7 +58,10 @@ export class MissedTxns {
     if (change.type === 'begin-session') {
       this.#newSessions.add(change.session)
     } else if (change.type === 'end-session') {
-      if (this.#newSessions.delete(change.session) || change.isListed || !this.#isFuzzy) return
+      // Closing a session deletes its ephemerals. If the session predates the replay and the txn does not list them,
+      // any absent znode that may be ephemeral could be among them, and so no longer indicates a gap.
+      if (this.#newSessions.delete(change.session) || change.listsEphemerals || !this.#isFuzzy)
+        return
       for (const [path, one] of this.#absent) if (one.mayBeEphemeral) this.#absent.delete(path)
     } else if (!change.path.startsWith('/zookeeper/')) {
       // Each server also changes the znodes below /zookeeper without a txn.
@@ -58,27 +69,33 @@ export class MissedTxns {
     }
   }
 
+  /** Records an absence or a jump. A create or delete is checked against the parent, other writes against the znode. */
   #checkWrite(change: Write, zxid: Zxid): void {
     const { type, path } = change
     if (type === 'delete' && this.#isFuzzy) this.#absent.delete(path)
     const needed = (type === 'create' || type === 'delete') && path !== '/' ? parentOf(path) : path
     const znode = this.#tree.find(needed)
     if (znode === undefined) {
-      const top = ancestorsOf(needed).filter((one) => this.#tree.find(one) === undefined)
-      const absent = top.reduce((a, b) => (b.length < a.length ? b : a), needed)
+      // Record the topmost missing ancestor, since only its deletion explains the absence.
+      const missingAncestors = ancestorsOf(needed).filter(
+        (one) => this.#tree.find(one) === undefined,
+      )
+      const absent = missingAncestors.reduce((a, b) => (b.length < a.length ? b : a), needed)
       if (this.#absent.has(absent)) return
       const what = `writes ${path}, but ${absent} does not exist`
+      // Ephemerals have no children, so a missing ancestor cannot be one.
       this.#absent.set(absent, { zxid, what, mayBeEphemeral: absent === path })
       return
     }
-    // The znode is not older than this txn, so its counters cannot reveal a gap.
+    // The snapshot has a znode that was created by this txn or a later one, so its counters cannot reveal a gap.
     if (znode.czxid >= zxid) return
     const jumps =
       (type === 'set' && change.version > znode.version + 1) ||
       (type === 'set-acl' && change.aversion > znode.aversion + 1) ||
       (type === 'create' && change.parentCreateCount > znode.createCount + 1)
     if (jumps) this.#jump ??= { zxid, what: `comes after writes to ${needed} that no file has` }
-    if (type === 'create' && (this.#tree.find(path)?.czxid ?? zxid) < zxid) {
+    const alreadyExists = type === 'create' && (this.#tree.find(path)?.czxid ?? zxid) < zxid
+    if (alreadyExists) {
       this.#jump ??= { zxid, what: `creates ${path}, which no txn has deleted` }
     }
   }

@@ -35,6 +35,7 @@ function uncompressed(block: Uint8Array): Uint8Array {
     for (let index = 0; index < count; index += 1) value += (block[at++] as number) * 256 ** index
     return value
   }
+  // The uncompressed length is a varint.
   let size = 0
   for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 128) {
     byte = littleEndian(1)
@@ -45,6 +46,7 @@ function uncompressed(block: Uint8Array): Uint8Array {
   let end = 0
   while (at < block.length) {
     const tag = littleEndian(1)
+    // Kind 0 is a literal. Kinds 1, 2 and 3 are copies, whose distance follows in 1, 2 or 4 bytes.
     const [kind, upper] = [tag & 3, tag >> 2]
     if (kind === 0) {
       const length = 1 + (upper < 60 ? upper : littleEndian(upper - 59))

@@ -60,7 +60,8 @@ export function writeAnswer(
       return true
     }
     case 'failed': {
-      // A client with numbered writes resends them after a disconnect, so it needs an explicit error to stop.
+      // The write was logged, but its result is gone. A client that numbers its writes for deduplication would resend
+      // it after every disconnect, so it gets an explicit error instead.
       const isLost = answer.code === 'RESULT_LOST' && connection.hasNumberedWrites
       const error = isLost ? wireErrors.connectionLoss : wireErrorOfFailure(answer.code)
       if (error === undefined) return false
@@ -68,6 +69,7 @@ export function writeAnswer(
       return true
     }
     case 'synced': {
+      // `upTo` keeps the zxid below that of a later write which has completed first.
       const zxid = Math.min(answer.zxid, upTo) as Zxid
       const writer = connection.beginReply(xid, zxid, wireErrors.ok)
       writeSyncResponse(writer, peerRequest?.type === 'sync' ? peerRequest.path : null)

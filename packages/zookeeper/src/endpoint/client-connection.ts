@@ -70,15 +70,16 @@ export class ClientConnection implements OutputOwner {
   readonly #listener: ConnectionListener
   readonly #output: Output
   readonly #reader: JuteReader
-  readonly #all: Statistics
+  readonly #endpointStatistics: Statistics
   readonly #splitter: FrameSplitter
+  /** Encoded frames that wait for the next flush. */
   #pieces: Buffer[] = []
   #piecesBytes = 0
-  #isFlushing = false
+  #isFlushScheduled = false
   readonly #holds = new Set<Hold>()
   /** When the connection's current time slice began. */
-  #turnMs = 0
-  #isReading = false
+  #turnStartMs = 0
+  #isInReadLoop = false
   #awaitsFinalText = false
   #isClosed = false
 
@@ -105,7 +106,7 @@ export class ClientConnection implements OutputOwner {
     this.#listener = listener
     this.#output = shared.output
     this.#reader = shared.reader
-    this.#all = shared.statistics
+    this.#endpointStatistics = shared.statistics
     this.#splitter = new FrameSplitter(limits.maxFrameBytes)
     socket.setNoDelay(true)
     // Without a listener, a reset connection would end the process. `close` follows.
@@ -158,15 +159,16 @@ export class ClientConnection implements OutputOwner {
     return !this.#holds.has('output') && !this.#holds.has('turn')
   }
 
+  /** Starts a new time slice: see `pace`. */
   beginTurn(): void {
-    this.#turnMs = this.#clock.nowMs()
+    this.#turnStartMs = this.#clock.nowMs()
   }
 
   /**
    * Yields to other connections once reads have used up the time slice, `maxTurnMs`. Call this after each read request.
    */
   pace(): void {
-    const servedMs = this.statistics.lastAnsweredMs - this.#turnMs
+    const servedMs = this.statistics.lastAnsweredMs - this.#turnStartMs
     if (servedMs < this.#limits.maxTurnMs || this.#holds.has('turn')) return
     this.hold('turn')
     this.#clock.after(0, () => {
@@ -191,7 +193,8 @@ export class ClientConnection implements OutputOwner {
   beginReply(xid: number, zxid: Zxid, error: number): JuteWriter {
     if (zxid > this.lastZxid) this.lastZxid = zxid
     const writer = this.begin()
-    // The reply to a resent write keeps its original zxid. Clients with numbered writes expect that (W5).
+    // Reply zxids must not decrease (W5), so send the highest so far. The exception is a client with numbered writes,
+    // which expects the original zxid in the reply to a resent write.
     const shown = this.hasNumberedWrites ? zxid : this.lastZxid
     writeReplyHeader(writer, xid, xid === xids.auth ? 0 : shown, error)
     return writer
@@ -228,17 +231,17 @@ export class ClientConnection implements OutputOwner {
     statistics.lastLatencyMs = latencyMs
     statistics.lastAnsweredMs = nowMs
     statistics.latency.add(latencyMs)
-    this.#all.latency.add(latencyMs)
+    this.#endpointStatistics.latency.add(latencyMs)
   }
 
   /** Counts a frame or a four-letter word as a request. */
   noteReceived(): void {
     this.statistics.receivedCount += 1
-    this.#all.receivedCount += 1
+    this.#endpointStatistics.receivedCount += 1
   }
 
   noteAuthFailure(reason: string): void {
-    this.#all.authFailureCount += 1
+    this.#endpointStatistics.authFailureCount += 1
     this.#listener.onUnauthenticated(this, reason)
   }
 
@@ -248,7 +251,7 @@ export class ClientConnection implements OutputOwner {
   }
 
   end(): void {
-    this.#all.sent(this.#output.end())
+    this.#endpointStatistics.sent(this.#output.end())
     this.statistics.sentCount += 1
     // Flush at the high-water mark, because backpressure is only detected by writing to the socket.
     if (this.#piecesBytes + this.#output.pendingOf(this) < this.#limits.highWaterBytes) {
@@ -291,7 +294,7 @@ export class ClientConnection implements OutputOwner {
 
   #onRead(chunk: Buffer): void {
     if (this.#isClosed) return
-    this.#all.receivedBytes += chunk.length
+    this.#endpointStatistics.receivedBytes += chunk.length
     this.beginTurn()
     this.#listener.onHeard(this)
     this.#splitter.push(chunk)
@@ -307,8 +310,8 @@ export class ClientConnection implements OutputOwner {
 
   #readFrames(): void {
     // Guard against reentry: handling a frame can call `release`. The outer loop reads the remaining frames.
-    if (this.#isReading) return
-    this.#isReading = true
+    if (this.#isInReadLoop) return
+    this.#isInReadLoop = true
     this.#guard(() => {
       while (!this.#isClosed && this.#holds.size === 0 && this.#splitter.next(this.#reader)) {
         this.noteReceived()
@@ -316,7 +319,7 @@ export class ClientConnection implements OutputOwner {
         this.#listener.onFrame(this, this.#reader)
       }
     })
-    this.#isReading = false
+    this.#isInReadLoop = false
   }
 
   /** Runs `act` and passes its errors to the listener, so that they do not become uncaught exceptions. */
@@ -335,15 +338,15 @@ export class ClientConnection implements OutputOwner {
   }
 
   #flushSoon(): void {
-    if (this.#isFlushing) return
-    this.#isFlushing = true
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
     process.nextTick(() => {
       this.#flush()
     })
   }
 
   #flush(): void {
-    this.#isFlushing = false
+    this.#isFlushScheduled = false
     if (this.#output.pendingOf(this) > 0) this.#output.flushToOwner()
     const pieces = this.#pieces
     if (pieces.length === 0 || this.#isClosed) return

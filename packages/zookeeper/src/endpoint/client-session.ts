@@ -3,6 +3,9 @@
  * peer's deliveries (results and watch events) to the client. open-requests.ts orders the requests. A session survives
  * reconnects, and has at most one connection at a time.
  *
+ * A client on the peer's local socket may use *numbered writes*: each write has a sequence number, so that the peer can
+ * deduplicate writes that are resent after a reconnect.
+ *
  * Invariants: W4 a watch event arrives before the session can read the change; W5 the zxids that a session receives
  * never decrease.
  */
@@ -78,6 +81,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.#requests = new OpenRequests(host, this, outstanding)
   }
 
+  /** The session whose ephemerals `getEphemerals` lists. */
   get session(): SessionId {
     return this.wireId
   }
@@ -165,6 +169,7 @@ export class ClientSession implements HostedClient, ReadContext {
     return this.replica.sessions.get(this.sessionId)?.lastRequestId ?? 0
   }
 
+  /** Tells the peer that the client is alive, which postpones the session's expiry. */
   heard(): void {
     if (this.isReadOnly) return
     const nowMs = this.#host.clock.nowMs()
@@ -204,7 +209,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.#requests.add(connection, xid, opcode, peerRequest)
   }
 
-  /** See `HostedClient`. */
+  /** Forwards one batch of the peer's results and watch events to the client. */
   onDeliveries(items: readonly Delivery[]): void {
     let hasEnded = false
     for (const item of items) {

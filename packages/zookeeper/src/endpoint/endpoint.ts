@@ -207,6 +207,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#connections.get(connection)?.answerWaiting()
   }
 
+  /** Closes the connection, unless its first four bytes are an admin command such as `ruok` instead of a length. */
   onMalformed(connection: ClientConnection, error: MalformedError): void {
     const isFirst =
       this.#connections.get(connection) === null && connection.statistics.receivedCount === 0
@@ -259,6 +260,14 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#handshakeTimers.delete(connection)
   }
 
+  /**
+   * Handles a connection's first frame. The cases, in order:
+   * - This peer cannot serve the client, or is behind it: disconnect, so that the client tries another peer.
+   * - There is no leader, but both sides allow read-only mode: open a read-only session.
+   * - The client names a session: resume it.
+   * - The client lacks a required certificate, and SASL is no alternative: reject it.
+   * - Otherwise create a session. An unauthenticated client first waits for a slot at the gate.
+   */
   #handshake(connection: ClientConnection, request: ConnectRequest): void {
     const needsAuth = this.#gate.needsAuth(connection)
     if (!needsAuth) this.#cancelHandshakeTimer(connection)
@@ -274,7 +283,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     else {
       // The client's next requests wait until the session exists.
       connection.hold('handshake')
-      const begin = (): void => this.#begin(connection, request)
+      const begin = (): void => this.#createSession(connection, request)
       if (needsAuth) this.#gate.enqueue(connection, begin)
       else begin()
     }
@@ -289,11 +298,12 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     { timeoutMs, readOnly }: ConnectRequest,
   ): void {
     const password = this.#host.password()
-    const offer = { wireId: noSuchSession, timeoutMs: this.#granted(timeoutMs), password }
+    const offer = { wireId: noSuchSession, timeoutMs: this.#grantedTimeoutMs(timeoutMs), password }
     this.#awaitAuth(connection, offer, readOnly, { onAdmitted: () => connection.destroy() })
   }
 
-  #granted(timeoutMs: number): number {
+  /** Clamps a requested session timeout to the configured range. */
+  #grantedTimeoutMs(timeoutMs: number): number {
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#options
     return Math.min(Math.max(timeoutMs, minSessionTimeoutMs), maxSessionTimeoutMs)
   }
@@ -304,14 +314,14 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     const record = known === undefined ? undefined : this.#host.replica.sessions.get(known)
     const isKnown = record !== undefined && isSame(record.password, request.password)
     if (request.sessionId !== 0 && !isKnown) {
-      this.#refuse(connection, request.readOnly)
+      this.#replyExpired(connection, request.readOnly)
       return
     }
     this.#host.openReadOnlySession((id) => {
       const session = new ClientSession(this.#host, this, this.#sharedBySessions, {
         id,
         wireId: record?.id ?? id,
-        timeoutMs: record?.timeoutMs ?? this.#granted(request.timeoutMs),
+        timeoutMs: record?.timeoutMs ?? this.#grantedTimeoutMs(request.timeoutMs),
         password: record?.password ?? this.#host.password(),
       })
       this.#completeHandshake(connection, session, request.readOnly)
@@ -319,8 +329,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     })
   }
 
-  #begin(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
-    const granted = this.#granted(timeoutMs)
+  #createSession(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
+    const granted = this.#grantedTimeoutMs(timeoutMs)
     const password = this.#host.password()
     this.#host.requestSession(granted, password, {
       onOpened: (id) => {
@@ -332,22 +342,27 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     })
   }
 
+  /**
+   * Resumes the session that a reconnecting client names. An unknown session or a wrong password is reported as
+   * expired, unless this peer may just be lagging. A client that must authenticate gets its handshake response at once,
+   * but takes over the session only after it has authenticated.
+   */
   #resume(connection: ClientConnection, request: ConnectRequest): void {
     const { replica } = this.#host
     const id = sessionIdOf(request.sessionId)
     const record = id === undefined ? undefined : replica.sessions.get(id)
     if (record === undefined || !isSame(record.password, request.password)) {
       // A session's id is the zxid of the txn that created it, which this peer may not have applied yet.
-      const isAhead = record === undefined && id !== undefined && this.#mayBeCreated(id)
+      const isAhead = record === undefined && id !== undefined && this.#mayBeUnapplied(id)
       if (isAhead) connection.destroy()
-      else this.#refuse(connection, request.readOnly)
+      else this.#replyExpired(connection, request.readOnly)
       return
     }
     const { readOnly } = request
     if (!this.#gate.needsAuth(connection)) {
       this.#takeOver(record, connection, {
         onTaken: (session) => this.#completeHandshake(connection, session, readOnly),
-        onExpired: () => this.#refuse(connection, readOnly),
+        onExpired: () => this.#replyExpired(connection, readOnly),
       })
       return
     }
@@ -376,6 +391,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   ): void {
     const hosted = this.#sessions.get(id)
     if (hosted !== undefined) {
+      // A client that numbers its writes needs the last logged number in the response. That number is not final while
+      // requests of the old connection are pending, so the client must then try again.
       if (connection.hasNumberedWrites && !hosted.disconnect()) connection.destroy()
       else onTaken(hosted)
       return
@@ -406,13 +423,13 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     return session
   }
 
-  #mayBeCreated(id: SessionId): boolean {
+  #mayBeUnapplied(id: SessionId): boolean {
     const { replica, status } = this.#host
     return id > replica.lastApplied && epochOf(id as number as Zxid) <= status.epoch
   }
 
   /** Replies that the session has expired: the client must open a new one. */
-  #refuse(connection: ClientConnection, readOnly: boolean | undefined): void {
+  #replyExpired(connection: ClientConnection, readOnly: boolean | undefined): void {
     writeConnectResponse(connection.begin(), expiredResponse(readOnly))
     connection.end()
     connection.finish()
@@ -476,7 +493,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     if (status.isServing) this.#leaderlessSinceMs = null
     else this.#leaderlessSinceMs ??= clock.nowMs()
     const since = this.#leaderlessSinceMs
-    // When a leader is back, read-only clients are disconnected, too. They reconnect with a full session.
+    // Disconnect the sessions of the wrong kind: full sessions after too long without a leader, and read-only sessions
+    // once a leader is back. Their clients reconnect.
     const isTooLong = since !== null && clock.nowMs() - since >= leaderlessMs
     this.#isReadOnly = isTooLong && this.#options.readOnlyMode
     for (const [connection, session] of isTooLong || status.isServing
@@ -499,7 +517,8 @@ function isSame(one: Uint8Array, other: Uint8Array | null): boolean {
 }
 
 /**
- * Returns true if the client numbers its writes. Only local clients may: others would send this version by accident.
+ * Returns true if the client asks for numbered writes, a Conclave extension that deduplicates resent writes. Only
+ * clients on the local socket may: a third-party client could send this protocol version by accident.
  */
 function wantsNumberedWrites(
   { address }: ClientConnection,

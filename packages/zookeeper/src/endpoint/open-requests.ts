@@ -70,7 +70,7 @@ export interface OpenRequest {
   readonly read: ReadBefore | null
   /** True once the request is submitted, attached to a write, or answered. */
   isTaken: boolean
-  /** 0 unless it was submitted to the peer. */
+  /** The id that matches the peer's answer to this request; 0 unless the request was submitted. */
   call: CallId
   answer: Answer | null
   /** Upper bound for the reply's zxid, to keep it below the zxid of a later write that completed first. */
@@ -139,7 +139,7 @@ export class OpenRequests {
       coversUpTo: 0,
       weight: weightOf(connection.frameBytes),
       what,
-      read: readOf(what),
+      read: attachableReadOf(what),
       isTaken: false,
       call: 0,
       answer: null,
@@ -172,6 +172,7 @@ export class OpenRequests {
     let hasWatch = false
     for (const [index, read] of reads.entries()) {
       const znode = readings[index]
+      // The result of a successful watch request is `true`; that of a successful read is an object.
       hasWatch ||= znode === true
       read.reading = { znode }
       read.upTo = zxid - 1
@@ -219,6 +220,10 @@ export class OpenRequests {
     this.#addWeight(-this.#weight)
   }
 
+  /**
+   * Returns true if a request may join `#inFlight` now. Any request may if that queue is empty. Otherwise writes and
+   * `sync` may, attachable reads may unless a `sync` is pending, and barriers may not.
+   */
   #mayEnter({ what, read }: OpenRequest): boolean {
     if (this.#inFlight.size === 0) return true
     if (read !== null) return this.#syncCount === 0
@@ -226,6 +231,7 @@ export class OpenRequests {
     return isPeerRequest(what) && what.type !== 'watches'
   }
 
+  /** Adds a request to `#inFlight`, and either submits it or keeps it for attaching to the next write. */
   #enter(request: OpenRequest): void {
     const { what, read } = request
     const isFirst = this.#inFlight.size === 0
@@ -295,7 +301,11 @@ export class OpenRequests {
     return undefined
   }
 
-  /** Sends the replies that are next in order. Removes each request first, because a reply can end the connection. */
+  /**
+   * Sends the replies that are next in order. Removes each request first, because a reply can end the connection.
+   * `isStateCurrent` is true once the peer's whole batch of results is handled, so that reads may use the replica.
+   * `isUrgent` sends stored read results despite backpressure.
+   */
   #sendReplies(isStateCurrent: boolean, isUrgent = false): void {
     for (let next = this.#inFlight.first; next !== undefined; next = this.#inFlight.first) {
       const { what } = next
@@ -313,6 +323,7 @@ export class OpenRequests {
     this.#onIdle()
   }
 
+  /** Sends one reply: from the peer's answer, from the current state, or from the stored result of an attached read. */
   #reply(request: OpenRequest): void {
     const { connection, xid, opcode, what, receivedMs, reading, answer, upTo } = request
     if (answer !== null) {
@@ -400,17 +411,23 @@ function isWrite(what: OpenRequest['what'] | undefined): boolean {
   return what !== undefined && isPeerRequest(what) && what.type === 'write'
 }
 
-/** Returns true if a request can be answered now. A read needs the current state, unless its result is stored. */
+/**
+ * Returns true if the request at the head of the queue can be completed now:
+ * - A submitted request needs the peer's answer.
+ * - Any other request of a closed connection is simply dropped.
+ * - A read with a stored result needs a writable connection, unless `isUrgent`.
+ * - Other reads and rejected requests also need the current state. An attached watch request waits for its write.
+ */
 function isReady(request: OpenRequest, isStateCurrent: boolean, isUrgent = false): boolean {
   const { connection, what, call, answer, read, reading, isTaken } = request
   if (call !== 0) return answer !== null
   if (connection.isClosed) return true
   if (reading !== null) return isUrgent || connection.isWritable
-  const isWithWrite = isTaken && typeof read === 'object'
-  return isStateCurrent && connection.isWritable && !isWithWrite && !isPeerRequest(what)
+  const isAttachedWatch = isTaken && typeof read === 'object'
+  return isStateCurrent && connection.isWritable && !isAttachedWatch && !isPeerRequest(what)
 }
 
-function readOf(what: OpenRequest['what']): ReadBefore | null {
+function attachableReadOf(what: OpenRequest['what']): ReadBefore | null {
   if (typeof what === 'number') return null
   if (!isPeerRequest(what)) return readBeforeOf(what)
   return what.type === 'watches' ? what.removal : null

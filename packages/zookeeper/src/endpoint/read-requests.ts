@@ -1,5 +1,8 @@
 /**
- * Reads of ZooKeeper clients: parsed when they arrive, answered from the replica when it is their turn.
+ * Parses the read requests of ZooKeeper clients, and answers them from the replica, this peer's copy of the tree.
+ * `readWireRead` parses a read on arrival. Once the session's earlier requests are answered, `errorOfRead` checks the
+ * read and sets its watch, and `writeReading` encodes the result.
+ *
  * As in ZooKeeper, paths are not validated: an invalid path has no znode, and the empty path is the root.
  */
 import {

@@ -34,9 +34,10 @@ export function reconfigurationOf(
   const { configuration } = replica
   if (configuration === null) return wireErrors.reconfigInProgress
   const znode = replica.tree.get(configPath)
-  const known = znode?.mzxid
-  const asked = Number(request.version)
-  if (asked !== anyConfiguration && asked !== known) return wireErrors.badVersion
+  const currentVersion = znode?.mzxid
+  const expectedVersion = Number(request.version)
+  if (expectedVersion !== anyConfiguration && expectedVersion !== currentVersion)
+    return wireErrors.badVersion
   const members =
     request.newMembers === null
       ? changedMembers(configuration.members, request)
@@ -70,30 +71,33 @@ function changedMembers(
 /** Parses members separated by commas or newlines. A line with the version is ignored. */
 function membersIn(text: string): readonly Member[] | null {
   const members: Member[] = []
-  const counts = new Map<number, Pick<Member, 'weight' | 'group'>>()
+  const votingById = new Map<number, Pick<Member, 'weight' | 'group'>>()
   for (const part of partsOf(text)) {
-    if (part.startsWith('version=') || readCounts(part, counts)) continue
+    if (part.startsWith('version=') || readWeightOrGroup(part, votingById)) continue
     const line = parseServerLine(part)
     if (typeof line === 'string') return null
     const { id, role, host, port, client } = line
     const clientAddress = client === null ? {} : { clientAddress: client }
     members.push({ id, role, address: { host, port }, ...clientAddress })
   }
-  return members.map((one) => (one.role === 'voter' ? { ...one, ...counts.get(one.id) } : one))
+  return members.map((one) => (one.role === 'voter' ? { ...one, ...votingById.get(one.id) } : one))
 }
 
 /** Parses `weight.<id>=<weight>` or `group.<group>=<id>:<id>…`. Returns false for any other line. */
-function readCounts(line: string, counts: Map<number, Pick<Member, 'weight' | 'group'>>): boolean {
+function readWeightOrGroup(
+  line: string,
+  votingById: Map<number, Pick<Member, 'weight' | 'group'>>,
+): boolean {
   const match = /^(weight|group)\.(\d+)\s*=\s*(\d+(?::\d+)*)$/.exec(line)
   if (match === null) return false
   const [, kind, number, values = ''] = match
   if (kind === 'weight') {
     const id = Number(number)
-    counts.set(id, { ...counts.get(id), weight: Number(values) })
+    votingById.set(id, { ...votingById.get(id), weight: Number(values) })
     return true
   }
   for (const id of values.split(':').map(Number)) {
-    counts.set(id, { ...counts.get(id), group: Number(number) })
+    votingById.set(id, { ...votingById.get(id), group: Number(number) })
   }
   return true
 }

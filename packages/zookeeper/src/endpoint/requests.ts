@@ -71,6 +71,7 @@ export function handleRequest(
   }
 }
 
+/** Answers a ping. A lease ping, a Conclave extension, also gets the time for which the session cannot expire. */
 function answerPing(
   { host, sessionId }: ClientSession,
   connection: ClientConnection,
@@ -199,6 +200,7 @@ function write(
   return { type: 'write', request, parts }
 }
 
+/** Parses `checkWatches` or `removeWatches`. */
 function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader): PeerRequest {
   const { path: given, watcherType } = readRemoveWatchesRequest(reader)
   // As in ZooKeeper, the path may be null. It is treated as the empty path.
@@ -211,6 +213,7 @@ function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader):
   }
 }
 
+/** Converts `setWatches`, with which a client registers its watches again after a reconnect. */
 function watchesRestored(
   session: SessionId,
   request: SetWatchesRequest,

@@ -10,7 +10,7 @@ import { MalformedError } from './malformed-error.ts'
 import type { JuteReader } from './reader.ts'
 
 const prefixBytes = 4
-const firstHeldBytes = 4 * 1024
+const minBufferBytes = 4 * 1024
 
 export class FrameSplitter {
   readonly #maxBytes: number
@@ -18,8 +18,8 @@ export class FrameSplitter {
   #chunk: Buffer = Buffer.alloc(0)
   #taken = 0
   /** The first part of a frame that spans several reads, with its length prefix. */
-  #held: Buffer | null = null
-  #heldBytes = 0
+  #partialFrame: Buffer | null = null
+  #partialBytes = 0
 
   /** `maxBytes` is the maximum payload length: ZooKeeper's jute.maxbuffer. */
   constructor(maxBytes: number) {
@@ -28,7 +28,7 @@ export class FrameSplitter {
 
   /** True if a frame has arrived in part. */
   get partial(): boolean {
-    return this.#heldBytes > 0 || this.#taken < this.#chunk.length
+    return this.#partialBytes > 0 || this.#taken < this.#chunk.length
   }
 
   /** Adds a chunk. Call `next` until it returns false before the next `push`. */
@@ -47,7 +47,7 @@ export class FrameSplitter {
    * splitter cannot be used afterwards.
    */
   next(reader: JuteReader): boolean {
-    if (this.#heldBytes > 0) return this.#finishHeld(reader)
+    if (this.#partialBytes > 0) return this.#finishPartial(reader)
     const chunk = this.#chunk
     const at = this.#taken
     const available = chunk.length - at
@@ -59,39 +59,40 @@ export class FrameSplitter {
         return true
       }
     }
-    this.#hold(available)
+    this.#appendPartial(available)
     return false
   }
 
-  #finishHeld(reader: JuteReader): boolean {
-    this.#hold(prefixBytes - this.#heldBytes)
-    const held = this.#held
-    if (held === null || this.#heldBytes < prefixBytes) return false
+  /** Continues a partial frame: first its length prefix, then its payload. Returns true once it is complete. */
+  #finishPartial(reader: JuteReader): boolean {
+    this.#appendPartial(prefixBytes - this.#partialBytes)
+    const held = this.#partialFrame
+    if (held === null || this.#partialBytes < prefixBytes) return false
     const whole = prefixBytes + this.#checked(held.readInt32BE(0))
-    this.#hold(whole - this.#heldBytes)
-    if (this.#heldBytes < whole) return false
-    reader.reset(this.#held ?? held, prefixBytes, whole)
-    this.#held = null
-    this.#heldBytes = 0
+    this.#appendPartial(whole - this.#partialBytes)
+    if (this.#partialBytes < whole) return false
+    reader.reset(this.#partialFrame ?? held, prefixBytes, whole)
+    this.#partialFrame = null
+    this.#partialBytes = 0
     return true
   }
 
   /** Appends up to `count` bytes of the current chunk to the partial frame. */
-  #hold(count: number): void {
+  #appendPartial(count: number): void {
     const part = Math.min(count, this.#chunk.length - this.#taken)
     if (part <= 0) return
-    const needed = this.#heldBytes + part
-    let held = this.#held
+    const needed = this.#partialBytes + part
+    let held = this.#partialFrame
     if (held === null || held.length < needed) {
       const most = prefixBytes + this.#maxBytes
       const larger = Buffer.allocUnsafeSlow(
-        Math.max(needed, Math.min(most, Math.max(firstHeldBytes, 2 * needed))),
+        Math.max(needed, Math.min(most, Math.max(minBufferBytes, 2 * needed))),
       )
-      if (held !== null) larger.set(held.subarray(0, this.#heldBytes))
-      this.#held = held = larger
+      if (held !== null) larger.set(held.subarray(0, this.#partialBytes))
+      this.#partialFrame = held = larger
     }
-    this.#chunk.copy(held, this.#heldBytes, this.#taken, this.#taken + part)
-    this.#heldBytes = needed
+    this.#chunk.copy(held, this.#partialBytes, this.#taken, this.#taken + part)
+    this.#partialBytes = needed
     this.#taken += part
     if (this.#taken === this.#chunk.length) this.#releaseChunk()
   }

@@ -16,8 +16,8 @@ export const returnMutants: readonly Mutant[] = [
     edits: [
       {
         file: endpoint,
-        from: 'if (isAhead) connection.destroy()\n      else this.#refuse(connection, request.readOnly)',
-        to: 'if (isAhead) connection.destroy()\n      else this.#begin(connection, request)',
+        from: 'if (isAhead) connection.destroy()\n      else this.#replyExpired(connection, request.readOnly)',
+        to: 'if (isAhead) connection.destroy()\n      else this.#createSession(connection, request)',
       },
     ],
     found: failing(port, 'an unknown session or a wrong password is refused with zeros'),
