@@ -1,6 +1,7 @@
 /**
- * Turns the status of a replica with discovery into log lines: readiness, joining an ensemble, membership changes and
- * discovery problems. Compares each status with the previous one, so that every change is logged once.
+ * Produces the log lines of `conclave serve` for a replica that finds its ensemble by discovery (for example in DNS):
+ * readiness, joining, membership changes and discovery problems. Compares each status with the previous one, so that
+ * every change is logged once.
  */
 import type { Status } from 'conclave'
 import type { Severity } from './log.ts'

@@ -11,12 +11,12 @@ import type { HttpAddress } from './configuration/serve-options.ts'
 import { log } from './log.ts'
 
 export class HttpPort {
-  readonly #place: HttpAddress
+  readonly #address: HttpAddress
   readonly #server: Server
   #handler: HttpHandler = answerOpening
 
   constructor(place: HttpAddress) {
-    this.#place = place
+    this.#address = place
     this.#server = createServer((request, response) => {
       request.url = this.#normalizeCommandPath(request.url ?? '/')
       this.#handler(request, response)
@@ -25,7 +25,7 @@ export class HttpPort {
 
   /** Listens. If that fails, logs a warning: the peer is more important than its metrics. */
   async open(): Promise<void> {
-    const { host, port } = this.#place
+    const { host, port } = this.#address
     const shown = host.includes(':') ? `[${host}]` : host
     await new Promise<void>((resolve) => {
       this.#server.once('error', (error) => {
@@ -59,8 +59,9 @@ export class HttpPort {
     this.#server.closeAllConnections()
   }
 
+  /** Rewrites the configured prefix of the admin commands to the handler's: `/admin/ruok` becomes `/commands/ruok`. */
   #normalizeCommandPath(url: string): string {
-    const { commandPath } = this.#place
+    const { commandPath } = this.#address
     const rest = url.slice(commandPath.length)
     const isCommand = url.startsWith(commandPath) && /^([/?]|$)/.test(rest)
     return isCommand ? `/commands${rest}` : url

@@ -1,7 +1,7 @@
 /** Summarizes the configuration of `conclave serve`, for the startup log and for `--check`. */
 import type { EnsembleDiscovery, OpenOptions, ZooKeeperPorts } from 'conclave'
 import type { Configuration } from './configuration/configuration.ts'
-import { discoveryIn, isListed, type ServeOptions } from './configuration/serve-options.ts'
+import { discoveryIn, hasFixedMembers, type ServeOptions } from './configuration/serve-options.ts'
 
 /** Formats the client addresses, using the port numbers in `ports`. */
 export function clientAddressesOf(
@@ -22,7 +22,7 @@ export function planOf({ options, http, source }: Configuration): string {
   const { dir, ensemble, zookeeper } = options
   const { port, secure } = zookeeper ?? {}
   const places = clientAddressesOf(options, { port, securePort: secure?.port })
-  const [identity = '', ...others] = isListed(options)
+  const [identity = '', ...others] = hasFixedMembers(options)
     ? memberLines(options)
     : discoveryLines(discoveryIn(ensemble))
   const lines = [

@@ -1,12 +1,13 @@
 /**
- * `conclave serve`: opens a peer, logs its events on stderr, and closes it on SIGTERM or SIGINT. So a
- * service manager can run it like any other server.
+ * `conclave serve`: opens a peer, logs its events on stderr, and closes it on SIGTERM or SIGINT, so that a service
+ * manager can run it like any other server. The peer either has a fixed list of members, or finds the other replicas by
+ * discovery, for example in DNS.
  */
 import { subscribe } from 'node:diagnostics_channel'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { CoordinationError, open, type Peer } from 'conclave'
 import { configurationOf, type Configuration } from './configuration/configuration.ts'
-import { exposureText, isListed, usage } from './configuration/serve-options.ts'
+import { exposureText, hasFixedMembers, usage } from './configuration/serve-options.ts'
 import { FormationLog } from './formation-log.ts'
 import { HttpPort } from './http-port.ts'
 import { log } from './log.ts'
@@ -30,7 +31,8 @@ export function serve(args: readonly string[], termination: Termination): Promis
   return Promise.race([serveUntil(termination.asked, args), termination.forced])
 }
 
-async function serveUntil(asked: Promise<string>, args: readonly string[]): Promise<number> {
+/** Handles `--help` and `--check`, or runs the peer until `signalled` resolves with the name of a signal. */
+async function serveUntil(signalled: Promise<string>, args: readonly string[]): Promise<number> {
   const flags = await readFlags(args)
   if (flags.isHelpWanted) {
     process.stdout.write(usage)
@@ -50,7 +52,7 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
   const http = configuration.http && new HttpPort(configuration.http)
   await http?.open()
   try {
-    return await runPeer(asked, configuration, http)
+    return await runPeer(signalled, configuration, http)
   } finally {
     http?.close()
   }
@@ -58,26 +60,27 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
 
 /** Opens the peer, and waits for its end. Returns the exit code. */
 async function runPeer(
-  asked: Promise<string>,
+  signalled: Promise<string>,
   configuration: Configuration,
   http: HttpPort | undefined,
 ): Promise<number> {
   const opening = openPeer(configuration)
   onHangUp(opening, configuration)
-  const first = await Promise.race([opening, asked])
-  if (typeof first === 'string') {
-    await stopDuringStartup(opening, first)
+  const peerOrSignal = await Promise.race([opening, signalled])
+  if (typeof peerOrSignal === 'string') {
+    await stopDuringStartup(opening, peerOrSignal)
     return 0
   }
-  http?.serve(first)
-  logPeerEvents(first, configuration)
+  const peer = peerOrSignal
+  http?.serve(peer)
+  logPeerEvents(peer, configuration)
   // If the peer fails during a check, `closed` gives the reason.
-  logMissingVoters(first, asked).catch(() => undefined)
-  if (isListed(configuration.options)) {
-    return waitForExit(first, onTermination(first, asked, 'handing over'))
+  logMissingVoters(peer, signalled).catch(() => undefined)
+  if (hasFixedMembers(configuration.options)) {
+    return waitForExit(peer, onTermination(peer, signalled, 'handing over'))
   }
-  logFormation(first, asked).catch(() => undefined)
-  return waitForExit(first, onTermination(first, asked, 'leaving the ensemble'))
+  logFormation(peer, signalled).catch(() => undefined)
+  return waitForExit(peer, onTermination(peer, signalled, 'leaving the ensemble'))
 }
 
 /**
@@ -107,9 +110,9 @@ async function openPeer({ options: given, source }: Configuration): Promise<Peer
   const options = { ...given, zookeeper: { requireAuth: false, ...given.zookeeper } }
   try {
     const warn = (text: string): void => log('warning', text)
-    // `onWait` reports if a recovery requested with `recover --next-start` is refused.
+    // With discovery, `onWait` reports a refused recovery that `conclave recover --next-start` had requested.
     return await open(
-      isListed(options) ? await withOwnAddress(options, warn) : { ...options, onWait: warn },
+      hasFixedMembers(options) ? await withOwnAddress(options, warn) : { ...options, onWait: warn },
     )
   } catch (error) {
     if (!(error instanceof CoordinationError)) throw error
@@ -139,7 +142,7 @@ async function validateOptions({ options, ...rest }: Configuration): Promise<voi
 
 function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
   const places = clientAddressesOf(options, peer.status().zookeeper).join(' and ')
-  const name = isListed(options) ? `peer ${String(peer.id)}` : 'this replica'
+  const name = hasFixedMembers(options) ? `peer ${String(peer.id)}` : 'this replica'
   log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
   const exposure = exposureText(peer.status().zookeeper)
   if (exposure !== undefined && options.zookeeper?.requireAuth !== false) log('warning', exposure)
@@ -155,21 +158,21 @@ function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
 }
 
 /** Logs which voters are missing, until the peer ends. */
-async function logMissingVoters(peer: Peer, asked: Promise<string>): Promise<void> {
+async function logMissingVoters(peer: Peer, signalled: Promise<string>): Promise<void> {
   const voters = new MissingVoters()
-  const over = Promise.race([asked, peer.closed]).then(() => true)
+  const over = Promise.race([signalled, peer.closed]).then(() => true)
   while (!(await Promise.race([over, setTimeout(checkMs, false)]))) {
     for (const [severity, text] of voters.check(peer.status())) log(severity, text)
   }
 }
 
 /** Logs discovery and membership changes until shutdown. */
-async function logFormation(peer: Peer, asked: Promise<string>): Promise<void> {
+async function logFormation(peer: Peer, signalled: Promise<string>): Promise<void> {
   const formation = new FormationLog()
   const check = (): void => {
     for (const [severity, text] of formation.check(peer.status())) log(severity, text)
   }
-  const over = Promise.race([asked, peer.closed]).then(() => true)
+  const over = Promise.race([signalled, peer.closed]).then(() => true)
   peer.on('ready', check).on('membership', check)
   do check()
   while (!(await Promise.race([over, setTimeout(checkMs, false)])))
@@ -177,11 +180,12 @@ async function logFormation(peer: Peer, asked: Promise<string>): Promise<void> {
 }
 
 /** Closes the peer on the first signal. Returns a function that waits for that. */
-function onTermination(peer: Peer, asked: Promise<string>, step: string): () => Promise<void> {
+function onTermination(peer: Peer, signalled: Promise<string>, step: string): () => Promise<void> {
   let closing: Promise<void> | undefined
-  void asked.then((signal) => {
+  void signalled.then((signal) => {
     log('info', `${signal}: ${step}, then ending`)
-    // With discovery, use the default timeout: it is equally long, but lets the last voters wait for a successor.
+    // With discovery, keep the default of `close`. It is equally long, except that the last voters may also wait for a
+    // replica to replace them.
     const hasDiscovery = peer.status().directoryId !== undefined
     closing = peer.close({ timeoutMs: hasDiscovery ? undefined : shutdownTimeoutMs })
   })

@@ -5,7 +5,7 @@ import type { ServeFlags } from './serve-flags.ts'
 import {
   defaultHttpAddress,
   discoveryIn,
-  without,
+  omitUndefined,
   type HttpAddress,
   type ServeOptions,
 } from './serve-options.ts'
@@ -39,7 +39,10 @@ const defaultConfiguration: Configuration = {
   renewal: undefined,
 }
 
-/** Reads the configuration file, if the flags name one. Flags override the file. */
+/**
+ * Reads the configuration file, if the flags name one, and overrides its settings with the flags. A relative `dir` from
+ * the file is relative to the file; `--dir` is relative to the working directory.
+ */
 export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<Configuration> {
   const { config } = flags
   const read = config === undefined ? defaultConfiguration : await readFileOf(config, flags)
@@ -68,7 +71,7 @@ export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<
       ...flags.options,
       ...membershipOf(options, flags),
       ...(hasTlsFlags
-        ? { tls: { ...options.tls, ...(await tls?.()), ...without({ servername }) } }
+        ? { tls: { ...options.tls, ...(await tls?.()), ...omitUndefined({ servername }) } }
         : {}),
       dir: resolve(
         flags.options.dir === undefined && config !== undefined ? dirname(config) : '.',

@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util'
 import type { EnsembleDiscovery, OpenOptions } from 'conclave'
 import { parseServer } from 'conclave/zookeeper'
-import { serveFlags, without, type HttpAddress, type ServeOptions } from './serve-options.ts'
+import { serveFlags, omitUndefined, type HttpAddress, type ServeOptions } from './serve-options.ts'
 import { credentialsIn, secretsIn } from './text-file.ts'
 import { flagFault, secondsFlag, UsageError } from './usage.ts'
 
@@ -28,7 +28,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
   const values = parsed(args)
   const secretFile = values['secret-file']
   const replaceAfter = values['replace-after']
-  const tls = without({
+  const tls = omitUndefined({
     cert: values['tls-cert'],
     key: values['tls-key'],
     ca: values['tls-ca'],
@@ -37,7 +37,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     tls: Object.keys(tls).length === 0 ? undefined : () => credentialsIn(tls, '.', '--tls-'),
     servername: values['tls-servername'],
     jaasFile: values['jaas-file'],
-    discovery: without({
+    discovery: omitUndefined({
       volumes: booleanFlag(values.volumes, '--volumes'),
       voters: numberFlag(values.voters, '--voters'),
       bootstrap: values['no-bootstrap'] === true ? false : undefined,
@@ -50,7 +50,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     isHelpWanted: values.help === true,
     isCheck: values.check === true,
     ignoresZooKeeperData: values['ignore-zookeeper-data'] === true,
-    options: without({
+    options: omitUndefined({
       id: numberFlag(values.id, '--id'),
       dir: values.dir,
       ensemble: values.ensemble === undefined ? undefined : ensembleIn(values.ensemble),
@@ -58,11 +58,11 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
       insecure: values.insecure,
       minToken: values['min-token'],
     }),
-    http: without({
+    http: omitUndefined({
       port: numberFlag(values['http-port'], '--http-port'),
       host: values['http-host'],
     }),
-    zookeeper: without({
+    zookeeper: omitUndefined({
       port: numberFlag(values.port, '--port'),
       host: values.host,
       requireAuth: values['require-auth'],
@@ -129,7 +129,7 @@ export function membersIn(list: string, argument: string): Members {
     if (typeof line !== 'string') {
       const { id: listed, host, port: listens, role, client } = line
       const clientAddress = client ?? undefined
-      return { id: listed, host, port: listens, role, ...without({ clientAddress }) }
+      return { id: listed, host, port: listens, role, ...omitUndefined({ clientAddress }) }
     }
     throw new UsageError(
       `${argument}: ${part.trim()} is not a peer; write 1=host:port, or 1=host:port:observer;clientPort in quotes`,

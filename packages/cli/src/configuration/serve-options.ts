@@ -103,7 +103,7 @@ export function discoveryIn(ensemble: ServeOptions['ensemble']): EnsembleDiscove
 }
 
 /** Returns true for the options of a standalone peer, or of one in a list of members. */
-export function isListed(options: ServeOptions): options is OpenOptions {
+export function hasFixedMembers(options: ServeOptions): options is OpenOptions {
   return discoveryIn(options.ensemble) === undefined
 }
 
@@ -141,7 +141,10 @@ export function exposureText(ports: Partial<ZooKeeperPorts> | undefined): string
   return ports?.exposure === undefined ? undefined : `${ports.exposure}; ${remedy}`
 }
 
-export function without<T extends object>(bag: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+/** Returns a copy without the `undefined` fields, so that spreading it does not overwrite defaults. */
+export function omitUndefined<T extends object>(
+  bag: T,
+): { [K in keyof T]?: Exclude<T[K], undefined> } {
   const given = Object.entries(bag).filter(([, value]) => value !== undefined)
   return Object.fromEntries(given) as { [K in keyof T]?: Exclude<T[K], undefined> }
 }

@@ -57,6 +57,7 @@ export function flagFault(error: unknown, { command, ...rest }: FlagsOf): UsageE
   return new UsageError(`${what}\nconclave help ${command} lists all flags`)
 }
 
+/** Explains what is wrong with the flag that `message` quotes: a missing value, an extra value, or an unknown name. */
 function faultIn(message: string, { flags, runsProgram }: Omit<FlagsOf, 'command'>): string {
   const [, name = ''] = /^[^']*'(-[^' ]*)/.exec(message) ?? []
   const flag = flags[name.slice(2)]

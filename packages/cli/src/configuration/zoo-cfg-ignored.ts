@@ -82,7 +82,7 @@ const ignoredGroups: readonly (readonly [start: RegExp, why: Ignored])[] = [
   [/^kerberos\./, { reason: 'Kerberos is not supported; SASL has only DIGEST-MD5', same: 'false' }],
 ]
 
-/** Returns a warning for each setting that was not read. `standaloneEnabled` only concerns a single server. */
+/** Returns a warning for each setting that was not read, except `standaloneEnabled`, which zoo-cfg.ts handles. */
 export function ignoredSettings(cfg: Properties): readonly string[] {
   return cfg.unknownKeys.flatMap((key) => {
     const group = ignoredGroups.find(([start]) => start.test(key))?.[1]

@@ -2,7 +2,7 @@
 import { dirname, resolve } from 'node:path'
 import type { JaasFile, OpenOptions, ZooKeeperOptions } from 'conclave'
 import type { Properties } from './properties.ts'
-import { listenHostOf, without } from './serve-options.ts'
+import { listenHostOf, omitUndefined } from './serve-options.ts'
 import { pemIn, readText } from './text-file.ts'
 
 type Access = Pick<ZooKeeperOptions, 'requireAuth' | 'sasl' | 'superUsers' | 'superDigest'>
@@ -47,7 +47,7 @@ export async function accessIn(
       `${cfg.placeOf(jaasKey)}: ${jaasKey} is ignored, so no client can use SASL: ${fault}`,
     )
   }
-  return without({
+  return omitUndefined({
     requireAuth,
     sasl: fault === undefined ? sasl : undefined,
     superUsers: superUsersIn(cfg),
@@ -69,6 +69,10 @@ async function faultOf(sasl: JaasFile): Promise<string | undefined> {
     : undefined
 }
 
+/**
+ * Returns the schemes by which clients must authenticate, or `false` or `undefined` if they need not. `hasUsers` is
+ * true if there is a JAAS file. Throws if the settings would keep out every client, or none.
+ */
 function requiredIn(cfg: Properties, hasUsers: boolean): Access['requireAuth'] {
   const [saslKey, enforceKey] = ['sessionRequireClientSASLAuth', 'enforce.auth.enabled']
   const schemesKey = 'enforce.auth.schemes'
@@ -150,7 +154,7 @@ export async function linkTlsIn(
       'name the authority that signs the certificates of peers, as ssl.quorum.trustStore.location=authority.pem',
     )
   }
-  // `open()` reports a missing authority.
+  // The empty `ca` is a fallback that `open()` rejects as a missing certificate authority.
   const renewal = async (): Promise<LinkOptions> => ({ ca: '', ...(await read(files)) })
   return { options: { ...(await renewal()), hostnameVerification }, renewal }
 }
@@ -163,7 +167,10 @@ interface Stores {
   readonly passphraseFile: string | undefined
 }
 
-/** Returns the files of the key store and trust store. `neededFor` is the setting that needs them. */
+/**
+ * Returns the files of the key store and trust store. `neededFor` names the setting that enables TLS, for error
+ * messages. If it is `undefined`, TLS is off: the settings are only marked as read, to avoid warnings about them.
+ */
 function storesIn(
   cfg: Properties,
   prefix: 'ssl' | 'ssl.quorum',

@@ -13,7 +13,7 @@ import {
   defaultHttpAddress,
   everyAddress,
   listenHostOf,
-  without,
+  omitUndefined,
   type HttpAddress,
 } from './serve-options.ts'
 import { readText } from './text-file.ts'
@@ -112,7 +112,7 @@ async function serversIn(cfg: Properties, notes: string[]): Promise<readonly Lis
     const { weight, group } = voteWeights.get(id) ?? {}
     // A server with weight 0 never affects a quorum, so it becomes an observer.
     if (weight === 0) return { ...server, role: 'observer' as const }
-    return server.role === 'observer' ? server : { ...server, ...without({ weight, group }) }
+    return server.role === 'observer' ? server : { ...server, ...omitUndefined({ weight, group }) }
   })
   return servers.sort((a, b) => a.id - b.id)
 }
@@ -146,14 +146,14 @@ async function idIn(
 }
 
 /**
- * Converts a server line to a member. As in ZooKeeper, only the client address after `;` is published, never
- * `clientPort`. That port is known for this server alone, so clients that track `/zookeeper/config` would drop the
- * rest.
+ * Converts a `server.N` line to a member. As in ZooKeeper, only the client address after `;` is published in
+ * `/zookeeper/config`, never `clientPort`. A server knows only its own `clientPort`, so clients that take their server
+ * list from that znode would drop all other servers.
  */
 function memberOf(server: ListedServer): Exclude<OpenOptions['ensemble'], 'standalone'>[number] {
   const { id, host, port, role, client, weight, group } = server
   const clientAddress = client ?? undefined
-  return { id, host, port, role, ...without({ weight, group, clientAddress }) }
+  return { id, host, port, role, ...omitUndefined({ weight, group, clientAddress }) }
 }
 
 /** Returns the address for clients: `clientPort`, or the part after `;` in the line of this server. */
@@ -214,6 +214,7 @@ function timesIn(cfg: Properties, notes: string[]) {
 
 const maskWords = ['gtmk', 'stmk']
 
+/** Returns the enabled four-letter words, and appends a warning to `notes` for each unsupported one. */
 function wordsIn(cfg: Properties, notes: string[]): readonly string[] {
   const key = '4lw.commands.whitelist'
   // Always enabled, as in ZooKeeper: its own scripts and clients use them.

@@ -106,12 +106,14 @@ export class PeerDirectory {
         outcome: body === undefined ? 'not-applied' : 'unknown',
       })
     const response = await new Promise<IncomingMessage>((answer, reject) => {
-      let begun: IncomingMessage | undefined
-      const asked = request(options, (one) => answer((begun = one)))
-      asked.on('socket', (socket) => {
-        socket.setTimeout(idleMs).on('timeout', () => (begun ?? asked).destroy(timeoutError()))
+      let incoming: IncomingMessage | undefined
+      const outgoing = request(options, (one) => answer((incoming = one)))
+      outgoing.on('socket', (socket) => {
+        socket
+          .setTimeout(idleMs)
+          .on('timeout', () => (incoming ?? outgoing).destroy(timeoutError()))
       })
-      asked.on('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
+      outgoing.on('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
     })
     if (response.statusCode === 200) return bodyOf(response, idleMs)
     throw new Refused(errorIn(await textOf(response)))

@@ -91,7 +91,7 @@ export class Connection implements Ensemble {
   }
 
   async #open(servers: string): Promise<Session> {
-    // Otherwise `connect` would wait for the peer.
+    // Fail at once if the peer in `--dir` is stopped. `connect` would wait for it to start.
     await this.directory?.assertRunning()
     const { 'auth-file': authFile, 'jaas-file': jaasFile } = this.#flags
     const auth =
@@ -106,14 +106,15 @@ export class Connection implements Ensemble {
 
 function serversFrom(to = process.env['CONCLAVE_TO']): string {
   const servers = to === undefined || to === '' ? defaultServers : to
-  // Reject `user:password@host`, which commands could print. An @ is legal in the path, so a password with a slash is
-  // recognized by the non-numeric "port" before it.
+  // Reject `user:password@host`, because commands print the servers. An @ is legal in a path, as in `host:2181/a@b`. A
+  // password with a slash, as in `user:pa/ss@host`, differs from that by its non-numeric "port".
   if (/^[^/]*(@|:\d*[^\d\s\]:,/][^\]:,/]*\/.*@)/.test(servers.replace(/^\s*\w+:\/\//, ''))) {
     throw new UsageError('--to has a user and a password before an @: put them into --auth-file')
   }
   return servers.includes('://') ? servers : `zk://${servers}`
 }
 
+/** Reads `user:password` for digest authentication from `--auth-file`. */
 async function proofIn(file: string): Promise<string> {
   const { text, encoding } = await readAnyText(file, { before: '--auth-file: ' })
   if (encoding !== 'ISO-8859-1') return text.trim()

@@ -38,6 +38,7 @@ export async function runCommand(
       await screen.write(helpOf(command))
       return exitCodes.done
     }
+    // A command in the shell cannot target another ensemble. But some, such as `restore`, have their own `--dir`.
     const isElsewhere = common.to !== undefined || common.dir !== undefined
     if (ensemble !== undefined && isElsewhere && !('dir' in command.flags)) {
       throw new UsageError(
@@ -55,7 +56,7 @@ export async function runCommand(
         return signals.ending
       },
     }
-    const reached = ensemble?.within(limits) ?? (connection = new Connection(common, limits))
+    const target = ensemble?.within(limits) ?? (connection = new Connection(common, limits))
     const code = await command.run({
       ...given,
       isJson: common.json,
@@ -63,7 +64,7 @@ export async function runCommand(
       limits,
       hasTimeout: givenMs !== undefined,
       signals,
-      ensemble: reached,
+      ensemble: target,
       isInShell: ensemble !== undefined,
     })
     return code ?? interruptedCode(signals) ?? exitCodes.done

@@ -27,7 +27,7 @@ export async function whileResponsive<T>(
   work: Work<T>,
   isTimeoutPaused: () => boolean = () => false,
 ): Promise<T> {
-  // The data of a stopped peer is in memory.
+  // A reader without `sync` holds a stopped peer's data in memory, so there is no ensemble to probe.
   if (!('sync' in reader)) return work(signal)
   const [over, silence] = [new AbortController(), new AbortController()]
   const probe = async (): Promise<never> => {

@@ -1,6 +1,7 @@
 /** Splits a line into words, as shells do: with quotes and backslashes, but without variables and patterns. */
 import { UsageError } from '../configuration/usage.ts'
 
+/** Matches one of: whitespace, 'single-quoted' text, "double-quoted" text, an escaped character, plain text. */
 const part = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/suy
 
 /** Returns the words. Throws a `UsageError` if a quote is not closed. */

@@ -282,6 +282,10 @@ export class Disk {
     this.device.whenSynced(() => this.#synced(seq))
   }
 
+  /**
+   * Completes the fsync of append `seq`. An I/O error normally stops the peer. A peer with a planted bug continues, and
+   * is told that the append is synced although nothing became durable.
+   */
   #synced(seq: number): void {
     const failure = this.#takeFailure('append')
     // The append stays pending: after the crash, the next start may find it.
@@ -366,7 +370,7 @@ export class Disk {
     this.#takeSlice(writer)
   }
 
-  /** Takes the next slice later, because the peer continues between slices. */
+  /** Collects a checkpoint's records a few at a time, so that the peer runs in between, then syncs them. */
   #takeSlice(writer: CheckpointWriter): void {
     this.#later(() => {
       if (writer.takeSlice(this.#dependencies.profile.chunkRecords)) this.#takeSlice(writer)

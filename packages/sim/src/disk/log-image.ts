@@ -1,10 +1,11 @@
 /**
- * The state that results from replaying the records of a log, by the rules of a restart. A disk has
- * two: one of all appended records, one of the durable ones.
+ * The contents of a simulated log, as a restart would rebuild them from its records. A disk has two images: one of all
+ * appended records, one of the durable ones. A page is a batch of txns, identified by its "page end": its last zxid and
+ * its CRC.
  *
- * `truncate` drops the pages after a page end, with their configurations. `snapshot-installed`
- * drops all pages. A purge drops only the oldest pages: epochs and configurations stay, because the
- * header of each segment repeats them.
+ * `truncate` drops the pages after a page end, with their configurations. `snapshot-installed` drops all pages. A purge
+ * drops only the oldest pages: epochs and configurations stay, because a real log repeats them in each segment's
+ * header.
  */
 import {
   formatZxid,

@@ -1,6 +1,6 @@
 /**
- * Simulates bit rot in one disk's log. A peer detects a corrupt page only when reading it: at the next start, or to
- * send the page to a learner.
+ * Simulates bit rot in one disk's log. A peer detects a corrupt page (batch of txns) only when reading it: at the next
+ * start, or to send the page to a learner.
  *
  * A real log can tell corruption from a torn append only if later data proves that the page was durable: the `syncedTo`
  * of a later record, or the end mark that an idle or closing log writes. So only pages that are confirmed in this way
@@ -31,15 +31,13 @@ export class LogRotKeeper {
     return this.#bad.has(last)
   }
 
-  /** Called when a record has become durable whose `syncedTo` is `upTo`. */
+  /** Called when a record has become durable. `upTo` is its `syncedTo`: the log's durable end when it was written. */
   confirm(upTo: Zxid, now: Microseconds): void {
     if (upTo > this.#confirmedUpTo) this.#confirmedUpTo = upTo
     this.#idleSince = now
   }
 
-  /**
-   * Called when the log is closed, or was idle until now. Marks its end if it was idle long enough.
-   */
+  /** Simulates the end mark, which confirms all pages up to `end`, if the log closes or has been idle for `idleUs`. */
   mark(end: Zxid, now: Microseconds, closes: boolean): void {
     if (closes || now - this.#idleSince >= idleUs) this.#confirmedUpTo = end
   }

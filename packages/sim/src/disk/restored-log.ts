@@ -1,6 +1,6 @@
 /**
  * Builds the log that `restore()` writes when it restores a backup of an empty tree. The log has a very high epoch that
- * is promised to no leader, and one synthetic page. Every peer of a run gets the same log.
+ * is promised to no leader, and one synthetic page (batch of txns). Every peer of a run gets the same log.
  */
 import {
   epochOf,

@@ -83,6 +83,10 @@ export class SnapshotTransfers {
     })
   }
 
+  /**
+   * Stores a received chunk. After the last one, loads the snapshot, which must fail exactly if the sender's copy was
+   * corrupt (`rotten`).
+   */
   write({ transfer, number, bytes, last }: WriteEffect): void {
     const chunk = this.#dependencies.chunks.find(bytes)
     if (number === 0) {

@@ -25,7 +25,9 @@ import { isObservation, reaper, type Action, type ZnodeStates } from './znode-st
 /** An operation on the znodes of a group. */
 export interface GroupOperation extends SearchOperation {
   readonly actions: readonly Action[]
-  /** The call of this operation; `null` for the end of a session and for the reaper. */
+  /**
+   * `null` if the ensemble itself deletes a znode: at the end of a session, or as the "reaper" of containers and TTLs.
+   */
   readonly call: CallEntry | null
   /** The session of this operation, or the reaper. */
   readonly session: string
@@ -60,6 +62,7 @@ export function groupsOf(entries: readonly HistoryEntry[]): Group[] {
   return drafts.map((draft) => draft.finish())
 }
 
+/** A path that an unanswered sequential create may have created. */
 interface Guess {
   readonly group: number
   readonly path: string
@@ -94,10 +97,9 @@ interface SessionEnd {
 }
 
 /**
- * Returns the ends of sessions, one for each znode that may be an ephemeral of the session. An end
- * comes after the session's last answered write, and before the answer to its close, if there is
- * one. Each znode is handled separately, so C11 does not check that all are deleted at the same
- * moment.
+ * Returns the ends of sessions, one for each znode that may be an ephemeral of the session. An end comes after the
+ * session's last answered write, and before the answer to its close, if any. Each znode is handled separately, so the
+ * search does not check that all are deleted at once.
  */
 function sessionEnds(calls: readonly CallEntry[], paths: PathGroups): SessionEnd[] {
   const ends: SessionEnd[] = []
@@ -155,7 +157,7 @@ class GroupDraft {
   readonly #paths: readonly string[]
   readonly #keys: ReadonlyMap<string, number>
   readonly #operations: Draft[] = []
-  readonly #placeOf = new Map<CallEntry, number>()
+  readonly #indexOf = new Map<CallEntry, number>()
 
   constructor(paths: readonly string[]) {
     this.#paths = paths
@@ -165,7 +167,7 @@ class GroupDraft {
   add(call: CallEntry, calledAt: number, returnedAt: number): void {
     const actions = this.#actionsOf(call)
     if (actions.length === 0) return
-    this.#placeOf.set(call, this.#operations.length)
+    this.#indexOf.set(call, this.#operations.length)
     this.#operations.push({ actions, call, session: call.session, calledAt, returnedAt })
   }
 
@@ -212,15 +214,15 @@ class GroupDraft {
   #sessionOrder(): Map<number, number> {
     const after = new Map<number, number>()
     const lastWrite = new Map<string, number>()
-    for (const [session, own] of callsBySession([...this.#placeOf.keys()])) {
+    for (const [session, own] of callsBySession([...this.#indexOf.keys()])) {
       let last: number | undefined
       walkLocalReads(own, (read, earlier) => {
-        for (const call of earlier) last = this.#placeOf.get(call) ?? last
-        const place = this.#placeOf.get(read)
+        for (const call of earlier) last = this.#indexOf.get(call) ?? last
+        const place = this.#indexOf.get(read)
         if (place !== undefined && last !== undefined) after.set(place, last)
       })
       const write = own.findLast((call) => call.outcome === 'ok' && isWrite(call))
-      const place = write && this.#placeOf.get(write)
+      const place = write && this.#indexOf.get(write)
       if (place !== undefined) lastWrite.set(session, place)
     }
     for (const [index, { call, session }] of this.#operations.entries()) {
@@ -257,6 +259,7 @@ class GroupDraft {
     return key
   }
 
+  /** Returns what a call did to, or observed of, this group's znodes. Empty if the call reveals nothing about them. */
   #actionsOf(call: CallEntry): Action[] {
     const { operation, outcome } = call
     const isRead = 'read' in operation
@@ -302,12 +305,12 @@ class GroupDraft {
         return { type: 'seen', key, version: step.version, value: undefined }
       case 'delete': {
         const expected = step.version ?? null
-        const isWhole = call.operation.type === 'delete' && call.operation.recursive === true
-        const isBelow = isWhole
+        const isRecursive = call.operation.type === 'delete' && call.operation.recursive === true
+        const isBelow = isRecursive
           ? (one: string) => one.startsWith(`${path}/`)
           : (one: string) => one !== '/' && parentOf(one) === path
         const others = this.#paths.filter(isBelow).map((one) => this.#keyOf(one))
-        return isWhole
+        return isRecursive
           ? { type: 'delete-all', root: key, below: others, expected }
           : { type: 'delete', key, children: others, expected }
       }

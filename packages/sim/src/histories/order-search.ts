@@ -84,22 +84,23 @@ class OrderSearch {
     this.#missing = operations.filter((one) => one.returnedAt !== Infinity).length
   }
 
+  /** Searches depth first: tries the next candidate of the newest configuration, and backtracks if none is left. */
   run(): SearchResult {
-    const way = [this.#visit(this.#model.initial)]
+    const stack = [this.#visit(this.#model.initial)]
     for (;;) {
       if (this.#missing === 0) return this.#result('ok')
       if (this.#steps > this.#maxSteps) return this.#result('unknown')
-      const here = way.at(-1)
+      const here = stack.at(-1)
       if (here === undefined) return this.#result('violation')
       const next = here.candidates[here.tried]
       here.tried += 1
       if (next === undefined || this.#isOptional(next)) this.#noteLongest()
       if (next === undefined) {
-        way.pop()
-        this.#takeBack(way.at(-1)?.depth ?? 0)
+        stack.pop()
+        this.#takeBack(stack.at(-1)?.depth ?? 0)
       } else {
         const after = this.#tryChange(here.state, next)
-        if (after !== -1) way.push(this.#visit(after))
+        if (after !== -1) stack.push(this.#visit(after))
       }
     }
   }
@@ -122,7 +123,7 @@ class OrderSearch {
       const operation = this.#list.operationOf(node)
       node = this.#list.next(node)
       const { observes, after } = this.#operations[operation] as SearchOperation
-      if (!observes || !this.#isFree(after)) continue
+      if (!observes || !this.#isPredecessorTaken(after)) continue
       this.#steps += 1
       if (this.#model.step(state, operation) !== state) continue
       // The return of this operation may be the next node, which is removed now.
@@ -142,7 +143,7 @@ class OrderSearch {
     for (let node = this.#list.first; this.#list.isCall(node); node = this.#list.next(node)) {
       const operation = this.#list.operationOf(node)
       const { observes, after, effect, returnedAt } = this.#operations[operation] as SearchOperation
-      if (observes || !this.#isFree(after)) continue
+      if (observes || !this.#isPredecessorTaken(after)) continue
       const other = this.#operations[best.get(effect) ?? -1]
       if (other === undefined || returnedAt < other.returnedAt) best.set(effect, operation)
     }
@@ -164,7 +165,7 @@ class OrderSearch {
   }
 
   /** Returns true if the operation that must come first is taken, or if there is none. */
-  #isFree(after: number): boolean {
+  #isPredecessorTaken(after: number): boolean {
     return after === -1 || this.#taken.has(after)
   }
 
@@ -185,6 +186,7 @@ class OrderSearch {
     }
   }
 
+  /** Remembers the best partial order so far, to explain a failure. */
   #noteLongest(): void {
     if (this.#missing >= this.#longestMissing) return
     this.#longestMissing = this.#missing
@@ -287,7 +289,7 @@ class EventList {
   }
 }
 
-/** The set of taken operations, with a hash of those that are required. */
+/** The taken operations as a bit set. `hash` covers only the required ones, which are those that returned. */
 class TakenSet {
   readonly #bitOf: Int32Array
   readonly #words: Int32Array

@@ -1,10 +1,10 @@
 /**
- * Finds the znodes of a history that must be checked together, because one call connects them: the
- * paths of a transaction, the parent and children of a `children` call, and all znodes that
- * `parents` or `recursive` may affect.
+ * Splits the znodes of a history of client calls into groups, so that linearizability can be checked for each small
+ * group separately. Znodes share a group if one call connects them: the paths of a transaction, the parent and children
+ * of a `children` call, and all znodes that `parents` or `recursive` may affect.
  *
- * Separate groups make the check weaker, but never wrong: an order that explains the whole history
- * also explains each group.
+ * Separate groups make the check weaker, but never wrong: an order that explains the whole history also explains each
+ * group.
  */
 import type { CallEntry } from './entry.ts'
 
@@ -55,6 +55,7 @@ export function writtenPaths(call: CallEntry): (string | null)[] {
 /** The paths of a history, and their groups. */
 export class PathGroups {
   readonly groups: string[][] = []
+  /** A union-find forest: each path points towards the root of its group. */
   readonly #representatives = new Map<string, string>()
   readonly #numbers = new Map<string, number>()
   readonly #children = new Map<string, Set<string>>()

@@ -8,7 +8,7 @@ import type { CommittedOrder, Problem } from './committed-order.ts'
 import { returnOf, type CallEntry, type EventEntry, type HistoryEntry } from './entry.ts'
 import { HighestBefore } from './floors.ts'
 
-/** Checks all events, in the order of their times. */
+/** Checks all events, in time order. `places` maps each write to its zxid. */
 export function checkEvents(
   entries: readonly HistoryEntry[],
   places: ReadonlyMap<CallEntry, number>,

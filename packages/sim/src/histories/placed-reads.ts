@@ -51,6 +51,7 @@ class ReadCheck {
   readonly #maxStaleUs: number
   readonly #calls: readonly CallEntry[]
   readonly #problems: Problem[] = []
+  /** Finds the lowest zxid of the writes that began after a given time. */
   readonly #nextCalled: LowestAfter
   /** For all sessions: the answered writes, and all answers. */
   readonly #writes = new HighestBefore()
@@ -76,7 +77,7 @@ class ReadCheck {
       const seen = this.#seenBy(call.session)
       const isRead = 'read' in call.operation
       if (isRead) this.#checkWritten(call)
-      const zxid = isRead ? this.#checkRead(call, seen) : this.#checkOther(call, seen)
+      const zxid = isRead ? this.#checkRead(call, seen) : this.#checkWriteOrSync(call, seen)
       if (zxid === undefined) continue
       const mark = { at: returnOf(call), zxid, call }
       this.#replies.push(mark)
@@ -118,12 +119,12 @@ class ReadCheck {
    * Returns the place of a write or sync. A sync must include everything that was answered before
    * it.
    */
-  #checkOther(call: CallEntry, { replies }: Seen): number | undefined {
+  #checkWriteOrSync(call: CallEntry, { replies }: Seen): number | undefined {
     if (call.operation.type !== 'sync') return this.#places.get(call)
     const floor = this.#writes.before(call.calledAt)
     const before = replies.before(returnOf(call))
     const { zxid } = call
-    // Without a zxid, it is only known that the sync includes this much.
+    // The answer has no zxid, so use the lowest place that the sync must have reached.
     if (zxid === undefined) return Math.max(floor?.zxid ?? 0, before?.zxid ?? 0)
     if (floor !== undefined && zxid < floor.zxid) {
       const text = `it is at ${zxid}, but a write was answered before its call`
@@ -135,12 +136,16 @@ class ReadCheck {
     return zxid
   }
 
-  /** Checks a read and returns its place. */
+  /**
+   * Checks a read and returns its place. If the answer has a zxid, compares the result with the state there. Otherwise
+   * looks for a matching state between the read's lower bounds and the first write that began after it. If there is
+   * none, reports whether the result matches no state, only a later one or only a stale one, and returns `undefined`.
+   */
   #checkRead(call: CallEntry, seen: Seen): number | undefined {
     const bounds = this.#boundsOf(call, seen)
     const { zxid } = call
     if (zxid !== undefined) {
-      this.#demand(call, zxid, bounds)
+      this.#checkBounds(call, zxid, bounds)
       const differs = this.#difference(call, zxid)
       if (differs !== null) this.#complain('C3', call, `at ${zxid} ${differs}`)
       return zxid
@@ -152,7 +157,7 @@ class ReadCheck {
     const elsewhere = this.#firstPlace(call, 0, Infinity)
     if (elsewhere === undefined) this.#complain('C3', call, 'no committed state is like this')
     else if (elsewhere >= before) this.#complain('C10', call, 'only a later state is like this')
-    else this.#demand(call, this.#lastPlace(call, lowest) ?? elsewhere, bounds)
+    else this.#checkBounds(call, this.#lastPlace(call, lowest) ?? elsewhere, bounds)
     return undefined
   }
 
@@ -173,7 +178,7 @@ class ReadCheck {
     return bounds
   }
 
-  #demand(call: CallEntry, zxid: number, bounds: readonly Bound[]): void {
+  #checkBounds(call: CallEntry, zxid: number, bounds: readonly Bound[]): void {
     const broken = bounds.find((bound) => zxid < bound.zxid)
     if (broken === undefined) return
     this.#complain(

@@ -20,6 +20,7 @@ export function readBy(calls: readonly CallEntry[]): Map<CallEntry, number> {
     if (call.outcome !== 'ok') continue
     for (const trace of evidenceOfRead(call)) {
       const [path = ''] = trace.split(' ')
+      // Any unanswered sequential create with this prefix (the path without its 10 digits) could be the writer.
       if (guessed.has(path.slice(0, -10))) continue
       const [writer, ...others] = writers.get(trace) ?? []
       if (writer?.outcome !== 'unknown' || others.length > 0) continue
@@ -29,7 +30,7 @@ export function readBy(calls: readonly CallEntry[]): Map<CallEntry, number> {
   return read
 }
 
-/** Returns the names of sequential creates without an answer, without their digits. */
+/** Returns the path prefixes of a call's sequential creates, if its outcome, and so the full paths, are unknown. */
 function guessedPrefixes(call: CallEntry): string[] {
   if (call.outcome !== 'unknown') return []
   return stepsOf(call).flatMap((step) =>
@@ -37,7 +38,7 @@ function guessedPrefixes(call: CallEntry): string[] {
   )
 }
 
-/** Returns what a read can show of a write: its data, and that the znode exists. */
+/** Returns what a read can show of a write, as keys: `/a` means that /a exists, and `/a x` that it has the value x. */
 function evidenceOfWrite(call: CallEntry): string[] {
   const { operation } = call
   const paths = writtenPaths(call)

@@ -1,6 +1,6 @@
 /**
- * The order of a session's local reads. A local read can be old, but it never shows an older state
- * than its session has already seen.
+ * Orders a session's local reads, for the linearizability check. A local read is served by the session's own peer and
+ * can be stale, but never shows an older state than the session has already seen.
  */
 import { returnOf, tellsOfTree, type CallEntry } from './entry.ts'
 
@@ -21,8 +21,9 @@ export function isLocalRead({ operation }: CallEntry): boolean {
 }
 
 /**
- * Calls `visit` for each successful local read of a session, in order. `earlier` has the calls that
- * were answered before the read, without those of earlier visits, ordered by their returns.
+ * Calls `visit` for each successful local read among one session's calls, in order. `earlier` has the calls that were
+ * answered before the read and not yet passed to `visit`. For the sequence write A, read B, write C, read D, the visits
+ * are (B, [A]) and (D, [B, C]).
  */
 export function walkLocalReads(
   own: readonly CallEntry[],
@@ -44,8 +45,8 @@ export function walkLocalReads(
 }
 
 /**
- * Returns, for each local read, the earliest time at which the state that it shows can have been
- * current.
+ * Returns, for each local read, a lower bound for the time of the state that it shows: when the session began its
+ * latest answered call other than a local read.
  */
 export function earliestOfLocalReads(calls: readonly CallEntry[]): Map<CallEntry, number> {
   const earliest = new Map<CallEntry, number>()

@@ -63,7 +63,7 @@ class Account {
   /** True if the leader has ended the session, with a txn that has no call. */
   readonly #isExpired: boolean
   readonly #places: Map<CallEntry, number>
-  readonly #taken = new Map<number, CallEntry>()
+  readonly #callByZxid = new Map<number, CallEntry>()
 
   constructor(session: string, isExpired: boolean, places: Map<CallEntry, number>) {
     this.#session = session
@@ -76,16 +76,16 @@ class Account {
     const zxid = toldZxid(call)
     if (zxid === undefined || call.outcome === 'unknown') return
     const logged = order.at(zxid)
-    const other = this.#taken.get(zxid)
-    if (logged === undefined) this.#complain(call, 'its zxid is not in the log')
-    else if (other !== undefined) this.#complain(call, `call ${other.id} has the same zxid`)
+    const other = this.#callByZxid.get(zxid)
+    if (logged === undefined) this.#reportCall(call, 'its zxid is not in the log')
+    else if (other !== undefined) this.#reportCall(call, `call ${other.id} has the same zxid`)
     else if (sessionText(logged.txn.session) !== this.#session) {
-      this.#complain(call, 'the txn at its zxid is of another session')
+      this.#reportCall(call, 'the txn at its zxid is of another session')
     } else {
       const difference = differenceOf(call, logged.txn)
-      if (difference !== null) this.#complain(call, difference)
+      if (difference !== null) this.#reportCall(call, difference)
     }
-    this.#taken.set(zxid, call)
+    this.#callByZxid.set(zxid, call)
     this.#places.set(call, zxid)
   }
 
@@ -99,15 +99,19 @@ class Account {
       group.calls.push(call)
     }
     for (const logged of txns) {
-      if (this.#taken.has(logged.zxid) || logged.txn.type === 'refuse') continue
+      if (this.#callByZxid.has(logged.zxid) || logged.txn.type === 'refuse') continue
       const group = groups.get(keyOfTxn(logged.txn))
       if (group !== undefined) group.txns.push(logged)
-      else this.#complainOf(logged, 'no call requested it')
+      else this.#reportTxn(logged, 'no call requested it')
     }
     for (const group of groups.values()) this.#matchGroup(group.calls, group.txns)
   }
 
-  /** Assigns txns to calls that all have the same content. */
+  /**
+   * Assigns txns, in order, to calls that all have the same content. For example, 2 successful calls and 1 with an
+   * unknown outcome need 2 or 3 txns. With 3, each call gets its txn. With 2, none is assigned. Any other count is a
+   * violation.
+   */
   #matchGroup(calls: readonly CallEntry[], txns: readonly LoggedTxn[]): void {
     const open = calls.filter((call) => !this.#places.has(call))
     const answered = open.filter((call) => call.outcome === 'ok')
@@ -116,29 +120,29 @@ class Account {
     for (const call of answered.slice(txns.length)) {
       // The close of a session succeeds if the session has expired before.
       const isDone = call.operation.type === 'close-session' && this.#isExpired
-      if (!isDone) this.#complain(call, 'it has no txn')
+      if (!isDone) this.#reportCall(call, 'it has no txn')
     }
     for (const [index, logged] of txns.slice(answered.length + unknown.length).entries()) {
       const call = failed[index]
       if (call !== undefined)
-        this.#complain(call, `it was not applied, but has the txn ${logged.zxid}`)
-      else this.#complainOf(logged, 'there are more such txns than calls')
+        this.#reportCall(call, `it was not applied, but has the txn ${logged.zxid}`)
+      else this.#reportTxn(logged, 'there are more such txns than calls')
     }
     // With fewer txns than calls, there is no way to tell which calls were committed.
-    const certain = txns.length >= answered.length + unknown.length
-    const settled = certain ? [...answered, ...unknown].sort((a, b) => a.id - b.id) : answered
-    if (!certain && unknown.length > 0) return
+    const hasTxnForEach = txns.length >= answered.length + unknown.length
+    const settled = hasTxnForEach ? [...answered, ...unknown].sort((a, b) => a.id - b.id) : answered
+    if (!hasTxnForEach && unknown.length > 0) return
     for (const [index, call] of settled.entries()) {
       const logged = txns[index]
       if (logged !== undefined) this.#places.set(call, logged.zxid)
     }
   }
 
-  #complain(call: CallEntry, text: string): void {
+  #reportCall(call: CallEntry, text: string): void {
     this.problems.push({ rule: 'C1', text: `${describeCall(call)}: ${text}` })
   }
 
-  #complainOf({ zxid, txn }: LoggedTxn, text: string): void {
+  #reportTxn({ zxid, txn }: LoggedTxn, text: string): void {
     const what = `the ${txn.type} of session ${this.#session} at ${zxid}`
     this.problems.push({ rule: 'C1', text: `${what}: ${text}` })
   }

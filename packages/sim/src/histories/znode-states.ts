@@ -1,6 +1,7 @@
 /**
- * The sequential model for the linearizability search: the existence, version, data and owner of a few znodes, as
- * clients see them, without zxids. `perform` applies one action to a state.
+ * The sequential model for the linearizability check, which searches for an order of client calls that explains their
+ * results. A state has the existence, version, data and owner of each znode in one group (a few znodes that are checked
+ * together). `perform` applies one action to a state.
  *
  * States are interned as numbers, so that the search can cheaply remember which it has visited.
  */
@@ -18,7 +19,7 @@ export type Action =
   | { readonly type: 'create'; readonly key: Key; readonly value: Value; readonly owner: string }
   /** Creates a missing parent. */
   | { readonly type: 'ensure'; readonly key: Key }
-  /** `expected` is `null` if any version is accepted, `made` if the new version is unknown. */
+  /** `expected` is the required version, or `null` for any. `made` is the resulting version, or `null` if unknown. */
   | {
       readonly type: 'set'
       readonly key: Key
@@ -43,7 +44,7 @@ export type Action =
   | { readonly type: 'orphan'; readonly key: Key; readonly owner: string }
   /** Deletes a container or a znode with a TTL, unless it has children in the group. */
   | { readonly type: 'reap'; readonly key: Key; readonly children: readonly Key[] }
-  /** A field is `undefined` if the answer does not contain it. */
+  /** A client saw that the znode exists. A field is `undefined` if the answer does not contain it. */
   | {
       readonly type: 'seen'
       readonly key: Key

@@ -1,4 +1,4 @@
-/** The code that a simulation drives: the real core, or one with a planted bug. */
+/** The code under test in a simulation: the real core (a peer's state machine), or a copy with a planted bug. */
 import {
   PeerCore,
   Replica,

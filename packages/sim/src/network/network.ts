@@ -1,9 +1,9 @@
 /**
- * Links between peers, as a real transport provides them: each lane is in order, and a link breaks
- * instead of losing messages. Between a link-down and the next link-up, no message is delivered.
+ * Simulates the network between peers. Each pair has a link with two FIFO lanes, one for liveness messages and one for
+ * data. Like TCP, a link breaks rather than lose messages, and is then dialled again.
  *
- * A direction can be blocked. Its messages then wait until it is free again, or until both transports
- * detect the silence, each at its own time: until then the link is half-open. A full queue breaks it.
+ * A fault can block one direction. Its messages then wait until it is unblocked, or until the ends detect the silence,
+ * each at its own time. A full send queue also breaks the link.
  */
 import { laneOf, type Message, type PeerId } from '@conclave/core/internal'
 import { Hindrances } from './hindrances.ts'
@@ -160,10 +160,10 @@ export class Network {
     const sent = connection.ends.get(peer)
     const drained = Math.max(sent?.liveness.arrivesAt ?? 0, sent?.data.arrivesAt ?? 0)
     const drainUs = Math.max(0, drained - this.#dependencies.scheduler.now)
-    const proper = this.#random('break', link).chance(0.7)
+    const isGraceful = this.#random('break', link).chance(0.7)
     const delay = this.#isBlocked(peer, remote)
       ? this.#drawDetectionDelay(link)
-      : (proper ? drainUs : 0) + this.#drawResetDelay(link)
+      : (isGraceful ? drainUs : 0) + this.#drawResetDelay(link)
     this.#scheduleLinkDown(link, remote, connection, delay, 'closed by the other peer')
   }
 
@@ -248,6 +248,10 @@ export class Network {
     return this.#blocked.has(pairOf(from, to))
   }
 
+  /**
+   * Schedules the arrival of messages: after the lane's backlog, their own transmission time and a random latency, and
+   * never before earlier messages. Sometimes splits them into several deliveries.
+   */
   #deliverLater(
     link: Link,
     connection: Connection,
@@ -340,6 +344,7 @@ export class Network {
     })
   }
 
+  /** Brings a new connection up at one end, replacing any older one. Dials again if it broke during the handshake. */
   #attach(link: Link, peer: PeerId, connection: Connection): void {
     const { listener } = this.#dependencies
     const other = link.other(peer)

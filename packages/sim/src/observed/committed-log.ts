@@ -1,6 +1,6 @@
 /**
- * The log that all peers agree on: every page that at least one peer has committed. The checks
- * compare each peer's history with it. It only grows (Z10).
+ * The simulator's record of every page (batch of txns) that at least one peer has committed. The invariant checks
+ * compare each peer's history with this log. It only grows, because a commit is never undone (Z10).
  */
 import { noPage, type Page, type PageEnd, type Zxid } from '@conclave/core/internal'
 

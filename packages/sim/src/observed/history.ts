@@ -49,7 +49,7 @@ export interface Watch {
   readonly depth: WatchDepth
 }
 
-/** A session at one peer, as its application sees it. A session that moves has one per move. */
+/** A session's stay at one peer (its host), as the client sees it. Each move begins a new `SessionHistory`. */
 export class SessionHistory {
   readonly id: SessionId
   readonly peer: PeerId
@@ -66,6 +66,7 @@ export class SessionHistory {
   ended: 'closed' | 'expired' | 'moved' | null = null
   /** True if its application is gone. */
   abandoned = false
+  /** The index in `calls` at which `matchNext` continues. */
   #unmatched = 0
 
   constructor(id: SessionId, peer: PeerId, timeoutMs: number, hostedSince = id as number as Zxid) {

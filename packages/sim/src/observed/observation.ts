@@ -86,7 +86,7 @@ export interface Observed {
   changesAt(zxid: Zxid): readonly ModelChange[]
 }
 
-/** One step of one peer. Of its effects, only the appends have been passed to the disk so far. */
+/** One step of a peer's state machine: events in, effects out. Only the appends have been performed so far. */
 export interface Step {
   readonly peer: ObservedPeer
   readonly events: readonly Event[]

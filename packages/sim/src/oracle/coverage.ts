@@ -35,7 +35,7 @@ const linkMarks: readonly (readonly [Mark, string])[] = [
   ['link-queue-full', linkDownReasons.queueFull],
 ]
 
-/** Why peers give up a leader or their own leadership: a part of the reason that the core gives. */
+/** The marks for abandoning a leader or a leadership, each with a substring of the disconnect's reason. */
 const disconnectMarks: readonly (readonly [Mark, string])[] = [
   ['leader-fell-silent', 'the leader fell silent'],
   ['quorum-fell-silent', 'no quorum of synced learners is heard'],
@@ -49,6 +49,7 @@ export class Coverage implements Invariant {
   readonly #established = new Set<number>()
   /** The epoch of each peer that leads now. */
   readonly #leaders = new Map<PeerId, number>()
+  /** For each link (`leader>learner`): how its synchronization began, until the first page or NEWLEADER is sent. */
   readonly #syncs = new Map<string, 'diff' | 'trunc'>()
   /**
    * For each leader: the last page appended but not yet proposed, and the last committed but not yet sent in a COMMIT.
@@ -58,10 +59,11 @@ export class Coverage implements Invariant {
   /** The current members, and the zxid of the first configuration. */
   #members: readonly Member[] = []
   #founded: Zxid = zeroZxid
-  /** All started peers: weights are compared with the pages on their disks. */
+  /** All peers that have started. `#noteHolders` inspects their disks. */
   readonly #peers = new Map<PeerId, ObservedPeer>()
-  /** The container mark or the TTL of the last znode created at each path. */
+  /** For the last znode created at each path: its TTL in ms, -1 for a container, or 0. */
   readonly #reaps = new Map<string, number>()
+  /** The peers that are writing a checkpoint, and those that are receiving a snapshot. */
   readonly #inCheckpoint = new Set<PeerId>()
   readonly #inSnap = new Set<PeerId>()
 
@@ -149,11 +151,12 @@ export class Coverage implements Invariant {
         }
         break
       case 'deliver': {
-        const returns = before.status.phase !== 'broadcast' && after.status.phase === 'broadcast'
+        const entersBroadcast =
+          before.status.phase !== 'broadcast' && after.status.phase === 'broadcast'
         for (const item of effect.items) {
           if (item.type !== 'watch-event' && item.type !== 'watch-gap') continue
           this.reach(item.type)
-          if (returns && item.type === 'watch-event') this.reach('watch-event-on-return')
+          if (entersBroadcast && item.type === 'watch-event') this.reach('watch-event-on-return')
         }
         break
       }
@@ -173,7 +176,7 @@ export class Coverage implements Invariant {
     for (const record of records) if (record.type === 'page') this.#noteHolders(record.page)
   }
 
-  /** Detects pages for which weights give another result than counting the voters would. */
+  /** Detects pages that are durable on a majority of voters but not on a weighted quorum, or the reverse. */
   #noteHolders(page: Page): void {
     const members = this.#members
     if (countAlike(members)) return

@@ -1,8 +1,9 @@
 /**
- * Observes a run from outside, and calls the invariants. It has the committed log, the model that
- * replays this log, and the history of the sessions.
+ * The test oracle: receives everything that happens in a simulation run, and forwards it to the invariant checks. It
+ * also keeps what they compare against: the committed log, a reference model that replays this log, and the clients'
+ * calls.
  *
- * A page is committed as soon as the first peer has committed it. It is then decoded once, matched
+ * A page (a batch of txns) counts as committed as soon as any peer has committed it. The page is then decoded, matched
  * with the calls that caused it, and applied to the model.
  */
 import {

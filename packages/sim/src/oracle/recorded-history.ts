@@ -1,7 +1,10 @@
 /**
- * The history of a run as its applications saw it, in the format for histories of all clients. C11
- * is checked with it. Each answer and read gets a time of its own, to keep the order of those at
- * the same virtual time.
+ * Records the calls and reads of a simulation run as its clients saw them, and checks that they are linearizable (C11).
+ * This file converts them to `CallEntry`, the input of `checkBlackBox`. That checker splits the znodes into independent
+ * groups, and searches each group for an order of calls that explains all results.
+ *
+ * Several answers and reads can happen at the same virtual time. Each gets a slightly later timestamp than the previous
+ * one, so that the checker sees their order.
  */
 import type { Operation, WriteRequest, WriteResult } from '@conclave/core/internal'
 import { checkBlackBox, type BlackBoxReport } from '../histories/black-box.ts'
@@ -18,22 +21,22 @@ import type { Reading } from '../observed/observation.ts'
 import type { Microseconds } from '../kernel/scheduler.ts'
 import { demand } from '../kernel/violation.ts'
 
-/** The search's limit of steps for one group of znodes. They take a few milliseconds. */
+/** The work limit of the linearizability search, for each group of znodes. It amounts to a few milliseconds. */
 const maxSteps = 20_000
-/** The difference between two events at the same virtual time, in µs. */
-const instant = 1e-3
+/** The gap between the timestamps of two events that happen at the same virtual time. */
+const tieBreakUs = 1e-3
 
 export class RecordedHistory {
   readonly #answeredAt = new Map<Call, number>()
   readonly #reads: CallEntry[] = []
-  #last = 0
+  #lastTimestamp = 0
 
   noteAnswer(call: Call, now: Microseconds): void {
-    this.#answeredAt.set(call, this.#next(now))
+    this.#answeredAt.set(call, this.#nextTimestamp(now))
   }
 
   noteRead(session: SessionHistory, { path, zxid, found }: Reading, now: Microseconds): void {
-    const at = this.#next(now)
+    const at = this.#nextTimestamp(now)
     const result = found && {
       value: textOfData(found.data),
       stat: { version: found.stat.version },
@@ -41,7 +44,8 @@ export class RecordedHistory {
     this.#reads.push({
       type: 'call',
       session: sessionText(session.id),
-      // After the session's last call, and before its next one.
+      // Reads have no call id, but the checker orders a session's entries by id. A fraction sorts the read between two
+      // calls: 7.000001 comes after call 7 and before call 8.
       id: session.lastCall + 1e-6 * (this.#reads.length + 1),
       operation: { type: 'get', path, read: 'local' },
       calledAt: at,
@@ -61,16 +65,16 @@ export class RecordedHistory {
     return [...calls.map((call) => this.#entryOf(call)), ...this.#reads]
   }
 
-  /** Checks C11: throws a `Violation` if no order explains the history. */
+  /** Checks that the history is linearizable, and throws a `Violation` if it is not (C11). */
   judge(history: CallHistory): BlackBoxReport {
     const report = checkBlackBox(this.entries(history), { maxSteps })
     demand(report.verdict !== 'violation', 'C11', () => report.problems.join('\n'))
     return report
   }
 
-  #next(now: Microseconds): number {
-    this.#last = Math.max(now, this.#last + instant)
-    return this.#last
+  #nextTimestamp(now: Microseconds): number {
+    this.#lastTimestamp = Math.max(now, this.#lastTimestamp + tieBreakUs)
+    return this.#lastTimestamp
   }
 
   #entryOf(call: Call): CallEntry {
@@ -104,6 +108,7 @@ function outcomeOf(
   }
 }
 
+/** Converts a request; `null` is a sync. `entries` has already filtered out `reconfigure` and `set-acl`. */
 function operationOf(request: WriteRequest | null): HistoryOperation {
   switch (request?.type) {
     case undefined:

@@ -1,11 +1,11 @@
 /**
- * The points at which a peer can be made to crash or pause: the moments that are hard for recovery.
- * So tests do not depend on luck to meet them.
+ * The points in the protocol at which a simulated peer can be made to crash or pause. They are hard for recovery, and
+ * random timing would rarely hit them. A point names an input (event) or an output (effect) of one step of the peer's
+ * state machine.
  *
- * At the point of an effect, the step is interrupted: a random part of its effects is performed,
- * perhaps including this one, and a random part of the pending writes survives. So one point covers
- * the moments before and after the effect. At the point of an event, the peer has not received the
- * event yet.
+ * At an effect, the step is interrupted: a random subset of its effects is performed, and a random part of the pending
+ * writes survives. So one point covers the moments before and after the effect. At an event, the peer stops just before
+ * handling it.
  */
 import type { Effect, Event } from '@conclave/core/internal'
 

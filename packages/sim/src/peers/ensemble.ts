@@ -1,6 +1,6 @@
 /**
- * A whole ensemble: the members, their network, and the oracle that observes them. It offers all
- * actions from outside, such as crashes. The scenario decides when they happen.
+ * A simulated ensemble: the peers (`Member`), their network, and the oracle that checks the invariants. Its methods
+ * inject faults, such as crashes and corruption. The run's scenario decides when they are called.
  */
 import {
   type Effect,
@@ -33,7 +33,7 @@ import type { Trace } from '../kernel/trace.ts'
 /** The size, limits and environment of an ensemble. Part of a scenario. */
 export interface EnsembleProfile {
   readonly members: readonly MemberOfList[]
-  /** The members that are not founders. Each of them lists the founders and itself. */
+  /** The peers outside the initial configuration, whose members are the "founders". Guests can be added later. */
   readonly guests: readonly PeerId[]
   readonly limits: Limits
   readonly timing: Timing
@@ -47,7 +47,7 @@ export interface EnsembleProfile {
   readonly isRestored: boolean
 }
 
-/** A crash at a certain point. */
+/** A crash that waits for the peer to reach a point in the protocol, such as sending an ACK. See `crashAt`. */
 export interface ArmedCrash {
   readonly point: CrashPoint
   readonly parting: Parting
@@ -56,7 +56,7 @@ export interface ArmedCrash {
   readonly downUs: Microseconds
 }
 
-/** A pause at a certain point. */
+/** A pause that waits for such a point. See `pauseAt`. */
 export interface ArmedPause {
   readonly point: CrashPoint
   readonly withinUs: Microseconds
@@ -111,6 +111,7 @@ export class Ensemble {
   readonly oracle: Oracle
   applications: ApplicationListener = silentApplications
   readonly #dependencies: EnsembleDependencies
+  /** Limits how many stores are lost or corrupt at the same time. */
   readonly atlas: FaultAtlas
   readonly #restartRandom: Random
   readonly #bootCrashes = new Map<PeerId, BootCrashes>()
@@ -254,7 +255,7 @@ export class Ensemble {
     })
   }
 
-  /** Counts a hard case that this run has reached. */
+  /** Counts a rare situation that this run has reached, for the coverage statistics. */
   reached(mark: Mark): void {
     this.#dependencies.coverage.reach(mark)
   }
@@ -341,6 +342,11 @@ export class Ensemble {
     return this.atlas.coreOf(shuffled(random, this.atlas.whole))
   }
 
+  /**
+   * Starts the member after 0.5 to 1.5 times `downUs`, or within 100 ms once the faults have ended. The start is
+   * dropped if the member has restarted meanwhile or must stay down. It is retried if the member is still closing, or
+   * its disk is full.
+   */
   #startSoon(member: Member, downUs: Microseconds): void {
     const delay = Math.floor(downUs * (0.5 + this.#restartRandom.unit()))
     const { incarnation } = member

@@ -1,10 +1,11 @@
 /**
- * Decides which stores may be lost or corrupted at the same time.
+ * Limits how many peers' stores a simulation run may lose or corrupt at the same time. There are two modes.
  *
- * If the ensemble must recover (`recoverable`), enough members keep their data to be a quorum of
- * every configuration that can be in force. Then every committed page survives too. With `beyond`,
- * more stores can be corrupted. Then the ensemble must halt: no leader, no answers, and no wrong
- * answers.
+ * With `recoverable`, the members with intact data remain a quorum of every configuration that may be in force, so
+ * everything committed survives. With `beyond`, more stores can be corrupted. The ensemble must then halt rather than
+ * give wrong answers.
+ *
+ * The "founders" are the members of the first configuration.
  */
 import type { Member as ListedMember } from '@conclave/core/internal'
 import { isBeforeFounding } from '../disk/restored-log.ts'
@@ -113,8 +114,8 @@ function isQuorum(left: readonly Member[], { members }: Electorate): boolean {
 }
 
 /**
- * Returns true if the member would vote after a start. A member that was down when the ensemble was
- * founded has no data yet. One that crashed just before its recovery was durable is still amnesiac.
+ * Returns true if the member would vote after a start. False if it has never received a txn, if its store is corrupt,
+ * or if it has lost its store and the repair is not durable yet.
  */
 function hasIntactData(member: Member): boolean {
   const { durable, disk, isAmnesiac } = member

@@ -1,8 +1,10 @@
 /**
- * One peer of a simulated ensemble: a core, its disk, its clock, and the loop of a driver. Events
- * wait for the next step, which begins with a tick. The effects of a step are performed in any
- * order, except those for the log. A crash loses the core, the waiting events and unsynced data.
- * During a pause, events wait, and then all arrive together.
+ * One peer of a simulated ensemble: the core (the protocol's pure state machine), a disk, a clock, and the loop that a
+ * real peer's driver runs around the core.
+ *
+ * Incoming events are queued. Each step passes a clock tick and the queued events to the core, which returns effects,
+ * such as sends and appends. These are performed in random order, except that disk effects keep theirs. A crash loses
+ * the core, the queue and unsynced data. During a pause, events pile up in the queue.
  */
 import {
   noPage,
@@ -48,9 +50,11 @@ interface ArmedPoint {
 export class Member implements ObservedPeer {
   readonly id: PeerId
   readonly disk: Disk
+  /** The logs of the stores that this peer has lost. It is "amnesiac" until a leader has brought it up to date. */
   readonly #lost: LogImage[] = []
   readonly #dependencies: MemberDependencies
   readonly #random: Random
+  /** Counts the starts, so that callbacks from before a restart can be ignored. */
   #incarnation = 0
   #core: SimulatedCore | null = null
   #view: CoreView | null = null
@@ -148,7 +152,7 @@ export class Member implements ObservedPeer {
     trace.note(scheduler.now, this.id, `start ${this.#incarnation}`)
     const damage = this.disk.findCorruption()
     if (damage !== null) this.#quarantine(damage)
-    // The peer stopped before its recovery was durable, so its log still says that it was corrupt.
+    // The peer was repairing a corrupt store, but stopped before the repair was durable. So it is amnesiac again.
     if (this.durable.damaged !== null && !this.isAmnesiac) this.#lost.push(this.durable)
     const incarnation = this.#incarnation
     const recovered = this.disk.open((event) => {
@@ -159,7 +163,7 @@ export class Member implements ObservedPeer {
     this.#view = this.#core.inspect()
     oracle().onStart(this, recovered)
     network().start(this.id)
-    this.#tickOn(incarnation)
+    this.#scheduleTicks(incarnation)
     listener.onStarted(this)
   }
 
@@ -220,7 +224,7 @@ export class Member implements ObservedPeer {
     oracle().onStop(this, true)
   }
 
-  /** Stops the peer, as a driver does. Returns false for a machine that ignores the failure. */
+  /** Stops the peer after an I/O error. Returns false instead if a planted bug makes the peer ignore such errors. */
   #onDiskFailed(reason: string): boolean {
     const { trace, scheduler, machine, listener } = this.#dependencies
     if (machine.ignoresStorageFailures === true) return false
@@ -265,12 +269,12 @@ export class Member implements ObservedPeer {
     return this.#isClosing
   }
 
-  #tickOn(incarnation: number): void {
+  #scheduleTicks(incarnation: number): void {
     const { scheduler, step } = this.#dependencies
     scheduler.after(step.tickUs, () => {
       if (incarnation !== this.#incarnation || this.#core === null) return
       if (!this.#stepDue) this.#stepWhenAwake(incarnation)
-      this.#tickOn(incarnation)
+      this.#scheduleTicks(incarnation)
     })
   }
 
@@ -303,14 +307,14 @@ export class Member implements ObservedPeer {
       oracle().onAppend(this, effect.records)
       this.disk.perform(effect)
     }
-    this.#noteHealed(effects)
+    this.#reportHealedLearners(effects)
     oracle().onStep({ peer: this, events, effects, before, after })
     this.#performAll(effects, after.lastApplied > before.lastApplied)
     listener.onStepped(this, events)
   }
 
   /** Reports the peers that this established leader brings up to date in this step. */
-  #noteHealed(effects: readonly Effect[]): void {
+  #reportHealedLearners(effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.type !== 'send') continue
       if (!effect.messages.some((message) => message.type === 'up-to-date')) continue
@@ -320,7 +324,10 @@ export class Member implements ObservedPeer {
     }
   }
 
-  /** Performs the effects in a random order. An armed point interrupts them at a random place. */
+  /**
+   * Performs the effects in random order. If the step reaches an armed point, the peer crashes or pauses after a random
+   * number of them. `applies` is true if the step has applied txns.
+   */
   #performAll(effects: readonly Effect[], applies: boolean): void {
     const order = drawOrder(effects, this.#random)
     const armed = this.armed.active.find(
@@ -404,7 +411,7 @@ export class Member implements ObservedPeer {
 function drawOrder(effects: readonly Effect[], random: Random): readonly Effect[] {
   const others = effects.filter((effect) => effect.type !== 'append-log')
   if (others.length < 2) return others
-  return shuffled(others, random).sort((a, b) => placeOf(a) - placeOf(b))
+  return shuffled(others, random).sort((a, b) => rankOf(a) - rankOf(b))
 }
 
 function shuffled(effects: readonly Effect[], random: Random): Effect[] {
@@ -420,7 +427,7 @@ function shuffled(effects: readonly Effect[], random: Random): Effect[] {
   return order.map((effect) => (isForDisk(effect) ? (forDisk.shift() as Effect) : effect))
 }
 
-function placeOf(effect: Effect): number {
+function rankOf(effect: Effect): number {
   if (effect.type === 'open-session') return 0
   return effect.type === 'finish-close' || effect.type === 'fail' ? 2 : 1
 }

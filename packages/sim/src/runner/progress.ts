@@ -44,17 +44,18 @@ const haltUs = 10 * secondUs
 export function demandProgress(dependencies: ProgressDependencies): boolean {
   const { scheduler, ensemble, workload, survivors, sessionTimeoutMs, limits } = dependencies
   const { maxCounter } = limits
-  const ledBefore = leadingEpoch(ensemble)
+  const epochBefore = leadingEpoch(ensemble)
   if (survivors === 'connected-core' && ensemble.canRecover) demandOfConnectedCore(dependencies)
   ensemble.heal(survivors)
-  // The end of the faults can itself cause an election, which is not a violation of V6.
+  // Ending the faults can itself cause an election. Let it begin before the leader is required to be stable (V6).
   scheduler.runUntil(scheduler.now + checkIntervalUs)
-  if (!ensemble.atlas.hasQuorum && halts(dependencies, ledBefore)) return false
+  if (!ensemble.atlas.hasQuorum && halts(dependencies, epochBefore)) return false
   if (ensemble.alive.length < ensemble.members.size) ensemble.reached('core-alone')
   reach(dependencies, 'V1', 30 * secondUs, () => unready(ensemble))
   const settled = leadingEpoch(ensemble)
   reach(dependencies, 'V3', 10 * secondUs, () => workload.openCalls)
-  // Each new leader gives all sessions their full timeout. With a low `maxCounter`, there are many.
+  // Each new leader restarts all session timeouts. `maxCounter` is the number of txns in an epoch, so if it is low, the
+  // expiries themselves cause elections.
   const epochs = 2 + Math.ceil((2 * orphans(ensemble, workload).length) / maxCounter)
   const expiryUs = epochs * Math.ceil(sessionTimeoutMs * 1_200) + 5 * secondUs
   reach(dependencies, 'S5', expiryUs, () => orphans(ensemble, workload))
@@ -91,9 +92,9 @@ function leadingEpoch({ leader }: Ensemble): number {
  * Checks that the ensemble halts. A leader must detect within `haltUs` that it has no quorum.
  * Returns false if the epoch from before the end of the faults continues.
  */
-function halts({ scheduler, ensemble }: ProgressDependencies, ledBefore: number): boolean {
+function halts({ scheduler, ensemble }: ProgressDependencies, epochBefore: number): boolean {
   scheduler.runUntil(scheduler.now + haltUs)
-  if (ledBefore > 0 && leadingEpoch(ensemble) === ledBefore) return false
+  if (epochBefore > 0 && leadingEpoch(ensemble) === epochBefore) return false
   const { end } = ensemble.oracle.committed
   for (let looks = 0; looks < 100; looks += 1) {
     scheduler.runUntil(scheduler.now + checkIntervalUs)
@@ -197,8 +198,8 @@ function probe(dependencies: ProgressDependencies): void {
   reach(dependencies, 'V3', 10 * secondUs, () =>
     calls
       .filter(({ answer }) => answer?.type !== 'reply' && answer?.type !== 'synced')
-      // With a low limit, an epoch can end here. A snapshot can then skip the results of its last
-      // calls.
+      // With a low `maxCounter`, the epoch can end here. A peer that then catches up by snapshot cannot know the
+      // results of its last calls, so accept RESULT_LOST after a change of epoch.
       .filter(({ answer }) => !isResultLost(answer) || leadingEpoch(ensemble) === epoch)
       .map((call) => `call ${call.id} at peer ${call.peer} got ${JSON.stringify(call.answer)}`),
   )
@@ -219,8 +220,8 @@ function createProbe(path: string, mode: ProbeMode): NonNullable<Call['request']
 }
 
 /**
- * Returns the time limit for D6. Each new leader waits for a whole interval first, and with a low
- * limit for zxids there are many leaders.
+ * Returns the time limit for deleting `due` container and TTL znodes (D6). Each round deletes up to `maxReaped`. Each
+ * new leader, one per `maxCounter` txns, first waits for a whole round.
  */
 function reapingUs({ limits }: ProgressDependencies, due: number): Microseconds {
   const looks = 3 + Math.ceil(due / limits.maxReaped) + Math.ceil(due / limits.maxCounter)
@@ -228,8 +229,8 @@ function reapingUs({ limits }: ProgressDependencies, due: number): Microseconds 
 }
 
 /**
- * Returns the znodes that were due before the last txn, and also at `from` by the wall clock of the
- * current leader. An earlier leader may have had another time.
+ * Lists the container and TTL znodes whose deletion is overdue. The leaders' wall clocks differ, so a znode counts only
+ * if it was due both by the timestamp of the last txn, and by the current leader's clock at the time `from`.
  */
 function unreaped(
   { scheduler, ensemble }: ProgressDependencies,

@@ -128,11 +128,12 @@ function within(scenario: Scenario): Scenario {
   return { ...scenario, faults, activities }
 }
 
+/** One shrinking strategy. It offers smaller scenarios to `search.accepts`. */
 type Pass = (search: Search) => void
 
 const passes: readonly (readonly [name: string, pass: Pass])[] = [
   ['horizon', shortenHorizon],
-  // Before all passes that leave something out: a run without jitter changes less.
+  // Runs before the passes that remove things: without jitter, a removal disturbs the rest of the run less.
   ['settings', resetSettings],
   ['fault classes', dropFaultClasses],
   ['leaps', leap],

@@ -41,7 +41,7 @@ export interface Outcome {
   readonly simulatedUs: Microseconds
   readonly committedTxns: number
   readonly marks: Marks
-  /** C11: the number of groups of znodes, and of those that the search could not decide. */
+  /** The linearizability check (C11): how many groups of znodes it examined, and on how many it hit its work limit. */
   readonly judged: { readonly groups: number; readonly undecided: number }
   readonly failure: Failure | null
 }

@@ -107,8 +107,9 @@ export function drawScenario(seed: number, seconds: number): Scenario {
 }
 
 /**
- * Starts the founders from a restored backup, and turns most store losses into resets to that backup. Runs with
- * unrecoverable corruption get no such resets: if all other stores were empty, the ensemble could bootstrap again.
+ * Starts the initial members from a restored backup, and turns most store losses into resets to that backup. Runs with
+ * unrecoverable corruption (`beyond`) get no such resets: if all other stores were empty, the ensemble could bootstrap
+ * again.
  */
 export function withBackup(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'restored', 1)

@@ -22,7 +22,7 @@ export function identityOf(client: number): Identity {
   return { scheme: 'digest', id: `client-${client}:hash` }
 }
 
-/** The host itself may read everything. */
+/** An identity that passes every ACL check. */
 export const superuser: Identity = { scheme: 'super', id: '' }
 
 /** Returns the ACL that a client sends in its request. */

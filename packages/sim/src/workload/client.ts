@@ -10,7 +10,7 @@ import { millisecondUs } from '../kernel/scheduler.ts'
 import type { Workload } from './workload.ts'
 import type { WorkloadProfile } from './workload-profile.ts'
 
-/** In runs with read-only sessions, one activity in this many opens one. */
+/** In runs with read-only sessions, one in this many new sessions is read-only. */
 const readOnlyOneIn = 4
 /** Maximum number of watches of a session. */
 const maxWatches = 8
@@ -92,7 +92,7 @@ export class Application {
     this.#pendingCalls.delete(call)
     const path = this.#readings.get(call)
     this.#readings.delete(call)
-    // Reads at once, because the sync promises the newest state now.
+    // Read at once, to test that the peer is up to date as soon as it answers the sync.
     if (call.answer?.type === 'synced' && path !== undefined) this.#workload.readSoon(this, path)
   }
 

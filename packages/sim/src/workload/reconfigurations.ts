@@ -1,7 +1,6 @@
 /**
- * Changes of an ensemble's members, as plain values. The plan has only the kind of change; the new
- * members depend on the members at that time. Only peers that still have their data can become
- * voters, because an operator adds healthy peers.
+ * Generates random membership changes for a simulation run. Only the kind of each change is planned in advance. The new
+ * list of members is computed when the change is due, from the members at that time.
  */
 import {
   votersOf,
@@ -81,6 +80,11 @@ export function reconfigurationOf(
   return { type: 'reconfigure', members, version }
 }
 
+/**
+ * Returns the members after the change, or `null` if it is impossible. `choice` is a random number that selects the
+ * peers. `turn` switches a member between voter and observer. `rewrite` picks all voters anew, with `choice` as a bit
+ * mask.
+ */
 function membersAfter(
   kind: ReconfigurationKind,
   choice: number,
@@ -89,8 +93,8 @@ function membersAfter(
   const { members } = current
   const outside = peers.filter((id) => !members.some((member) => member.id === id))
   const added = outside[choice % outside.length]
-  const hit = kind === 'remove-leader' ? leader : members[choice % members.length]?.id
-  const others = members.filter(({ id }) => id !== hit)
+  const target = kind === 'remove-leader' ? leader : members[choice % members.length]?.id
+  const others = members.filter(({ id }) => id !== target)
   switch (kind) {
     case 'add-voter':
     case 'add-observer': {
@@ -104,8 +108,8 @@ function membersAfter(
       return others.length < members.length ? others : null
     case 'turn':
       return members.map((member) => {
-        if (member.id !== hit) return member
-        return member.role === 'voter' ? observer(hit) : voterAmong(others, hit, choice)
+        if (member.id !== target) return member
+        return member.role === 'voter' ? observer(target) : voterAmong(others, target, choice)
       })
     case 'replace':
       if (added === undefined) return null

@@ -52,8 +52,8 @@ const usualWeights: Readonly<Record<ActivityType, number>> = {
 }
 
 /**
- * Draws a workload, except for the fields with streams of their own. Each activity except `create`
- * and `set` is absent from some runs.
+ * Draws a random workload profile. The caller draws the omitted fields, from separate random streams. Each activity
+ * except `create` and `set` is disabled in some runs.
  */
 export function drawWorkload(
   random: Random,

@@ -1,6 +1,7 @@
 /**
- * The applications of a run. Each has one session at a time, on a running peer, and performs its
- * planned activities. The history records every call and every answer.
+ * Connects the simulated clients (`Application`) to the simulated peers (`Member`). Starts each client's planned
+ * activities on time, passes its calls to the peer that hosts its session, and routes the answers back. Every call and
+ * answer is also reported to the oracle, which checks the invariants.
  */
 import {
   findZnode,
@@ -98,7 +99,7 @@ export class Workload implements ApplicationListener {
     const id = this.#nextCall()
     const password = Uint8Array.from({ length: 16 }, () => this.#passwords.integer(0, 255))
     const asked = { id, peer: member.id, timeoutMs, password: password.join(), moves: null }
-    this.#askFor(client, member, asked)
+    this.#recordSessionCall(client, member, asked)
     member.push({ type: 'session-requested', call: id, timeoutMs, password })
   }
 
@@ -114,12 +115,16 @@ export class Workload implements ApplicationListener {
     const replaces = record.hostedSince
     const moves = { session, replaces }
     const password = record.password.join()
-    this.#askFor(client, member, { id, peer: member.id, timeoutMs, password, moves })
+    this.#recordSessionCall(client, member, { id, peer: member.id, timeoutMs, password, moves })
     member.push({ type: 'session-move-requested', call: id, session, replaces })
     return id
   }
 
-  #askFor(client: Application, member: Member, asked: Omit<SessionCall, 'answer'>): void {
+  #recordSessionCall(
+    client: Application,
+    member: Member,
+    asked: Omit<SessionCall, 'answer'>,
+  ): void {
     const call = { ...asked, answer: null }
     this.ensemble.oracle.history.sessionCalls.push(call)
     this.#sessionCalls.set(call.id, { call, client, member })
@@ -166,10 +171,10 @@ export class Workload implements ApplicationListener {
     if (request === null) {
       member.push({ type: 'sync-requested', ...sent })
     } else {
-      const isGuarded = request.type === 'reconfigure'
-      if (isGuarded) this.#identify(session, [superuser])
+      const needsSuperuser = request.type === 'reconfigure'
+      if (needsSuperuser) this.#identify(session, [superuser])
       member.push({ type: 'request-received', ...sent, request, readsBefore: readsBefore(request) })
-      if (isGuarded) this.#identify(session, session.identities)
+      if (needsSuperuser) this.#identify(session, session.identities)
     }
     return call
   }
@@ -271,6 +276,7 @@ export class Workload implements ApplicationListener {
     }
   }
 
+  /** Gives all calls in flight at the stopped peer an unknown outcome, and detaches its sessions from their clients. */
   onStopped(member: Member): void {
     for (const [id, { call, client }] of this.#calls) {
       if (call.peer !== member.id) continue
@@ -321,6 +327,7 @@ export class Workload implements ApplicationListener {
     this.#memberOf(session).push({ type: 'session-authenticated', session: session.id, identities })
   }
 
+  /** Counts the kind of session move, for the coverage statistics. */
   #noteMove(to: Member, session: SessionId): void {
     const { ensemble } = this
     const former = ensemble.oracle.history.placesOf(session).at(-1)
@@ -358,7 +365,7 @@ export class Workload implements ApplicationListener {
         const open = this.#calls.get(item.call)
         const answered = open?.call ?? session.calls.find((call) => call.id === item.call)
         demand(answered !== undefined, 'C1', () => `call ${item.call} was never made`)
-        // A second answer to the same call: C1 reports it.
+        // `open` is undefined if the call was already answered. The oracle reports such a duplicate (C1).
         if (open !== undefined) {
           this.#calls.delete(item.call)
           open.call.answer = item

@@ -3,7 +3,11 @@
  * peer that survived the loss of its quorum.
  */
 import type { Recovered, RecoverOptions, RestoreOptions } from 'conclave/backup'
-import { isListed, serveFlags, type ServeOptions } from '../../configuration/serve-options.ts'
+import {
+  hasFixedMembers,
+  serveFlags,
+  type ServeOptions,
+} from '../../configuration/serve-options.ts'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Flags, type FlagValues } from '../../frame/command.ts'
@@ -58,8 +62,9 @@ async function restoreOptionsFrom(given: FlagValues<typeof restoreFlags>): Promi
     throw new UsageError('restore needs the directory of the new peer: --dir, or --config')
   }
   const options = await serveOptionsFrom(given, restoreFlags)
-  if (!isListed(options)) {
-    // Two steps on purpose: a script that restores on every replica would otherwise create one ensemble per replica.
+  if (!hasFixedMembers(options)) {
+    // With discovery, restoring takes two commands on purpose. With one, a script that runs it on every replica would
+    // create one ensemble per replica.
     throw new UsageError(
       `with discovery, restore on one replica only, without --ensemble and --config:
   conclave restore FILE --dir ${options.dir}
@@ -127,7 +132,7 @@ recovered ensemble answers. It cannot see a quorum that is only cut off: stop th
 
 /** Returns where to look for other replicas: the discovery setting, or the addresses of the other listed members. */
 function otherReplicasIn(options: ServeOptions): RecoverOptions['ensemble'] {
-  if (!isListed(options)) return options.ensemble
+  if (!hasFixedMembers(options)) return options.ensemble
   const { id, ensemble } = options
   const others = (ensemble === 'standalone' ? [] : ensemble).filter(
     (member) => member.id !== id && member.host !== '0.0.0.0' && member.host !== '::',

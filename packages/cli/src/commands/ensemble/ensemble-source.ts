@@ -2,9 +2,12 @@
  * `EnsembleSource` gives commands the membership and status of an ensemble. This file implements it for `--to`, over
  * the ZooKeeper client port, limited to the four-letter words that the servers allow. peer-source.ts implements it for
  * `--dir`, with more detail.
+ *
+ * "Facts" are one peer's view of the whole ensemble. "Alarms" are problems with discovery (replicas finding each other,
+ * for example in DNS), such as a second ensemble.
  */
 import type { LostSession } from 'conclave'
-import { without } from '../../configuration/serve-options.ts'
+import { omitUndefined } from '../../configuration/serve-options.ts'
 import type { Ensemble, Limits } from '../../frame/command.ts'
 import { reasonOf } from '../../configuration/usage.ts'
 import {
@@ -153,10 +156,13 @@ class ZooKeeperSource implements EnsembleSource {
     )
   }
 
-  /** Queries all servers, because with partial DNS results only some may have seen a second ensemble. */
+  /**
+   * Returns the worst alarms that any server reports: split brain before warnings. Queries all servers, because with
+   * partial DNS results only some may have seen a second ensemble. If none could be asked, returns why (`unseen`).
+   */
   async alarms(): Promise<Alarms | undefined> {
     const places = addressesIn(this.#ensemble.servers)
-    const all = (await Promise.all(places.map((one) => this.#replyFrom(one)))).map(
+    const all = (await Promise.all(places.map((one) => this.#cachedEnsm(one)))).map(
       (one) => one.alarms,
     )
     const seen = all.filter((one) => one?.unseen === undefined)
@@ -169,20 +175,20 @@ class ZooKeeperSource implements EnsembleSource {
   }
 
   async #factsOf(place: Address): Promise<EnsembleFacts | undefined> {
-    return (await this.#replyFrom(place)).facts
+    return (await this.#cachedEnsm(place)).facts
   }
 
-  #replyFrom(place: Address): Promise<EnsmReply> {
+  #cachedEnsm(place: Address): Promise<EnsmReply> {
     const key = addressText(place)
     const failed = (error: unknown): EnsmReply => ({
       alarms: { unseen: `${key}: ${reasonOf(error)}` },
     })
-    const reply = this.#replies.get(key) ?? this.#ask(place).catch(failed)
+    const reply = this.#replies.get(key) ?? this.#queryEnsm(place).catch(failed)
     this.#replies.set(key, reply)
     return reply
   }
 
-  async #ask(place: Address): Promise<EnsmReply> {
+  async #queryEnsm(place: Address): Promise<EnsmReply> {
     const timeoutMs = Math.min(this.#limits.timeoutMs, factsTimeoutMs)
     const options = { timeoutMs, tls: await this.#ensemble.tls() }
     // Identify the server first, because Apache ZooKeeper logs a warning for an unknown word. A server without a leader
@@ -217,16 +223,16 @@ class ZooKeeperSource implements EnsembleSource {
     const given = addressesIn(this.#ensemble.servers).filter((one) => !known.has(addressText(one)))
     const places = [...listed, ...given.map((one) => ({ id: undefined, ...one }))]
     const reports = places.map(async (place) => {
-      const report = await this.#reportOf(place)
+      const report = await this.#querySrvr(place)
       const facts = report.role === 'unreachable' ? undefined : await this.#factsOf(place)
       if (!usesDiscovery(facts)) return report
       const { id, waitsFor } = facts
-      return { ...report, id: id === 0 ? undefined : id, ...without({ reason: waitsFor }) }
+      return { ...report, id: id === 0 ? undefined : id, ...omitUndefined({ reason: waitsFor }) }
     })
     return Promise.all(reports)
   }
 
-  async #reportOf(place: Address & { readonly id: number | undefined }): Promise<PeerReport> {
+  async #querySrvr(place: Address & { readonly id: number | undefined }): Promise<PeerReport> {
     const { id } = place
     const { timeoutMs } = this.#limits
     const none = {

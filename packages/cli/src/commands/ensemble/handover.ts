@@ -20,29 +20,29 @@ changes. The exit code is 1 if no other peer could take over, or if another one 
       throw new UsageError('handover needs the directory of the leader on this machine: --dir')
     }
     const before = (await directory.ask({ path: '/v1/status', ...limits })) as StatusJson
-    const isLeader = before.role === 'leader'
+    const wasLeader = before.role === 'leader'
     const body = { timeoutMs: limits.timeoutMs, ...(to === undefined ? {} : { to }) }
     const question = { path: '/v1/handover', body, ...limits }
-    const after = isLeader ? ((await directory.ask(question)) as StatusJson) : before
+    const after = wasLeader ? ((await directory.ask(question)) as StatusJson) : before
     const { leader, epoch } = after
     if (isJson) await screen.write(jsonLine({ leader: leader ?? null, epoch }))
-    else await screen.write(`${sentenceOf(after, isLeader)}\n`)
+    else await screen.write(`${sentenceOf(after, wasLeader)}\n`)
     const isWanted = to === undefined || leader === to
-    if (!isWanted && leader !== undefined) screen.note(adviceFor(to, leader, isLeader))
-    const hasFailed = leader === undefined || !isWanted || (isLeader && leader === after.id)
+    if (!isWanted && leader !== undefined) screen.note(adviceFor(to, leader, wasLeader))
+    const hasFailed = leader === undefined || !isWanted || (wasLeader && leader === after.id)
     return hasFailed ? exitCodes.refused : exitCodes.done
   },
 })
 
 /** Returns advice for when the requested peer did not become leader. */
-function adviceFor(to: number, leader: number, hasLed: boolean): string {
-  return hasLed
+function adviceFor(to: number, leader: number, wasLeader: boolean): string {
+  return wasLeader
     ? `peer ${String(to)} failed meanwhile, or a voter runs a version that does not know successors: try again after the upgrade`
     : `only the leader can hand over to peer ${String(to)}: pass the directory of peer ${String(leader)}`
 }
 
-function sentenceOf({ id, leader }: StatusJson, hasLed: boolean): string {
+function sentenceOf({ id, leader }: StatusJson, wasLeader: boolean): string {
   if (leader === undefined) return 'no peer leads'
-  if (hasLed && leader === id) return `peer ${String(id)} leads again: no other peer could`
-  return `peer ${String(leader)} leads ${hasLed ? 'now' : 'already'}`
+  if (wasLeader && leader === id) return `peer ${String(id)} leads again: no other peer could`
+  return `peer ${String(leader)} leads ${wasLeader ? 'now' : 'already'}`
 }

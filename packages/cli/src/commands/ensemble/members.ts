@@ -53,6 +53,7 @@ export function memberRoleText({ role, hasLeft }: ListedMember): string {
 }
 
 function membersTable(listed: readonly ListedMember[]): string {
+  // Zones exist only with discovery, and only then is `hasLeft` defined.
   const hasZones = listed.some(({ hasLeft }) => hasLeft !== undefined)
   const rows = listed.map((member) => [
     String(member.id),

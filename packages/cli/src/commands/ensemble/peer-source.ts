@@ -56,6 +56,7 @@ export class PeerSource implements EnsembleSource {
     try {
       const status = await this.#status()
       const reports = status.members.map((member) => reportOf(member, status, dir))
+      // With id 0, the local replica has not joined yet and is not among the members, so it needs a row of its own.
       if (status.id !== 0) return reports
       const { reason } = status
       return [{ ...nothingKnown, id: undefined, address: dir, role: 'looking', reason }, ...reports]
@@ -108,6 +109,10 @@ export function listedMembers(members: readonly Member[]): readonly ListedMember
   )
 }
 
+/**
+ * Describes a member from the local peer's `status`. Another member is `unreachable` if the local peer has no link to
+ * it, and otherwise has the role that it reported. The local peer itself is `looking` until it is ready.
+ */
 function reportOf(member: Member, status: StatusJson, dir: string): PeerReport {
   const { id } = member
   const [listed] = listedMembers([member])

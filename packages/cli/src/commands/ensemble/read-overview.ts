@@ -76,6 +76,7 @@ export async function findItem<P extends Place>(
       ),
     )
   }
+  // A name is known to be unique only if the scan was complete.
   if (isPath || (other === undefined && found.isComplete)) return place
   const paths = places.map(({ path }) => path).join(', ')
   throw new UsageError(

@@ -136,8 +136,10 @@ async function reportsOfPeer(
   }))
 }
 
+/** Returns the report for a session id, creating an empty one at first use. The parsers below fill it in. */
 type ReportOf = (id: string) => SessionReport
 
+/** Parses a `cons` reply, which has lines like ` /10.0.0.5:51234[1](…,sid=0x1a,…,to=10000,…)`. */
 function readConnections(answer: string | undefined, peer: string, reportOf: ReportOf): void {
   for (const [, client, stats = ''] of (answer ?? '').matchAll(/^ \/(\S+)\[\d+\]\((.*)\)$/gm)) {
     const [, id] = /\bsid=(0x[\da-f]+)/.exec(stats) ?? []

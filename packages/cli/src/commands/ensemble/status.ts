@@ -1,4 +1,10 @@
-/** `conclave status`: one sentence about the ensemble, and a table of its peers. */
+/**
+ * `conclave status`: prints one sentence about the ensemble, and a table of its peers. It queries the servers that the
+ * user named, reads the member list from them, and then queries the other members too.
+ *
+ * "Facts" are one peer's view of the whole ensemble. "Alarms" are problems with discovery (replicas finding each other,
+ * for example in DNS), such as a second ensemble.
+ */
 import type { LostSession } from 'conclave'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
@@ -42,8 +48,8 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     // Without discovery, reading the members takes a session, and therefore a quorum.
     const members =
       given.some(isServing) || usesDiscovery(facts) ? await listedMembers(source, invocation) : []
-    const hasMore = members.some(({ clients }) => clients !== undefined)
-    const asked = hasMore ? await source.peers(members) : given
+    const hasClientAddresses = members.some(({ clients }) => clients !== undefined)
+    const asked = hasClientAddresses ? await source.peers(members) : given
     const peers = usesDiscovery(facts) ? withUnasked(asked, members) : asked
     const leader = peers.find(({ role }) => role === 'leader' || role === 'standalone')
     const splitBrain = splitBrainText(alarms)

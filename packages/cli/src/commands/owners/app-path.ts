@@ -53,11 +53,14 @@ export async function resolveZnode(
   }
   const path = await pathOf(joined, folder, given)
   if (acl !== undefined) return { session, path }
-  const model = (await session.exists(parent, limits)) === undefined ? joined : parent
-  return { session: await withAclOf(session, model, limits), path }
+  const aclSource = (await session.exists(parent, limits)) === undefined ? joined : parent
+  return { session: await withAclOf(session, aclSource, limits), path }
 }
 
-/** Requires an absolute path. Warns if it contains an app's unencoded name, and so differs from the app's znode. */
+/**
+ * Requires an absolute path. Warns if the path looks like a service's lock, but is not encoded like one:
+ * `app.lock('invoice/7')` uses `/shop/locks/invoice%2F7`, so `/shop/locks/invoice/7` is a different lock.
+ */
 async function checkPath(
   { limits, screen }: Invocation,
   session: Session,

@@ -39,7 +39,7 @@ export async function runOwned(
   const code = await runSupervised(invocation, {
     environment: { CONCLAVE_TOKEN: String(token) },
     lost: signal,
-    // Match the session's grace period, which is at most a fifth of its timeout.
+    // The lock can pass on once the session's grace period is over. That period is at most a fifth of its timeout.
     killAfterMs: Math.min(graceMs, session.timeoutMs / 5),
   })
   if (!signal.aborted) return code

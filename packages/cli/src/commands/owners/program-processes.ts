@@ -73,18 +73,20 @@ export class ProgramProcesses {
     this.#watchdog.stdin?.end(this.main.pid === undefined ? '' : '\n')
   }
 
+  /** Scans the process table for the program's live processes. */
   #find(): readonly ListedProcess[] {
     const all = listProcesses()
     // Match by session, because programs such as `timeout` create their own process groups.
     if (this.hasOwnGroup) return all.filter(({ session }) => session === this.main.pid)
     const own = all.find(({ pid }) => pid === process.pid)
-    const near = all.filter((one) => one.session === own?.session && one !== own)
+    const sameSession = all.filter((one) => one.session === own?.session && one !== own)
     const variable = `${marker}=${String(process.pid)}`
     const found = new Set(
-      near.filter(({ pid }) => this.#known.has(pid) || hasVariable(pid, variable)),
+      sameSession.filter(({ pid }) => this.#known.has(pid) || hasVariable(pid, variable)),
     )
     // Iterating a `Set` visits newly added entries, so this finds all descendants.
-    for (const { pid } of found) for (const one of near) if (one.parent === pid) found.add(one)
+    for (const { pid } of found)
+      for (const one of sameSession) if (one.parent === pid) found.add(one)
     this.#known = new Set([...found].map(({ pid }) => pid))
     return [...found]
   }

@@ -25,7 +25,12 @@ const pollsBeforeNote = 10
 /** Signals for the whole tree. Others, such as SIGHUP, go to the main process only: they could kill its children. */
 const endingSignals: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
 
-/** Runs the program. Returns the exit code of the main process once all descendants have exited. */
+/**
+ * Runs the program. Returns the exit code of the main process once all descendants have exited.
+ *
+ * If ownership is lost, all processes get SIGTERM, and SIGKILL after `killAfterMs`. If the main process exits with a
+ * failure or after an interrupt, the remaining ones get SIGTERM, and SIGKILL after `leftoverGraceMs`.
+ */
 export async function runSupervised(
   { program, screen, signals }: Pick<Invocation, 'program' | 'screen' | 'signals'>,
   { environment, lost, killAfterMs }: Supervision,
@@ -34,15 +39,15 @@ export async function runSupervised(
   signals.ending.throwIfAborted()
   const [name = ''] = program
   const processes = new ProgramProcesses(program, environment)
-  const state = { hasExited: false, isAskedToEnd: false, isTerminated: false, isKilled: false }
+  const state = { hasExited: false, isAskedToEnd: false, hasSentTerm: false, hasSentKill: false }
   const over = new AbortController()
   const send = (signal: NodeJS.Signals): void => {
-    state.isTerminated ||= signal === 'SIGTERM'
-    state.isKilled ||= signal === 'SIGKILL'
+    state.hasSentTerm ||= signal === 'SIGTERM'
+    state.hasSentKill ||= signal === 'SIGKILL'
     processes.signalAll(signal)
   }
   const stop = (graceMs: number): void => {
-    if (!state.isTerminated) send('SIGTERM')
+    if (!state.hasSentTerm) send('SIGTERM')
     sleep(graceMs, undefined, { signal: over.signal }).then(
       () => send('SIGKILL'),
       () => undefined,
@@ -55,10 +60,10 @@ export async function runSupervised(
     const isEnding = endingSignals.includes(signal)
     state.isAskedToEnd ||= isEnding
     // A terminal sends its signals to the program, too: it must not get them twice.
-    const isOfTerminal =
+    const isFromTerminal =
       !processes.hasOwnGroup && process.stdin.isTTY && (signal === 'SIGINT' || signal === 'SIGQUIT')
     if (!isEnding && !state.hasExited) processes.main.kill(signal)
-    else if (!isOfTerminal) send(signal)
+    else if (!isFromTerminal) send(signal)
     if (isEnding && state.hasExited) stop(leftoverGraceMs)
   })
   lost.addEventListener('abort', onLost, { once: true })
@@ -72,7 +77,7 @@ export async function runSupervised(
         screen.note(onOneLine(`conclave: ${name} has ended; waiting for processes that it started`))
       }
       // Repeat the kill, in case a process was forked during the last scan.
-      if (state.isKilled) send('SIGKILL')
+      if (state.hasSentKill) send('SIGKILL')
       await sleep(pollMs)
     }
     return code

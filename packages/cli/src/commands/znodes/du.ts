@@ -28,19 +28,19 @@ export const du = defineCommand({
     const biggest: Sum[] = []
     /** A stack of running totals for the subtrees that contain the current znode, outermost first. */
     const enclosing: Sum[] = []
-    const leave = (level: number): void => {
-      while ((enclosing.at(-1)?.level ?? -1) >= level) keep(biggest, enclosing.pop(), top)
+    const finishSubtrees = (level: number): void => {
+      while ((enclosing.at(-1)?.level ?? -1) >= level) keepIfBiggest(biggest, enclosing.pop(), top)
     }
     const options = { depth: undefined, withValues: false }
     for await (const { path, level, stat } of znodesBelow(invocation, values[0] ?? '/', options)) {
-      leave(level)
+      finishSubtrees(level)
       if (level <= depth) enclosing.push({ path, level, bytes: 0, znodes: 0 })
       for (const sum of enclosing) {
         sum.bytes += stat.dataLength
         sum.znodes += 1
       }
     }
-    leave(0)
+    finishSubtrees(0)
     if (isJson) {
       for (const { path, bytes, znodes } of biggest) {
         await screen.write(jsonLine({ path, bytes, znodes }))
@@ -54,7 +54,7 @@ export const du = defineCommand({
 })
 
 /** Keeps a sum if it is one of the `top` biggest. */
-function keep(biggest: Sum[], sum: Sum | undefined, top: number): void {
+function keepIfBiggest(biggest: Sum[], sum: Sum | undefined, top: number): void {
   if (sum === undefined) return
   const place = biggest.findIndex((one) => isBigger(sum, one))
   biggest.splice(place < 0 ? biggest.length : place, 0, sum)

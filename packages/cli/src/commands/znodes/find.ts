@@ -29,24 +29,24 @@ export const find = defineCommand({
 
 /** Matches a name against a glob with `*` and `?`, in O(name × glob) time at worst. */
 function matches(name: string, glob: string): boolean {
-  const [letters, signs] = [Array.from(name), Array.from(glob)]
-  let [at, sign] = [0, 0]
-  /** The last `*`, and where the text after it begins. */
+  const [letters, pattern] = [Array.from(name), Array.from(glob)]
+  let [at, patternAt] = [0, 0]
+  /** For backtracking: the index of the last `*` in the glob, and the index in the name at which its match ends. */
   let star = -1
   let afterStar = 0
   while (at < letters.length) {
-    if (signs[sign] === '*') {
-      star = sign
+    if (pattern[patternAt] === '*') {
+      star = patternAt
       afterStar = at
-      sign += 1
-    } else if (signs[sign] === '?' || signs[sign] === letters[at]) {
+      patternAt += 1
+    } else if (pattern[patternAt] === '?' || pattern[patternAt] === letters[at]) {
       at += 1
-      sign += 1
+      patternAt += 1
     } else if (star >= 0) {
       afterStar += 1
       at = afterStar
-      sign = star + 1
+      patternAt = star + 1
     } else return false
   }
-  return signs.slice(sign).every((one) => one === '*')
+  return pattern.slice(patternAt).every((one) => one === '*')
 }

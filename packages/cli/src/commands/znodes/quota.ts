@@ -50,7 +50,8 @@ export const setQuota = defineCommand({
     const [count, bytes, softCount, softBytes] = (
       ['count', 'bytes', 'soft-count', 'soft-bytes'] as const
     ).map((name) => wholeNumber(flags[name], `--${name}`))
-    if (flags.remove === ((count ?? bytes ?? softCount ?? softBytes) !== undefined)) {
+    const hasLimits = (count ?? bytes ?? softCount ?? softBytes) !== undefined
+    if (flags.remove === hasLimits) {
       throw new UsageError('pass either limits, such as --count 1000, or --remove')
     }
     const quota = { hard: { count, bytes }, soft: { count: softCount, bytes: softBytes } }

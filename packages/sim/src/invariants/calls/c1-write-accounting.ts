@@ -68,8 +68,10 @@ export class WriteAccounting implements Invariant {
     for (const session of history.sessions.values()) {
       for (const call of session.calls) if (isDefiniteFailure(call.answer)) this.#demandNone(call)
     }
-    // A request can be sent again after its first session has ended without its client's knowledge.
-    // But it must never create two sessions that are live at the same time.
+    // A request for a session can be resent after the session that it created has ended unnoticed. But it must never
+    // create two sessions that are live at once. The password identifies the request, and a session's id is the zxid of
+    // its creation. `created` maps each password to the zxid at which its last session ended, or `null` if that is
+    // live.
     const created = new Map<string, Zxid | null>()
     for (const { id, password, endedAt } of model.sessions()) {
       const before = created.get(password)

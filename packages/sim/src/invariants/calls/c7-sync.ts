@@ -1,7 +1,7 @@
 /**
- * C7: after a sync, a session reads everything that any peer had committed at the time of the call,
- * even if its host or the host's leader was already deposed. A linearizable read is a sync with a
- * read after it, so this also checks C8.
+ * C7: after a sync, a session reads everything that any peer had committed at the time of the call (`floor`), even if
+ * its peer is, or follows, a deposed leader. This also covers linearizable reads, which are a sync and then a read
+ * (C8).
  */
 import { formatZxid } from '@conclave/core/internal'
 import type { Call, SessionHistory } from '../../observed/history.ts'

@@ -15,8 +15,10 @@ import { demand } from '../../kernel/violation.ts'
 /** The session heartbeats that one peer has received since its start, by its own clock. */
 interface Knowledge {
   nowMs: number
+  /** The last epoch that this peer has led, and when that epoch was established. */
   epoch: number
   establishedMs: number
+  /** The time of each session's latest heartbeat. */
   readonly touchedMs: Map<SessionId, number>
   /** The timeouts of the sessions that this peer has created as leader, committed or not. */
   readonly created: Map<SessionId, number>
@@ -58,6 +60,7 @@ export class Expiry implements Invariant {
     }
   }
 
+  /** Checks each expiry that a leader appends in its own epoch. Creating or moving a session counts as a heartbeat. */
   onAppend(peer: ObservedPeer, records: readonly LogRecord[]): void {
     const knowledge = this.#peers.get(peer.id)
     for (const record of records) {

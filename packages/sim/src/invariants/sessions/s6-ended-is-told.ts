@@ -15,7 +15,7 @@ export class EndedIsTold implements Invariant {
   }
 
   onStep({ peer, before, after }: Step): void {
-    // The deliveries of the previous step have arrived by now.
+    // This step's notifications are not delivered yet, so check what the peer had applied before the step.
     if (after.lastApplied !== before.lastApplied) this.#check(peer, before.lastApplied)
   }
 

@@ -20,7 +20,7 @@ export class OneHost implements Invariant {
     const { history, model } = this.#observed
     if (txn.requestId !== 0) {
       const host = model.session(txn.session)?.host
-      // C1 reports writes without a call.
+      // A write that no client requested is reported by c1-write-accounting.ts.
       const isOfHost = call === undefined || call.peer === host
       const isFromCurrentHost = history.sessionOf(txn, model)?.peer === host && isOfHost
       demand(

@@ -1,7 +1,7 @@
 /**
- * S8: when an expiry is committed, the host no longer considers the session alive: its local
- * deadline has passed, by its own clock. So the signal of a lock aborts before another session can
- * get the lock.
+ * S8: when a session's expiry is committed, its host (the peer that serves it) already considers it dead: the session's
+ * local deadline has passed by the host's clock. So a lock holder's abort signal fires before another session can get
+ * the lock.
  */
 import { formatZxid, type Page } from '@conclave/core/internal'
 import type { SessionHistory } from '../../observed/history.ts'

@@ -1,4 +1,4 @@
-/** D1: peers that have applied the same pages have the same digest. */
+/** D1: peers that have applied the same pages (batches of txns) have the same digest. */
 import { formatZxid, type RecoveredState } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'

@@ -1,5 +1,5 @@
 /**
- * D2: a snapshot is exactly the state at one page end, so a restart loads what was saved. Every
+ * D2: a snapshot is exactly the state at the end of one page (batch of txns), so a restart loads what was saved. Every
  * field is compared with the model at that zxid: data, times, counts, owners, sessions.
  */
 import { formatZxid, type SnapshotRecord, type Zxid } from '@conclave/core/internal'

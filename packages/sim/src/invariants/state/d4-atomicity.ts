@@ -1,6 +1,6 @@
 /**
- * D4: all operations of a transaction take effect at one zxid, or none does. A peer never stops, or
- * writes a snapshot, in the middle of a page.
+ * D4: all operations of a transaction take effect at one zxid, or none does. A peer applies only whole pages (batches
+ * of txns), so neither reads nor snapshots see a part of one.
  */
 import { formatZxid, type Txn, type Zxid } from '@conclave/core/internal'
 import type { Call } from '../../observed/history.ts'

@@ -46,7 +46,11 @@ export class Outcomes implements Invariant {
     )
   }
 
-  /** Checks a reconfiguration. Whether enough new voters are synced cannot be seen from outside. */
+  /**
+   * Checks a reconfiguration. A request with a stale version must get BAD_VERSION or RECONFIG_IN_PROGRESS. Any other
+   * request installs exactly its members, or is refused with a code other than BAD_VERSION. Such a refusal is always
+   * accepted, because only the leader knows whether enough new voters are synchronized.
+   */
   #validateReconfiguration({ members, version }: Reconfiguration, txn: Txn, zxid: Zxid): void {
     const current = this.#observed.model.configuration?.version ?? 0
     const isStale = version !== -1 && version !== current
@@ -67,7 +71,7 @@ export class Outcomes implements Invariant {
   }
 }
 
-/** Fields that D5 ignores: the model checks them as D3 and Q1 when it applies the txn. */
+/** Fields that are not compared here, because the reference model checks them when it applies the txn (D3, Q1). */
 const counters = ['version', 'parentCreateCount']
 
 /** Compares txns by all their fields but the counters. */

@@ -36,7 +36,7 @@ export class Reaping implements Invariant {
         demand(false, this.id, () => `the ${txn.type} at ${formatZxid(zxid)} has no request`)
         return
       default:
-        // A check changes nothing: a restored log has one without a request.
+        // Includes `check`, which changes nothing: the log of a restored backup has a `check` txn without a request.
         return
     }
   }

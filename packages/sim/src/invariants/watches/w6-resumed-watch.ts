@@ -46,6 +46,10 @@ export class ResumedWatch implements Invariant {
     check.since = after.lastApplied
   }
 
+  /**
+   * Compares the peer's buffer with the log. The buffer reaches back to the zxid `horizon`. It must return `null`
+   * exactly if `since` is older, and must have every change after the later of the two.
+   */
   #check(peer: ObservedPeer, since: Zxid, upTo: Zxid): void {
     const { recent } = peer
     if (recent === undefined) return

@@ -1,9 +1,10 @@
 /**
- * W7: a watch receives exactly the changes within its depth, in order, each once. The events are in
- * the step that applies the changes. There is one exception: a `watch-gap`, if a received snapshot
- * has skipped changes. Each watch gets at most one gap for each snapshot, and all events in that
- * step must still be real changes. A page with too many events also makes gaps, but no run has so
- * many: scenarios keep the default of `maxPageEvents`.
+ * W7: a watch receives exactly the changes within its depth, in order, each once. A peer delivers the events in the
+ * same step of its state machine in which it applies the changes.
+ *
+ * A peer that catches up by snapshot skips changes, and sends a `watch-gap` instead. Each watch gets at most one gap
+ * per snapshot, and any events in that step must still be real changes. Exceeding `maxPageEvents` also causes gaps, but
+ * simulation runs stay below that limit.
  *
  * W9: a watch reports nothing that its session may not read.
  */
@@ -31,22 +32,22 @@ export class WatchSequence implements Invariant {
   readonly id = 'W7'
   readonly #observed: Observed
   /** Number of snapshots that each peer has received since its start. It may have as many gaps. */
-  readonly #received = new Map<PeerId, number>()
-  /** The value of `#received` at the last gap of each watch. */
-  readonly #skipped = new Map<string, number>()
+  readonly #snapshotCounts = new Map<PeerId, number>()
+  /** The value of `#snapshotCounts` at the last gap of each watch. */
+  readonly #snapshotCountAtGap = new Map<string, number>()
 
   constructor(observed: Observed) {
     this.#observed = observed
   }
 
   onStart(peer: ObservedPeer): void {
-    this.#received.delete(peer.id)
+    this.#snapshotCounts.delete(peer.id)
   }
 
   onStep(step: Step): void {
     const { peer, events, before, after } = step
     const received = events.filter((event) => event.type === 'snapshot-received').length
-    this.#received.set(peer.id, (this.#received.get(peer.id) ?? 0) + received)
+    this.#snapshotCounts.set(peer.id, (this.#snapshotCounts.get(peer.id) ?? 0) + received)
     const deliveries = deliveriesOf(step.effects)
     if (after.lastApplied === before.lastApplied && deliveries.size === 0) return
     const changes = this.#observed.changesBetween(before.lastApplied, after.lastApplied)
@@ -70,15 +71,15 @@ export class WatchSequence implements Invariant {
       .map(describeChange)
     const found = deliveries?.events ?? []
     if (deliveries?.gap === true) {
-      const received = this.#received.get(peer.id) ?? 0
+      const received = this.#snapshotCounts.get(peer.id) ?? 0
       const key = keyOf(session.id, watch.number)
       demand(
-        received > (this.#skipped.get(key) ?? 0) && isPartOf(found, expected),
+        received > (this.#snapshotCountAtGap.get(key) ?? 0) && isPartOf(found, expected),
         this.id,
         () =>
           `peer ${peer.id} has a gap without a snapshot, or wrong events: [${found.join(', ')}]`,
       )
-      this.#skipped.set(key, received)
+      this.#snapshotCountAtGap.set(key, received)
       return
     }
     // If the watch is added or removed in this step, or the session ends, it gets only some events.

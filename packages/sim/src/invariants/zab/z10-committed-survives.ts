@@ -1,6 +1,6 @@
 /**
- * Z10: a committed page is never lost. Neither a TRUNC nor the installation of an older snapshot may remove the page
- * from a peer's log. At the end of a run, every running peer has applied the whole committed log.
+ * Z10: a committed page (batch of txns) is never lost. Neither a TRUNC nor the installation of an older snapshot may
+ * remove the page from a peer's log. At the end of a run, every running peer has applied the whole committed log.
  */
 import { formatZxid, type LogRecord, type PeerId, type Zxid } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'

@@ -1,4 +1,4 @@
-/** Z11: an established leader has, durably, every page that was committed before its epoch. */
+/** Z11: an established leader has, durably, every page (batch of txns) that was committed before its epoch. */
 import { epochOf, formatZxid } from '@conclave/core/internal'
 import type { Invariant, Observed, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'

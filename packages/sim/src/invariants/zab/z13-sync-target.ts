@@ -1,7 +1,7 @@
 /**
- * Z13: when a learner acknowledges NEWLEADER, its durable log has the whole history that its leader
- * had before the step that sent NEWLEADER, and only pages of its leader. All others were removed from
- * the disk, not only from memory (ZOOKEEPER-3701).
+ * Z13: when a learner (follower or observer) acknowledges NEWLEADER, its durable log has everything that the leader had
+ * logged before sending NEWLEADER. The log has no page (batch of txns) that the leader lacks: such pages must be
+ * removed from the disk, not only from memory (ZOOKEEPER-3701).
  */
 import {
   formatZxid,

@@ -1,6 +1,7 @@
 /**
- * Z15: a COMMIT names a page end that was sent earlier on the same link. NEWLEADER names the end of
- * what was sent, and UPTODATE the leader's latest commit.
+ * Z15: a leader's messages refer only to pages (batches of txns) that it has already sent on the same link. The zxid in
+ * a COMMIT is at most the last one sent, and the zxid in NEWLEADER is exactly that one. UPTODATE carries the leader's
+ * latest commit.
  */
 import { formatZxid, type Message, type PeerId, type Zxid } from '@conclave/core/internal'
 import type { Invariant, ObservedPeer, Step } from '../../observed/observation.ts'

@@ -1,4 +1,6 @@
-/** Z16: no counter exceeds its limit, because the epoch ends before (ZOOKEEPER-1277). */
+/**
+ * Z16: the counter part of a zxid never exceeds its limit, because the leader ends its epoch first (ZOOKEEPER-1277).
+ */
 import { counterOf, formatZxid, type LogRecord } from '@conclave/core/internal'
 import type { Invariant, ObservedPeer } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'

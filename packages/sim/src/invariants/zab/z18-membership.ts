@@ -1,7 +1,7 @@
 /**
- * Z18: the configuration in force at a peer is the last one in its log, committed or not. The
- * versions of committed configurations increase by one. A leader proposes a configuration only
- * after the previous one is committed. Until then, both decide: Z9 checks that.
+ * Z18: the configuration in force at a peer is the last one in its log, committed or not. The versions of committed
+ * configurations increase by one. A leader proposes a configuration only after the previous one is committed. A change
+ * needs a quorum of both the old and the new members, which z9-commit-on-quorum.ts checks.
  */
 import {
   epochOf,
@@ -37,12 +37,14 @@ export class Membership implements Invariant {
   onAppend(peer: ObservedPeer, records: readonly LogRecord[]): void {
     for (const record of records) {
       if (record.type !== 'page' || !record.page.reconfigures) continue
-      // A learner can receive several at once. Their leader knew that each was committed.
+      // A learner that catches up can append several changes before it hears of their commits. So compare with what any
+      // peer has committed.
       const { page } = record
       const before = peer.appended.reconfiguring
-      const isOpen = before !== undefined && before.last > this.#observed.committed.end.last
+      const isPreviousUncommitted =
+        before !== undefined && before.last > this.#observed.committed.end.last
       demand(
-        !isOpen || epochOf(before.last) < epochOf(page.last),
+        !isPreviousUncommitted || epochOf(before.last) < epochOf(page.last),
         this.id,
         () => `peer ${peer.id} has ${formatZxid(page.last)} after an uncommitted change of members`,
       )

@@ -1,7 +1,7 @@
 /**
  * Z19: a peer that has lost its store ("amnesiac") neither votes nor counts towards quorums until an established leader
- * has sent it UPTODATE. The leader must first confirm its leadership with a quorum that excludes this peer. A leader
- * that skips this step is caught by Z1 or Z9.
+ * has sent it UPTODATE. The leader must first confirm its leadership with a quorum that excludes this peer. Skipping
+ * that shows up in other checks, as two leaders of an epoch (Z1) or a commit without a quorum (Z9).
  */
 import type { Message, PeerId } from '@conclave/core/internal'
 import { isBeforeFounding } from '../../disk/restored-log.ts'

@@ -1,7 +1,7 @@
 /**
- * Z2: durable acceptedEpoch and currentEpoch never decrease, and currentEpoch is never above
- * acceptedEpoch. An epoch is promised to only one leader, and only after the promise is durable. A
- * peer that has lost its store starts again from 0: Z19 keeps it from counting.
+ * Z2: durable acceptedEpoch and currentEpoch never decrease, and currentEpoch is never above acceptedEpoch. An epoch is
+ * promised to only one leader, and only after the promise is durable. A peer that has lost its store starts again from
+ * 0, which is safe because it counts towards no quorum until it has caught up (Z19).
  */
 import type { Message, PeerId } from '@conclave/core/internal'
 import type { Invariant, ObservedPeer } from '../../observed/observation.ts'

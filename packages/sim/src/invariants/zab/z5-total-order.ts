@@ -1,6 +1,6 @@
 /**
- * Z5: zxids increase along a log, each page names the page before it, and within an epoch no
- * counter is left out (ZOOKEEPER-4925). This is checked for appended and for sent pages.
+ * Z5: zxids increase along a log, each page (batch of txns) names the page before it, and within an epoch no counter is
+ * left out (ZOOKEEPER-4925). This is checked for appended and for sent pages.
  */
 import {
   counterOf,

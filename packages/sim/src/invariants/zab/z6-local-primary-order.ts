@@ -1,4 +1,4 @@
-/** Z6: each peer delivers the pages of a leader in the order of their broadcast, without gaps. */
+/** Z6: each peer applies ("delivers") a leader's pages (batches of txns) in broadcast order, without gaps. */
 import {
   epochOf,
   formatZxid,
@@ -12,7 +12,7 @@ import { demand } from '../../kernel/violation.ts'
 
 export class LocalPrimaryOrder implements Invariant {
   readonly id = 'Z6'
-  /** The page before each page in its epoch, and the newest page of each epoch. */
+  /** Each page's predecessor in its epoch, and each epoch's newest page. A page is identified by its last zxid. */
   readonly #before = new Map<Zxid, Zxid>()
   readonly #newest = new Map<number, Zxid>()
   readonly #delivered = new Map<PeerId, Zxid>()

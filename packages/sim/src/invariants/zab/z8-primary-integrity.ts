@@ -1,6 +1,6 @@
 /**
- * Z8: before a leader broadcasts the first page of its epoch, it has applied every committed page
- * of earlier epochs.
+ * Z8: before a leader broadcasts the first page (batch of txns) of its epoch, it has applied every committed page of
+ * earlier epochs.
  */
 import { epochOf, formatZxid, type Zxid } from '@conclave/core/internal'
 import type { Invariant, Observed, Step } from '../../observed/observation.ts'

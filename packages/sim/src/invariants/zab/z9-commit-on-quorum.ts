@@ -1,10 +1,10 @@
 /**
- * Z9: when a page is committed, a quorum has it on disk, with everything before it. This looks at
- * the disks themselves, not at acks.
+ * Z9: when a page (batch of txns) is committed, a quorum has it on disk, with everything before it. This looks at the
+ * disks themselves, not at acks.
  *
- * A peer that has lost its store still counts with the pages that it had, until an established
- * leader has brought it up to date. That is safe because it cannot vote until then (Z19): any
- * quorum of the other peers contains a peer that still has the page.
+ * A peer that has lost its store still counts with the pages that it had, until an established leader has brought it up
+ * to date. That is safe because it cannot vote until then (Z19): any quorum of the other peers contains a peer that
+ * still has the page.
  */
 import { formatMembers, formatZxid, type Member, type Page } from '@conclave/core/internal'
 import { suffices } from '../../model/sufficiency.ts'
@@ -37,10 +37,7 @@ export class CommitOnQuorum implements Invariant {
     }
   }
 
-  /**
-   * Returns the configurations that must have a quorum: the committed one, and the page's own
-   * (Z18).
-   */
+  /** Returns the member lists that each need a quorum: the committed one, and any new one in the page (Z18). */
   #quorumsOf(page: Page): readonly (readonly Member[])[] {
     const { model, founders } = this.#observed
     const before = model.configuration?.members ?? founders
