@@ -16,7 +16,7 @@ import { linkTlsOption } from './tls-options.ts'
 import { checkSecret } from './weak-credentials.ts'
 
 export interface NetworkOptions extends Protection {
-  /** With discovery, a part that is missing follows from the discovered addresses: see `listenCandidates`. */
+  /** With discovery, a missing host or port is derived from the discovered addresses: see `listenCandidates`. */
   readonly listen: Partial<MemberAddress>
   /** The listed addresses of all peers, including this one. */
   readonly addresses: readonly PeerAddress[]
@@ -47,6 +47,7 @@ export function refuseNetworkOptions(bag: Bag): void {
   }
 }
 
+/** Returns the network options of a peer whose ensemble is a fixed list of members. */
 export function listedNetwork(
   bag: Bag,
   listed: readonly ListedMember[],
@@ -59,6 +60,7 @@ export function listedNetwork(
   return network
 }
 
+/** Returns the network options of a peer that finds the others by discovery. */
 export function discoveredNetwork(bag: Bag, { source, address }: Discovery): NetworkOptions {
   const known = source.type === 'dns' ? { host: anyHost, port: source.port } : {}
   const listen = { ...known, ...address, ...listenOption(bag) }

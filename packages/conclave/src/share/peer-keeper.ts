@@ -67,7 +67,7 @@ export class PeerKeeper {
   #wasElsewhere = false
   #backoffMs = pollAfterMs
 
-  /** Starts at once. */
+  /** Immediately starts to find or open the peer. */
   constructor(
     options: OpenOptions | ReplicaOptions,
     dir: string,
@@ -106,9 +106,9 @@ export class PeerKeeper {
   }
 
   /**
-   * Waits until some process hosts the peer and is not closing it. A host that closes while other processes share the
-   * peer does not leave the ensemble, so the last process must reopen the peer in order to leave. Warns if no process
-   * hosts the peer within `withinMs`.
+   * Lets the last process to shut down take the peer out of the ensemble. A host that closes while others share the
+   * peer does not leave the ensemble, so the last process must reopen the peer in order to leave. Waits until some
+   * process hosts the peer and is not closing it, and warns if none does within `withinMs`.
    */
   async inherit(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (!this.#wasElsewhere || this.#fatalError !== undefined) return
@@ -141,7 +141,7 @@ export class PeerKeeper {
     }).finally(() => socket.destroy())
   }
 
-  /** Closes the peer if it runs here. Another process opens it then. */
+  /** Closes the peer if this process hosts it. Another process then takes over. */
   async close(call?: Call): Promise<void> {
     this.#stop.abort()
     this.#endSpare()
@@ -206,7 +206,10 @@ export class PeerKeeper {
     })
   }
 
-  /** Tries to become the standby, and keeps a spare thread while it is. Returns once the connection has closed. */
+  /**
+   * Tries to become the standby, and keeps a spare thread while it is. A standby that started much earlier than this
+   * process is replaced. Returns once the connection has closed.
+   */
   async #standBy(connection: Socket): Promise<void> {
     if (this.#options.thread === 'inline' || this.#fatalError !== undefined) return
     const isOver = (): boolean => this.#isStopped || connection.destroyed

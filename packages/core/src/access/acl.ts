@@ -1,6 +1,6 @@
 /**
- * Access control: the list of a znode (ACL), and the identities of a session. The schemes are those
- * of ZooKeeper. Passwords, certificates and addresses are checked before an identity gets here.
+ * Access control: the access control list (ACL, or just "list") of a znode, and the identities of a session. The
+ * schemes are those of ZooKeeper. Passwords, certificates and addresses are checked before an identity gets here.
  *
  * A list protects its own znode only, not the znodes below it. Source: zookeeper.md, "ACLs, who may
  * do what".
@@ -30,7 +30,7 @@ export interface Identity {
   readonly id: string
 }
 
-/** Stands for every session in a list. */
+/** The ACL identity that matches every session. */
 export const anyone = { scheme: 'world', id: 'anyone' } as const
 const openEntry: AclEntry = { permissions: allPermissions, ...anyone }
 
@@ -106,7 +106,7 @@ export function normalizeAcl(
 }
 
 /**
- * Returns the list for sessions that may read the znode but not change its list: password hashes
+ * Returns the ACL as shown to sessions that may read the znode but not change its ACL: password hashes
  * are hidden.
  */
 export function maskAcl(acl: Acl): readonly AclEntry[] {

@@ -5,6 +5,9 @@
  * The driver may perform the effects of a step in any order, except that log effects must stay in order. Everything
  * else that needs an order is inside one effect: a step has at most one `send` per peer and one `deliver` per session.
  * An effect that is never answered is equivalent to a crash, and is safe.
+ *
+ * A step handles one batch of events. A page is a batch of txns. A session's host is the peer that serves it. `wire-`
+ * items are for clients that use ZooKeeper's wire protocol.
  */
 import type { Configuration, MemberAddress, Membership } from '../ensemble/configuration.ts'
 import type { ErrorCode, Outcome } from '../errors.ts'
@@ -44,8 +47,8 @@ export type Delivery =
   /** Answers `wire-watches-asked` (`found`: there were such watches) and `wire-watches-restored`. */
   | { readonly type: 'wire-watches'; readonly call: CallId; readonly found: boolean }
   /**
-   * The results of the `readsBefore` of the write `call`, in order, as of just before the write was applied. Delivered
-   * before the write's reply.
+   * The results of the reads that were pipelined ahead of the write `call` (its `readsBefore`), in order, as of just
+   * before the write was applied. Delivered before the write's reply.
    */
   | {
       readonly type: 'wire-readings'
@@ -147,7 +150,7 @@ export type Effect =
     }
   /** Free the resources of a transfer in either direction, finished or not. Not answered. */
   | { readonly type: 'close-snapshot'; readonly transfer: number }
-  /** Send the messages in order, each on its lane. They are lost if the link is down. */
+  /** Send the messages in order, each on its lane of the link (liveness or data). They are lost if the link is down. */
   | { readonly type: 'send'; readonly to: PeerId; readonly messages: readonly Message[] }
   /** Close the link. Both sides get `link-down`, and the transport connects again. */
   | { readonly type: 'disconnect'; readonly peer: PeerId; readonly reason: string }
@@ -187,9 +190,9 @@ export type FormationEffect =
   | { readonly type: 'discover' }
   /** Exchange announcements with the peer at this address. Answered by `probed`. */
   | { readonly type: 'probe'; readonly address: MemberAddress }
-  /** Set the mark durably. Answered by `directory-marked`. */
+  /** Store this flag durably in the data directory. Answered by `directory-marked`. */
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
-  /** Store this time as `ledAtMs` of the directory, if possible. Not answered. */
+  /** Try to record in the data directory that the peer had a leader at this time (`ledAtMs`). Not answered. */
   | { readonly type: 'note-led'; readonly wallMs: number }
   /** Emit a warning for the operator. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }

@@ -1,7 +1,7 @@
 /**
- * ELECTION: a looking peer finds out which leader to follow, or that it should lead itself. As in ZooKeeper's fast
- * leader election, every looking voter sends its vote and adopts better ones. A quorum for one vote ends the round. A
- * peer that is not looking answers with its leader, so that late peers can join.
+ * ELECTION: a peer without a leader (a "looking" peer) finds out which leader to follow, or that it should lead itself.
+ * As in ZooKeeper's fast leader election, every looking voter sends its vote and adopts better ones. A quorum for one
+ * vote ends the round. A peer that is not looking answers with its leader, so that late peers can join.
  *
  * Votes compare durable histories, so a peer votes only when all its appends are synced. A peer whose store is empty,
  * corrupt or newly restored may have lost its promises (Z19). It does not vote, but waits for an established leader.
@@ -328,7 +328,8 @@ export class Election {
   /**
    * Joins a leader that is not established yet: if this peer voted for it in the same round, or if
    * the peers that name it, together with this one, form a quorum. A vote counts even if this peer has
-   * found a better candidate since: the leader no longer votes, and that candidate may need its vote.
+   * found a better candidate since: the leader no longer votes, and the better candidate may need the leader's vote to
+   * win.
    */
   #joinClaimed(): Elected | null {
     if (this.#vote === null) return null

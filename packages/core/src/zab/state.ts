@@ -288,8 +288,8 @@ export class ZabState {
   }
 
   /**
-   * Takes over a newer configuration that another peer knows to be committed. Otherwise this peer
-   * would wait for removed members, which are no candidates any more.
+   * Adopts a newer configuration that another peer knows to be committed. Otherwise this peer
+   * would wait for removed members, which are no longer candidates.
    */
   learnOf(theirs: Configuration | null): void {
     const { committed } = this.configurations
@@ -311,7 +311,7 @@ export class ZabState {
     while ((this.#openAppends[0]?.seq ?? Infinity) <= seq) this.#openAppends.shift()
     this.history.onSynced(seq)
     this.#adoptInstalled(seq)
-    // This also applies pages that a checkpoint, begun meanwhile, had held back.
+    // This also applies pages that were held back for a checkpoint that has since begun.
     this.applyCommitted()
   }
 
@@ -362,8 +362,8 @@ export class ZabState {
   }
 
   /**
-   * Breaks a link. Learners and leaders leave their conversation this way, so that its late
-   * messages are never taken for those of a new one.
+   * Breaks a link. This is how a leader and a learner (follower or observer) end their conversation, so that delayed
+   * messages are never mistaken for part of a later one.
    */
   disconnect(peer: PeerId, reason: string): void {
     if (!this.#links.has(peer)) return
@@ -406,8 +406,8 @@ export class ZabState {
   }
 
   /**
-   * Switches to a received snapshot, and returns the append that does it. The switch happens when
-   * that append is durable, even if the conversation has ended by then.
+   * Switches to a received snapshot, and returns the `seq` of the append that records the switch. The switch happens
+   * when that append is durable, even if the link to the leader is gone by then.
    */
   install(replica: Replica, transfer: number): number {
     const seq = this.append({ type: 'snapshot-installed', at: replica.end })

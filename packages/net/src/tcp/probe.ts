@@ -54,9 +54,9 @@ export class Prober {
   }
 
   /**
-   * Sends our announcement to `address`, trying each secret in turn. Returns the other side's announcement, and our own
-   * address as derived from `listening`, or else a failure. `isVacant` means that nothing listens at `address`. Never
-   * rejects, and never settles after `close`.
+   * Sends our announcement to `address`, trying each secret in turn. On success, returns the other side's announcement
+   * and our own address, derived from `listening`. In a failure result, `isVacant` means that nothing listens at
+   * `address`. Never rejects, and never settles after `close`.
    */
   async probe(
     address: MemberAddress,

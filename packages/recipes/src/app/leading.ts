@@ -50,7 +50,8 @@ export class Leading {
       this.#beganMs = this.#clock.now()
       const ending = await attempt(supervisor, invocation, () => this.#fn(leadership))
       this.#onEnded(ending, supervisor)
-      // After a suspension, the next campaign keeps the place in the queue.
+      // The leadership was interrupted, but the task was not stopped. Campaign again without resigning, so that a
+      // leader whose session was only suspended keeps its place in the queue.
       if (ending.abort !== undefined && !signal.aborted) continue
       await leadership.release()
       if (ending.state === 'failed') throw ending.error

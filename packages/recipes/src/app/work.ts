@@ -21,8 +21,8 @@ const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
 const ownStopMs = 1_000
 
 /**
- * Work in one session. `signal` aborts when the session ends or the work is stopped. When the function resolves before
- * that, the work is over.
+ * A function that does the work for the duration of one session. `signal` aborts when the session ends or the work is
+ * stopped. When the function resolves before that, the work is over.
  */
 export type SessionWork = (session: Session, signal: AbortSignal) => Promise<void>
 
@@ -38,7 +38,8 @@ export interface Work extends AsyncDisposable {
   readonly name: string
   /**
    * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
-   * function awaits it, it resolves without that wait, and the work ends with that function.
+   * function awaits `stop()`, the call resolves early to avoid a deadlock, and the work ends when that function
+   * returns.
    */
   stop(): Promise<void>
   /** The same as `stop()`. */
@@ -49,7 +50,7 @@ export interface Work extends AsyncDisposable {
 export interface WorkHealth {
   /** The name of the task, such as `lead poller`. */
   readonly name: string
-  /** `waiting`: for a session, or before it begins again. `failed`: the same, after an error. */
+  /** `waiting`: the work is waiting for a session or for its restart. `failed`: it is waiting after an error. */
   readonly state: 'running' | 'waiting' | 'failed'
   /** The error that explains `failed` or `problem`; `undefined` without them. */
   readonly error: unknown
@@ -57,13 +58,13 @@ export interface WorkHealth {
   readonly problem?: WorkProblem | undefined
 }
 
-/** The statistics of a job of `schedule`, or of all stored schedules of a function of `schedules`. */
+/** The statistics of one `schedule` job, or of all stored schedules that one `schedules` callback runs. */
 export interface JobStats extends JobFigures {
   /** The name of the job. */
   readonly name: string
 }
 
-/** Work in one session that calls the application's functions through the supervisor. */
+/** Like `SessionWork`, but calls the application's functions through the supervisor. */
 export type SupervisedWork = (
   session: Session,
   signal: AbortSignal,

@@ -82,7 +82,9 @@ export interface Counts {
   readonly waitQueues: Map<string, Promise<number>>
   /** For each key, the number of `Limiter.admit` calls that wait to retry after a refusal with `sharedRoom`. */
   readonly admitWaiters: Map<string, number>
+  /** Takes the cost from the key's sliding window, if there is room. */
   take(request: LimiterRequest): Admission | Promise<Admission>
+  /** Counts a hit in the key's fixed window, even beyond the limit. */
   count(request: LimiterRequest, hit: Hit): WindowCount | Promise<WindowCount>
   peek(request: LimiterRequest): Usage | Promise<Usage>
   giveBack(request: LimiterRequest): void | Promise<void>

@@ -1,6 +1,7 @@
 /**
  * The backend of an exact rate limiter. Each key is an entry in a replicated table, and each call is an atomic update
- * of that entry. taker.ts decides whether a take is allowed, and grants.ts defines the entry's format.
+ * of that entry. taker.ts decides whether a take is allowed, and grants.ts defines the entry's format. An update with
+ * `isStrict` is linearizable even if it writes nothing.
  */
 import type { DigestGate } from '../table/digest-gate.ts'
 import { nameOf } from '../table/layout.ts'
@@ -35,7 +36,10 @@ export class ExactCounts implements Counts {
   readonly #capacity: Capacity
   readonly #digests: DigestGate | undefined
 
-  /** `name` is for errors, such as `limiter logins`. */
+  /**
+   * `name` is for errors, such as `limiter logins`. `digests` is set with the option `hashKeys`, and opens once all
+   * processes can read hashed keys.
+   */
   constructor(
     tables: Tables,
     name: string,
@@ -135,7 +139,7 @@ export class ExactCounts implements Counts {
     const { layout } = table.reader
     const digests = this.#digests
     if (digests === undefined) return table.change(what, layout.pathOf(key), change, call)
-    // A key that is stored in clear text keeps its entry until that expires.
+    // If the key already has an entry under its unhashed name, keep using that entry until it expires.
     return Promise.all([table.find(what, key, call), digests.known(what, call)]).then(([plain]) => {
       const isHashed = plain === undefined && digests.isOpen === true
       const path = isHashed ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)

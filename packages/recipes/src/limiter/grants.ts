@@ -1,14 +1,14 @@
 /**
  * The stored state of one key of an exact rate limiter: a log of *grants* (allowed takes, each with its cost and its
- * time on the leader's clock), and the processes that were granted most recently. The latest grant takes its time from
- * the znode's `mtime`, so the writer need not know the leader's time in advance.
+ * time on the leader's clock), and the processes that most recently received a grant. The latest grant takes its time
+ * from the znode's `mtime`, so the writer need not know the leader's time in advance.
  */
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import type { Entry } from '../table/layout.ts'
 
 /**
- * Beyond `exactCount` grants, the window is divided into `slotCount` slots, and the grants of a slot are merged into
- * its latest.
+ * These bound the size of an entry. Beyond `exactCount` grants, the window is divided into `slotCount` slots, and the
+ * grants of a slot are merged into the slot's latest grant.
  */
 const exactCount = 32
 const slotCount = 64
@@ -33,7 +33,7 @@ type Stored = [times: number[], costs: number[], takers: number[]]
 export function readGrants(entry: Entry | undefined): Grants {
   if (entry === undefined) return { grants: [], takers: [] }
   const [times, costs, takers] = unpackValue(entry.payload) as Stored
-  // A new leader's clock can be behind.
+  // A new leader's clock can be behind, so keep the latest grant from being dated before the previous one.
   const lastMs = Math.max(entry.writtenMs ?? Infinity, times.at(-1) ?? 0)
   return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
 }

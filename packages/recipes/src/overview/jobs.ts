@@ -19,15 +19,15 @@ export interface JobState extends Place {
    * the job was done.
    */
   readonly state: 'idle' | RunState
-  /** The process that ran it: the `id` that it gave to `join`. Empty if there was no run. */
+  /** The process of the last run, identified by the `id` passed to `join`. Empty if there was no run. */
   readonly by: string
-  /** When it began, by the clock of that process, in ms since 1970. */
+  /** When the last run began, by the clock of that process, in ms since 1970. */
   readonly startedMs: number | undefined
-  /** When it ended; `undefined` while it runs, and if its process ended first. */
+  /** When the last run ended; `undefined` while it runs, and if its process ended first. */
   readonly endedMs: number | undefined
   /** The error of a run that has failed. */
   readonly error: RecordedError | undefined
-  /** The scheduled time that it ran for, or that of the call of `runNow()`; `undefined` for `once`. */
+  /** The scheduled time of the last run, or the time of its `runNow()` call; `undefined` for `once`. */
   readonly plannedMs: number | undefined
   /**
    * The next scheduled time. It is in the past if no process has run it. `undefined` for `once`,
@@ -36,15 +36,15 @@ export interface JobState extends Place {
   readonly nextMs: number | undefined
   /** The number of the last attempt, from 1. */
   readonly attempt: number
-  /** The number of attempts that its run may have. */
+  /** The maximum number of attempts for the last run. */
   readonly attempts: number
   /** When its next attempt is due; `undefined` if there is none. */
   readonly retryMs: number | undefined
   /** True if `runNow()` has asked for the last run. */
   readonly isManual: boolean
-  /** When `runNow()` has asked for a run that has not begun yet; `undefined` if it has not. */
+  /** The time of a `runNow()` call whose run has not begun yet; `undefined` if there is none. */
   readonly requestedMs: number | undefined
-  /** When the job was paused; `undefined` unless it is. */
+  /** When the job was paused; `undefined` if it is not paused. */
   readonly pausedMs: number | undefined
   /** The last scheduled time that was skipped; `undefined` if the job has run since. */
   readonly skippedMs?: number | undefined

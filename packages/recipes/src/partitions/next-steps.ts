@@ -1,6 +1,7 @@
 /**
  * The reconciliation logic of a partitioner, as pure functions: which partitions a member stops, frees or takes, and
- * whether it should write a new assignment.
+ * whether it should write a new assignment. A member is one of the processes that share the partitions. The assignment
+ * says which member should own each partition.
  */
 import { assign, isSameAssignment, type Assignment } from './assignment.ts'
 import type { PartitionState } from './partition-znodes.ts'
@@ -13,9 +14,9 @@ export interface OwnState {
   readonly partitions: ReadonlySet<string>
   /** The partitions whose function runs. */
   readonly running: ReadonlySet<string>
-  /** The partitions that it does not take now, because their function has just failed. */
+  /** The partitions that the member does not take for now, because their function has just failed. */
   readonly backingOff: ReadonlySet<string>
-  /** True if it takes nothing more. */
+  /** True if the member is leaving, and so takes no more partitions. */
   readonly isLeaving: boolean
 }
 

@@ -51,7 +51,7 @@ export type TopicEvent<T> =
 
 /** The events of a topic, in order. Loop over it: leaving the loop ends the subscription. */
 export interface Subscription<T> extends AsyncIterableIterator<TopicEvent<T>>, AsyncDisposable {
-  /** The offset of the last event that was taken, or that at which the subscription began. */
+  /** The offset of the last event delivered; before the first event, the starting offset. */
   readonly offset: string
   /** Waits for the next event. */
   next(): Promise<IteratorResult<TopicEvent<T>, undefined>>
@@ -65,6 +65,7 @@ export interface Subscription<T> extends AsyncIterableIterator<TopicEvent<T>>, A
 
 /** What the subscribers of a process share. */
 export interface SubscriberDependencies extends TailDependencies {
+  /** Limits the batch reads in flight to `maxReadCount`. */
   readonly reads: Gate
 }
 

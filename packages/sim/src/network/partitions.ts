@@ -14,7 +14,7 @@ export function drawWays(random: Random, peers: readonly PeerId[]): BlockedWays 
       return ways(peers, sides).filter(([from]) => sides(from) === 0)
     }
     case 'bridge': {
-      // One peer is connected to all others, which are two halves without a connection.
+      // One peer is connected to all others. They form two halves that cannot reach each other.
       const sides = (peer: PeerId): number => {
         const place = order.indexOf(peer)
         return place === 0 ? -1 : place % 2
@@ -22,7 +22,7 @@ export function drawWays(random: Random, peers: readonly PeerId[]): BlockedWays 
       return ways(peers, sides).filter(([from, to]) => sides(from) >= 0 && sides(to) >= 0)
     }
     case 'ring':
-      // Each peer is connected only to its two neighbours, so everybody sees another majority.
+      // Each peer is connected only to its two neighbours, so each sees a different majority.
       return ways(peers, (peer) => peer).filter(([from, to]) => {
         const apart = Math.abs(order.indexOf(from) - order.indexOf(to))
         return apart !== 1 && apart !== order.length - 1

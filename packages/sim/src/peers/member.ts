@@ -5,6 +5,8 @@
  * Incoming events are queued. Each step passes a clock tick and the queued events to the core, which returns effects,
  * such as sends and appends. These are performed in random order, except that disk effects keep theirs. A crash loses
  * the core, the queue and unsynced data. During a pause, events pile up in the queue.
+ *
+ * The peer reports what it does to the *oracle*, which checks the invariants.
  */
 import {
   noPage,
@@ -50,7 +52,9 @@ interface ArmedPoint {
 export class Member implements ObservedPeer {
   readonly id: PeerId
   readonly disk: Disk
-  /** The logs of the stores that this peer has lost. It is "amnesiac" until a leader has brought it up to date. */
+  /**
+   * The logs of the stores that this peer has lost. The peer is "amnesiac" until a leader has brought it up to date.
+   */
   readonly #lost: LogImage[] = []
   readonly #dependencies: MemberDependencies
   readonly #random: Random
@@ -194,7 +198,7 @@ export class Member implements ObservedPeer {
     return this.#pending.some((event) => 'call' in event && event.call === call)
   }
 
-  /** Loses the core and all unsynced data. */
+  /** Loses the core and all unsynced data. `parting` says whether other peers see a connection reset or silence. */
   crash(parting: Parting): void {
     if (this.#core === null) return
     const { trace, scheduler } = this.#dependencies
@@ -318,7 +322,7 @@ export class Member implements ObservedPeer {
     for (const effect of effects) {
       if (effect.type !== 'send') continue
       if (!effect.messages.some((message) => message.type === 'up-to-date')) continue
-      // A message for the peer's previous link does not reach it: it may have lost its store since.
+      // A message on an outdated link never arrives, and its receiver may have lost its store in the meantime.
       const { network, listener } = this.#dependencies
       if (network().isShared(this.id, effect.to)) listener.onHealed(effect.to)
     }

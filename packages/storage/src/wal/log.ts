@@ -1,6 +1,8 @@
 /**
  * The interface of the log: an append-only sequence of records that become durable in order. Most records are pages
  * (batches of txns). `write-ahead-log.ts` stores it on disk, `memory-log.ts` in memory; `test/suite.ts` tests both.
+ *
+ * A "page end" identifies a page by its last zxid and its CRC.
  */
 import type { Configuration, LogRecord, Page, PageEnd, PeerId, Zxid } from '@conclave/core/internal'
 
@@ -38,7 +40,7 @@ export interface RecoveredLog {
    * pages.
    */
   readonly configuration: Configuration | null
-  /** The page end at which a transfer installed the snapshot in use; `null` if no transfer did. */
+  /** The page end at which the current snapshot was received from a leader; `null` if none was received. */
   readonly installed: PageEnd | null
   /** The page end after which the log's pages begin; `noPage` if the log has all pages. */
   readonly start: PageEnd
@@ -46,7 +48,7 @@ export interface RecoveredLog {
   readonly pageEnds: readonly PageEnd[]
   /** The size of all these pages together. */
   readonly pageBytes: number
-  /** The reason of a `damage-found` that is not followed by a `damage-healed`; otherwise `null`. */
+  /** Why the store may have lost data, if a `damage-found` record has no `damage-healed` after it; otherwise `null`. */
   readonly damaged: string | null
 }
 

@@ -6,7 +6,7 @@ import { malformed, RecordInput, type Chunks } from './record-input.ts'
 
 /** 0x82, "SNAPPY" and 0. */
 const magic = BigInt.asIntN(64, 0x82_53_4e_41_50_50_59_00n)
-/** ZooKeeper writes blocks of 32 KiB. */
+/** Keeps a corrupt length from causing a huge allocation. ZooKeeper writes blocks of only 32 KiB. */
 const maxBlockBytes = 2 ** 24
 
 /** Yields the uncompressed bytes. A stream that is cut short just ends. Throws `MalformedError`. */

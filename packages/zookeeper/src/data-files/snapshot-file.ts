@@ -6,7 +6,8 @@
  *   ACLs       count, then key and list of each
  *   znodes     path, data, key of the ACL, stat; parents first, the root as "", and "/" after the last one
  *   seal       Adler-32 of everything before it, and "/"
- *   digest     since 3.6, unless it is turned off: the last zxid when all znodes were written, its digest, and a seal
+ *   digest     since 3.6, unless it is turned off: the zxid at the end of writing, the tree's digest at that zxid,
+ *              and a seal
  *
  * Later versions append a zxid and a seal, which are not needed.
  */
@@ -51,7 +52,7 @@ export interface DigestAt {
   readonly digest: Long
 }
 
-/** Reads the digest that follows `readSnapshot`; `undefined` if there is none. Throws `MalformedError`. */
+/** Reads the digest from where `readSnapshot` stopped; `undefined` if there is none. Throws `MalformedError`. */
 export async function readSnapshotDigest(input: RecordInput): Promise<DigestAt | undefined> {
   const [zxid = 0, digest] =
     (await input.read((reader) => [reader.long(), readDigest(reader)] as const)) ?? []

@@ -70,6 +70,7 @@ export function historyText(records: readonly JobRecord[]): string {
   if (records.length === 0) return 'the job has not run yet\n'
   const rows = records.map((record) => {
     const { plannedAt, isManual, attempt, state, by, startedAt, endedAt, error } = record
+    // Attempt 0 marks a scheduled time that did not run.
     const tookMs = attempt === 0 ? undefined : endedAt && endedAt.getTime() - startedAt.getTime()
     return [
       timeText(startedAt.getTime()),

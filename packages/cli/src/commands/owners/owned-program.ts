@@ -39,7 +39,8 @@ export async function runOwned(
   const code = await runSupervised(invocation, {
     environment: { CONCLAVE_TOKEN: String(token) },
     lost: signal,
-    // The lock can pass on once the session's grace period is over. That period is at most a fifth of its timeout.
+    // The program must be dead before another process can get the lock, which is when the session's grace period ends.
+    // That period is at most a fifth of the session timeout.
     killAfterMs: Math.min(graceMs, session.timeoutMs / 5),
   })
   if (!signal.aborted) return code

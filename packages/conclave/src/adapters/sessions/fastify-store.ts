@@ -1,4 +1,4 @@
-/** A store for `@fastify/session`, which is not imported. */
+/** A session store for `@fastify/session`. It implements that package's interface without importing it. */
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../host-versions.ts'
 import { Sessions, type SessionStoreOptions } from './sessions.ts'
@@ -11,7 +11,10 @@ export interface FastifySessionStore {
   get(id: string, callback: (error: unknown, session?: any) => void): void
   /** Stores a new session. */
   set(id: string, session: object, callback: (error?: unknown) => void): void
-  /** Replaces a session of this generation. Fails with the code `ENOENT` if it was destroyed or regenerated. */
+  /**
+   * Replaces a session if `generation` matches the marker that the plugin stored in it. Fails with the code `ENOENT` if
+   * the session was destroyed or regenerated.
+   */
   compareAndSet(
     id: string,
     generation: string,

@@ -2,6 +2,8 @@
  * Routes the messages of one Socket.IO server to its namespaces, and tracks the pending replies to its requests, such
  * as `fetchSockets`. Socket.IO's `ClusterAdapter` (the *base class* of the adapters) waits for one reply from each
  * server. So the hub substitutes an empty reply for a server that leaves, only emits, or lacks the namespace.
+ *
+ * The *link* (link.ts) carries the messages between the servers.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
 import { Deadline, systemClock } from '@conclave/recipes'
@@ -45,7 +47,7 @@ interface Request {
 
 /** The extra fields of requests and replies. */
 interface RequestFields {
-  /** The public key for the answers. */
+  /** The requester's public key, with which replies are encrypted. */
   readonly key?: string
   readonly data?: {
     readonly requestId?: string
@@ -122,7 +124,7 @@ export class ServerHub implements LinkListener {
     return link.send({ ...message, key: link.seal.publicKey })
   }
 
-  /** Answers the request that had this `uid`. */
+  /** Sends a reply. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
   answer(uid: string, response: ClusterResponse): Promise<unknown> {
     const [server = '', key] = uid.split(' ')
     return this.link.send(response, { server, key })

@@ -11,15 +11,21 @@ import { warn } from '../../platform/warning.ts'
 const maxSkipped = 10_000_000
 
 /**
- * Without a `nextSequence` line, the counter is guessed from names that end in ten digits. A number from this limit on
- * is more likely a timestamp or part of an id.
+ * If the dump has no `nextSequence` line for a parent, the counter is guessed from names that end in ten digits. A
+ * number at or above this limit is more likely a timestamp or part of an id.
  */
 const maxGuessedSequence = 1_000_000
 
-/** The total budget for guessed counters, about 20 transactions, so that a wrong guess cannot make a load slow. */
+/**
+ * The most numbers to skip for all guessed counters together (about 20 transactions), so that a wrong guess cannot make
+ * a load slow.
+ */
 const maxGuessedSkips = 10_000
 
-/** Errors for the temporary child that only cause a warning, because the dump's own znodes are not affected. */
+/**
+ * If writing the temporary child fails with one of these errors, `load` only warns, because the dump's own znodes are
+ * not affected.
+ */
 const refusals: readonly string[] = ['NO_AUTH', 'QUOTA_EXCEEDED']
 
 /** Returns how many children were ever created below a znode, which is its next sequence number. */

@@ -1,7 +1,7 @@
 /**
- * Watches the stored schedules (*plans*) in the hash buckets that this member owns. One watch per bucket reports
- * changes of its plans, but not of their run records. A plan gets its own watch only while another process may write
- * its record: while it is offered, or runs elsewhere.
+ * Watches the stored schedules (*plans*) in the hash buckets that this member (process) owns. One watch per bucket
+ * reports changes of its plans, but not of their run records. A plan gets its own watch only while another process may
+ * write its record: while its run is offered to other processes, or is in progress in one.
  */
 import type { Session, Watch } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
@@ -79,8 +79,8 @@ export class PlanWatches {
   }
 
   /**
-   * Watches the record of an owned plan, unless it is watched. Returns a number that changes with the plan and its
-   * record.
+   * Watches the record of an owned plan, unless it is already watched. Returns a revision number, which rises whenever
+   * the plan or its record changes.
    */
   watchRecord(path: string): number {
     let watch = this.#records.get(path)

@@ -1,14 +1,15 @@
 /**
  * The znode layout of stored schedules (*plans*), below the path of one `schedules` name:
  *
- * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
+ * - `plans/<bucket>/<key>`: the plan, as JSON, with any pause or `runNow` request.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the
- *   plan is deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
- * - `backlog`: since when processes have been available, while plans wait: see availability.ts.
- * - `offers/<member>`: the due plans that a member leaves to the others; ephemeral. See offer-board.ts.
+ *   plan is deleted. So a process that has read a deleted plan cannot begin a run of a new one with the same key.
+ * - `backlog`: the end of the last downtime, so that queued plans are not skipped as late: see availability.ts.
+ * - `offers/<member>`: the due plans that a member (a process) leaves to others; ephemeral. See offer-board.ts.
  * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.
  *
- * Buckets keep each list of children below ZooKeeper's 1 MB: with the longest keys, up to 300,000 plans.
+ * Buckets keep each list of children below ZooKeeper's limit of 1 MB for up to 300,000 plans, even with the longest
+ * keys.
  */
 import { Buffer } from 'node:buffer'
 import { TextDecoder } from 'node:util'
@@ -45,7 +46,10 @@ export interface PlanJson extends PlanTiming, Requests {
   readonly id: string
   /** When the current timing was set. If missing, the znode's `mtime` applies. */
   readonly sinceMs?: number | undefined
-  /** The run whose callback has set this timing, and which therefore keeps its retries. Older versions omit it. */
+  /**
+   * The run whose callback set this timing. That run keeps its retries despite the change. Older versions omit this
+   * field.
+   */
   readonly setBy?: string | undefined
   readonly data?: unknown
 }

@@ -5,8 +5,8 @@ import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
 import type { Ending } from '../../support/ownership/attempt.ts'
 
 /**
- * The state of a run. `interrupted`: its process ended, or lost its session, before the function did; or the function
- * ended because of its signal.
+ * The state of a run. `interrupted`: its process ended, or lost its session, before the function finished; or the
+ * function ended because its signal aborted.
  */
 export type RunState = 'running' | 'done' | 'failed' | 'interrupted'
 
@@ -22,9 +22,9 @@ export interface RecordedError {
 export interface RunRecord {
   /** Whether it still runs, or how it ended. */
   readonly state: RunState
-  /** The member that ran it: the `id` that it gave to `join`. */
+  /** The process that ran it, identified by the `id` passed to `join`. */
   readonly by: string
-  /** When it began, by the clock of that member. */
+  /** When it began, by the clock of that process. */
   readonly startedAt: Date
   /** When it ended; `undefined` while it runs, and if its process ended first. */
   readonly endedAt: Date | undefined
@@ -45,24 +45,27 @@ export interface StoredRun {
   readonly result?: unknown
   /** Why the result could not be stored. */
   readonly unstored?: string
-  /** The last scheduled time of a job that has run or was skipped. */
+  /** The job's latest scheduled time that was either run or skipped. */
   readonly plannedMs?: number
-  /** The next scheduled time when the record was written, by the plan of its writer. Older versions leave it out. */
+  /** The next scheduled time when the record was written, by the writer's schedule. Older versions leave it out. */
   readonly nextMs?: number | undefined
-  /** When the plan of a job was changed, if there was no run since. Earlier times of the new plan were not missed. */
+  /** When the job's schedule was changed, if there was no run since. Earlier times do not count as missed. */
   readonly sinceMs?: number
   /** The number of this attempt, and the maximum that its writer allows. Omitted if there are no retries. */
   readonly attempt?: number
   readonly attempts?: number
-  /** The number of attempts so far that a `close()` or `stop()` has interrupted. `attempts` is higher by this. */
+  /**
+   * The number of attempts so far that a `close()` or `stop()` has interrupted. They do not count against the maximum,
+   * so `attempts` is raised by this number.
+   */
   readonly uncounted?: number
   /** The time between this attempt and the next one. */
   readonly backoffMs?: number
-  /** When `runNow()` asked for this run. `plannedMs` is that of an earlier run then. */
+  /** When `runNow()` asked for this run. If set, `plannedMs` belongs to an earlier run. */
   readonly requestedMs?: number | undefined
-  /** The time of a `runNow()` request that a member claimed, but rolled back before the callback started. */
+  /** The time of a `runNow()` request that a process claimed, but rolled back before the callback started. */
   readonly returnedMs?: number | undefined
-  /** True if a member has reported that this run is lost. Otherwise the next one that reads the record does. */
+  /** True if this run was reported as lost (see `isLost`). If not, the next process to read the record reports it. */
   readonly isReported?: boolean
   /**
    * Only in a history: the times from `firstMs` to `plannedMs` were skipped. `isLate` is false if a later time ran
@@ -103,7 +106,7 @@ export function recordOf(stored: StoredRun): RunRecord | undefined {
   }
 }
 
-/** Returns the parts of an error that other members can see. Never throws, whatever the function has thrown. */
+/** Returns the parts of an error that other processes can see. Never throws, whatever the function has thrown. */
 export function recordedError(error: unknown): RecordedError {
   const name = textPropertyOf(error, 'name') ?? 'Error'
   return {

@@ -1,4 +1,7 @@
-/** `Schedule`: a job with scheduled times, in one session. job-loop.ts has the steps of a member. */
+/**
+ * `Schedule`: a recurring job, bound to one session. Each process that schedules the job is a *member*, and runs the
+ * loop in job-loop.ts.
+ */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkOptions, durationOption, wordOption } from '@conclave/runtime'
@@ -18,17 +21,17 @@ import { scheduledTimes, type When } from '../times/scheduled-times.ts'
 import { JobControl } from './job-control.ts'
 import { JobLoop, type JobDefinition } from './job-loop.ts'
 
-/** Options of a job. All members need the same. */
+/** Options of a job. All processes must pass the same values. */
 export interface JobOptions extends RunOptions {
   /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined
   /**
-   * What happens to scheduled times at which no member was there, or the last run had not ended. `skip`: they
+   * What happens to scheduled times at which no process was available, or the previous run had not ended. `skip`: they
    * do not run. `once`: the last one of them runs. `all`: each of them runs, one after the other. Default:
    * `skip`.
    */
   readonly missed?: Missed | undefined
-  /** With `skip`, a scheduled time still runs up to this much later, in ms; from 1,000. Default: 60,000. */
+  /** With `skip`, how late a run may start before it is skipped, in ms. At least 1,000. Default: 60,000. */
   readonly maxLateMs?: number | undefined
 }
 
@@ -41,9 +44,9 @@ export interface ScheduleOptions extends JobOptions {
   /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
   /**
-   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if a scheduled time is
+   * Called with each error of the job's function; `lastRun()` reports these too. Also called if a scheduled time is
    * overdue or skipped, and if this machine's clock differs from that of the ensemble's leader by more than 30 minutes:
-   * then nothing runs here. Default: none.
+   * in that case, this process does not run the job. Default: none.
    */
   readonly onError?: ((error: unknown) => void) | undefined
 }
@@ -51,7 +54,7 @@ export interface ScheduleOptions extends JobOptions {
 /** The options that `JobOptions` has. */
 export const jobKeys = ['timeZone', 'missed', 'maxLateMs', ...runKeys]
 
-/** A job at a path. One member runs each scheduled time. It ends with its session. */
+/** A job at a path. One member runs each scheduled time. The object is usable until its session ends. */
 export class Schedule {
   /** The path of the job's znode. */
   readonly path: string
@@ -128,7 +131,7 @@ export class Schedule {
   }
 }
 
-/** Returns the control of a job. */
+/** Returns the object that reads a job's runs, and pauses, resumes or triggers the job. */
 export function controlOf(session: Session, { path, runner }: JobDefinition): JobControl {
   return new JobControl(session, path, { clock: runner.clock, entropy: runner.entropy })
 }
@@ -151,7 +154,7 @@ export async function operate(
   }
 }
 
-/** Checks a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+/** Checks a job's timing and its rules for missed runs. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
 export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
   const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
   checkTexts(when, timeZone)
