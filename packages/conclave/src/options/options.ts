@@ -58,7 +58,7 @@ export interface OpenOptions extends Call {
    * Default: none.
    */
   readonly secret?: Bytes | readonly Bytes[] | undefined
-  /** Encrypts all links between peers. Every peer of the ensemble needs it, or none. Default: no TLS. */
+  /** Encrypts all links between peers. Set it on all peers or on none. Default: no TLS. */
   readonly tls?: LinkTlsOptions | undefined
   /**
    * Allows peers on different machines without `secret` and `tls`. Then anyone who reaches their ports can
@@ -67,7 +67,7 @@ export interface OpenOptions extends Call {
   readonly insecure?: boolean | undefined
   /**
    * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces. Default: the
-   * address in `ensemble`; with discovery and without its `address`, all interfaces and the discovered port.
+   * address in `ensemble`; with discovery, unless `ensemble.address` is set, all interfaces and the discovered port.
    */
   readonly listen?:
     | {
@@ -110,8 +110,9 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
   /** Leave it out: the ensemble gives out the ids. Default: 1 for a standalone peer. */
   readonly id?: undefined
   /**
-   * Where the replicas discover each other: `EnsembleDiscovery`, or only their `discover`, such as
-   * `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Or `'standalone'`.
+   * How the replicas find each other: an `EnsembleDiscovery`, or just the value of its `discover`, such as
+   * `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Pass `'standalone'` for
+   * a single peer without a network.
    */
   readonly ensemble: string | readonly string[] | EnsembleDiscovery
 }

@@ -6,8 +6,8 @@ import { onWaitOption, type WaitOptions } from './wait-options.ts'
 /** Options of `peer.session`. */
 export interface SessionOptions extends WaitOptions {
   /**
-   * Time without a heartbeat until the session expires, in ms. From three times `timing.silentPeerMs`, so by
-   * default from 3,000 (9,000 for an inline peer), to 60,000. Default: 10,000.
+   * Time without a heartbeat until the session expires, in ms. The minimum is three times `timing.silentPeerMs`,
+   * normally 3,000 (9,000 for an inline peer); the maximum is 60,000. Default: 10,000.
    */
   readonly sessionTimeoutMs?: number | undefined
   /**

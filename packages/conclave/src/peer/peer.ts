@@ -211,8 +211,8 @@ export interface Status {
 }
 
 /**
- * The events of a peer, with the arguments of their listeners. There is no `error` event, which would stop a
- * process without a listener.
+ * The events of a peer, with the arguments of their listeners. There is no `error` event, because an unhandled one
+ * would crash the process.
  */
 export interface PeerEvents {
   /** The peer has a new role, or the same role in a new epoch. */
@@ -249,8 +249,8 @@ export interface Peer extends AsyncDisposable {
    * Waits until there is a leader and this peer is synced with it. The `TIMEOUT` error names the voters that
    * do not answer and the links that were refused. So does `onWait`, after 5 s.
    *
-   * With discovery, the first time also waits until the next replica may be stopped: this peer votes, or all voters are
-   * synced.
+   * With discovery, a peer first becomes ready only when a rolling deploy may safely stop the next replica: when this
+   * peer is a voter, or all voters are synced.
    */
   ready(call?: WaitOptions): Promise<void>
   /** Returns what the peer knows now. Also works after `close()`. */
@@ -263,7 +263,7 @@ export interface Peer extends AsyncDisposable {
   /**
    * Changes the members of the ensemble. Returns the new list when it is committed.
    *
-   * The change needs a quorum of the old voters and one of the new voters. If it rejects with one of these
+   * The change needs a quorum of the old voters and a quorum of the new voters. If it rejects with one of these
    * codes, nothing has changed:
    *
    * - `NEW_CONFIG_NO_QUORUM`: too few of the new voters are synced. Start them first.
@@ -284,8 +284,8 @@ export interface Peer extends AsyncDisposable {
    * Yields a backup of all data, as it is at one zxid, while the ensemble runs. Write the bytes to a file or a stream;
    * `restore` of `conclave/backup` makes a new ensemble of them. Breaking off the iteration frees everything.
    *
-   * Waits until the peer was ready once. After that, it also works without a leader: then the backup has what this peer
-   * has applied. `timeoutMs` limits the time until the first bytes.
+   * Waits until the peer has been ready at least once. After that, the call also works without a leader: then the
+   * backup has what this peer has applied. `timeoutMs` limits the time until the first bytes.
    */
   backup(call?: Call): AsyncIterable<Uint8Array>
   /**
@@ -297,9 +297,9 @@ export interface Peer extends AsyncDisposable {
    * Closes this peer: ends its sessions, hands over to the other peers, then frees sockets and files. Calling
    * it again has no effect. With discovery the peer leaves the ensemble, and gives its vote to another replica.
    *
-   * `timeoutMs` and `signal` limit the first part. The peer is closed in any case; the other peers then handle
-   * it like a crash. Default: twice `timing.silentPeerMs`; with discovery, at least 10,000, and 17,000 more while
-   * the last voters wait for a successor.
+   * `timeoutMs` and `signal` limit the time for ending sessions and handing over. If that is cut short, the peer still
+   * closes, and the others treat it as crashed. Default: twice `timing.silentPeerMs`; with discovery, at least 10,000,
+   * and 17,000 more while the last voters wait for a successor.
    */
   close(call?: Call): Promise<void>
   /** Calls `close()`, at the end of a block with `await using`. */

@@ -128,7 +128,8 @@ function membersAfter(
     const { address, role, weight, group, clientAddress } = expectMember(next, one.id, current)
     const counting = one.role === 'observer' ? {} : { weight, group }
     const before = { ...(address ?? { host: '', port: 0 }), role, clientAddress, ...counting }
-    // A wildcard address from the peer's own list, or from a ZooKeeper client, may stay.
+    // Accept a wildcard host such as 0.0.0.0 only if it is unchanged. The member may have got it from the peer's own
+    // options, or from a ZooKeeper client.
     const keepsHost = one.host === undefined || one.host === address?.host
     const key = `change[${String(index)}]`
     const changed = memberOption({ ...before, ...given(one) }, key, () => keepsHost)

@@ -1,4 +1,4 @@
-/** The `SharedPeer` of applications. share/share.ts implements it. */
+/** The public types of a peer that the processes of one machine share. share/share.ts implements them. */
 import type { Bytes, Call, Session } from '@conclave/core'
 import type { WaitOptions } from '../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
@@ -26,8 +26,8 @@ export interface SharedSessionOptions extends WaitOptions {
 /** What one process knows of a shared peer. */
 export interface SharedStatus {
   /**
-   * Where the peer runs. `here`: in this process. `elsewhere`: in another one of this machine. `nowhere`: in none that
-   * can be reached; one of them is about to open it.
+   * Where the peer runs. `here`: in this process. `elsewhere`: in another one of this machine. `nowhere`: in no process
+   * that can be reached; one of the sharing processes is about to open the peer.
    */
   readonly place: PeerPlace
   /** The status of the peer, if it runs in this process. */

@@ -1,6 +1,7 @@
 /**
- * Replaces the store of a running peer with discovery. There are three cases: a recovery starts a new ensemble from
- * this peer's data; `set-aside` archives the data to join a recovered ensemble; `take-back` restores that archive.
+ * Replaces the store of a running peer, in an ensemble that uses discovery. There are three cases: a recovery starts a
+ * new ensemble from this peer's data; `set-aside` archives the data to join a recovered ensemble; `take-back` restores
+ * that archive.
  *
  * The peer stops at once, but holds the directory lock until the new store is in place, so no process can open the old
  * one meanwhile. reopener.ts then opens the next backend. A crash leaves the old store, or a switch that the next start
@@ -91,8 +92,8 @@ export class StoreReplacement {
   }
 
   /**
-   * Performs a replacement that the core has requested. If it fails, the peer reopens its old store, and the core
-   * decides again.
+   * Performs a replacement that the core (the peer's state machine) has requested. If it fails, the peer reopens its
+   * old store, and the core decides again.
    */
   perform(reopening: Reopening): void {
     const { backend, driver } = this.#started

@@ -71,9 +71,14 @@ export interface SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
-  /** Returns a znode if it is available synchronously, or `undefined`. Its bytes are not copied. */
+  /**
+   * The fast path for reads: returns a znode if it is available synchronously, without copying its bytes. Unlike with
+   * `peek`, `undefined` does not mean that the znode is missing.
+   */
   known(path: string): ReadResult | undefined
-  /** The same as `Session.peek`. The path is not checked yet: a known znode needs no check. */
+  /**
+   * The same as `Session.peek`. The caller has not validated the path, since that is unnecessary if the znode is found.
+   */
   peek(path: string): ReadResult | undefined
   /**
    * Executes a call. Its arguments are already validated, except for credentials and quotas. Rejects or throws as

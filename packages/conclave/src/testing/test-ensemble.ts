@@ -35,7 +35,7 @@ export class TestEnsemble implements AsyncDisposable {
   /** The seed that the ensemble was created with. */
   readonly seed: number
   /**
-   * The virtual time as the option `clock` of the recipes. Time passes while something waits in its `sleep`.
+   * The virtual clock, to pass to recipes as their option `clock`. Time passes while something waits in its `sleep`.
    */
   readonly clock: Clock
   readonly #time: VirtualTime
@@ -133,7 +133,7 @@ export class TestEnsemble implements AsyncDisposable {
     return this.#member(id).peer
   }
 
-  /** @internal */
+  /** @internal Exposes a peer's internals. From then on, the clock no longer skips idle periods. */
   inside(id: number): Inside {
     this.#idle.disable()
     return this.#member(id).inside
@@ -182,7 +182,7 @@ export class TestEnsemble implements AsyncDisposable {
             `until() waited ${withinMs} ms for ${String(condition)}`,
           )
         }
-        // The condition may depend on the time itself, so allow jumps only after a long wait.
+        // The condition may depend on the time itself, so let the clock skip idle periods only after a long wait.
         await time.sleep(pollMs, undefined, time.nowMs > beganMs + quietMs)
       }
     } finally {
@@ -222,7 +222,8 @@ export class TestEnsemble implements AsyncDisposable {
 
   /**
    * Stops a peer at once, as a power failure does. Data that was not synced to disk is lost. The peer's
-   * sessions become `closed` here; the ensemble keeps them until the peer is restarted, or until they expire.
+   * sessions become `closed` for their callers; the ensemble keeps them until the peer is restarted, or until they
+   * expire.
    */
   crash(id: number): void {
     this.#running(id, 'crash').crash()

@@ -80,8 +80,8 @@ export interface Transaction {
   check(path: string, version: number): this
   /**
    * Rejects the whole transaction, with `NO_NODE` or `BAD_VERSION`, if the ownership has been lost. `owner` is the
-   * object that a recipe passes to its callback. Its `proof` names a znode and a version that only match while it is
-   * the owner.
+   * object that a recipe passes to its callback. Its `proof` names a znode and a version that match only while the
+   * ownership lasts.
    */
   guard(owner: Guard): this
   /** Creates a znode, as `Session.create` does. */
@@ -270,8 +270,8 @@ export interface Session extends AsyncDisposable {
    */
   sync(call?: Call): Promise<Zxid>
   /**
-   * Waits until reads of this session see everything up to `zxid`. For a reader that another process sent
-   * the zxid of its write.
+   * Waits until reads of this session see everything up to `zxid`. Use it to read another process's write, once that
+   * process has sent you the write's zxid.
    */
   reached(zxid: Zxid, call?: Call): Promise<void>
   /**
@@ -290,9 +290,9 @@ export interface Session extends AsyncDisposable {
    * Ends the session, which deletes its ephemeral znodes. Earlier writes are still carried out; later calls
    * reject with `SESSION_CLOSED`. Calling it again has no effect.
    *
-   * Waits for the ensemble for the session timeout, or for `timeoutMs` if given, then rejects with
-   * `TIMEOUT`. The ensemble ends the session in that case too, after the session timeout. `signal` only ends
-   * the wait: the session is closed in any case, even if the signal is already aborted.
+   * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`, which defaults to the session timeout.
+   * The ensemble ends the session in that case too, after the session timeout. `signal` only ends the wait: the session
+   * is closed in any case, even if the signal is already aborted.
    */
   close(call?: Call): Promise<void>
   /** Calls `close()` when the block that holds the session ends. */

@@ -71,8 +71,8 @@ export type Change =
       /**
        * Why changes are missing. `overflow`: they came faster than they were taken. `snapshot`: the peer
        * was far behind, and got a snapshot instead of the changes. `forgotten`: the peer no longer has
-       * all changes after `since`. `reconnected`: a session of `connect` had lost its connection, or somebody
-       * has written between its last answer and the start of the watch.
+       * all changes after `since`. `reconnected`: a session of `connect` lost its connection, or a write happened
+       * between the session's last reply and the start of the watch.
        */
       readonly reason: 'reconnected' | 'overflow' | 'snapshot' | 'forgotten'
     }

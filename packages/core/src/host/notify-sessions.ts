@@ -172,7 +172,7 @@ export class SessionNotifier implements ApplyObserver {
 
   /**
    * Replies to the request behind a txn. If the client has not reconnected since this peer's restart, caches the reply
-   * for its retry instead.
+   * for its retry instead (`sessions.kept`). The cached call id, 0, is a placeholder for the retry's id.
    */
   #answer(txn: Txn, zxid: Zxid, result: WriteResult | null): void {
     // Most txns belong to sessions of other peers, so no result was computed for them.

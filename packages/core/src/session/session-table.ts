@@ -1,7 +1,6 @@
 /**
- * The replicated sessions: their passwords and timeouts, their hosts, their last request ids and
- * their ephemeral znodes. Only txns change this table. The leader decides elsewhere when a session
- * expires.
+ * The replicated sessions: their passwords and timeouts, their hosts (the peers that serve them), their last request
+ * ids and their ephemeral znodes. Only txns change this table. The leader decides elsewhere when a session expires.
  *
  * The digest is a sum of hashes that peers compare to detect divergence. When a session changes, its hash is
  * subtracted, and the session is "stale" until `settle` hashes it again.
@@ -74,7 +73,7 @@ export class SessionTable {
     return this.#sessions.get(id)
   }
 
-  /** Returns every session, by rising id unless the table was loaded. */
+  /** Returns every session, in order of id unless the table was loaded from a snapshot. */
   sessions(): IterableIterator<SessionRecord> {
     return this.#sessions.values()
   }
@@ -151,7 +150,7 @@ export class SessionTable {
     assert(session.ephemerals.delete(path), 'S2: an ephemeral is listed with its owner')
   }
 
-  /** Updates the digest. Runs once per page. */
+  /** Updates the digest. Runs once per page (batch of txns). */
   settle(): void {
     if (this.#stale.length === 0) return
     for (const session of this.#stale) {

@@ -5,7 +5,7 @@
  * `zookeeper_stats` the usage. This file knows the quotas and counts usage. leader/capacity.ts refuses
  * requests.
  *
- * Every replica updates a stats znode right after each change that it counts. Its data depends only
+ * Every replica updates a stats znode right after each change that it counts. That znode's data depends only
  * on the tree, and is part of the digest and of snapshots like any other. The update changes no
  * version and no time, and causes no watch event. If a session writes to a stats znode, the usage
  * is written again at once.
@@ -17,7 +17,7 @@ import { AncestorIndex } from './ancestor-index.ts'
 import { isAncestor, parentOf } from './path.ts'
 import { parseQuota, usageText, type QuotaLimits, type QuotaUsage } from './quota-text.ts'
 
-/** The quota of one path. Without limits it allows everything; without usage it refuses nothing. */
+/** The quota of one path. `limits` or `usage` is `null` if its znode is missing; the quota is not enforced then. */
 export interface Quota {
   readonly path: string
   readonly limits: QuotaLimits | null
@@ -83,7 +83,7 @@ export class Quotas {
 
   /** The paths whose soft limits are exceeded. A new set object after each change. */
   get exceeded(): ReadonlySet<string> {
-    // Copied when read, not after each change: one page can change thousands.
+    // Copied when read, not after each change: one batch of txns can change thousands of quotas.
     this.#cachedExceeded ??= new Set(this.#exceeded)
     return this.#cachedExceeded
   }

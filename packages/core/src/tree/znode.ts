@@ -160,6 +160,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return length === 0 ? noBytes : new Uint8Array(this.#buffer, this.#number(dataAt), length)
   }
 
+  /** Copies small data into a shared buffer (slab), to save memory. Keeps larger data without copying it. */
   set data(data: Uint8Array | null) {
     if (data === null || data.length <= maxInObjectBytes) {
       this.#store(data, storeInSlab)
@@ -241,10 +242,12 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return this.#wide(ownerAt) as SessionId
   }
 
+  /** When the leader deletes the znode automatically: never, once it is empty (a container), or after a TTL. */
   get reap(): Reap {
     return this.#wide(reapAt)
   }
 
+  /** Which part of the cached hash is out of date: a value of `staleness`. */
   get stale(): number {
     return this.#number(staleAt)
   }
@@ -253,6 +256,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
     this.#put(staleAt, stale)
   }
 
+  /** This and `dirtyIndex` belong to `DirtySet`, which tracks the changes since the last checkpoint. */
   get dirtyGeneration(): number {
     return this.#number(dirtyGenerationAt)
   }
@@ -274,7 +278,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
     digest.subtract(this.#number(hashAt), this.#number(hashAt + 1))
   }
 
-  /** Adds the znode's hash to a digest. It must not be stale. */
+  /** Adds the znode's hash to a digest. The hash must not be stale. */
   addTo(digest: Digest): void {
     digest.add(this.#number(hashAt), this.#number(hashAt + 1))
   }

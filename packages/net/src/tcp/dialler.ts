@@ -5,7 +5,7 @@
  * The peer with the larger id dials both connections of a link, so that a pair never makes two links. The peer with the
  * smaller id only knocks: after both have proved their identity, its connection asks the other side to dial now. So a
  * restarted peer need not wait for the other side's backoff. If the knock is refused because the other side does not
- * list this peer, it dials even with a smaller id.
+ * list this peer, this peer dials the link itself, despite its smaller id.
  *
  * A peer can have several addresses, for example if it has moved to another machine. Each failure changes to
  * the next one.
@@ -106,7 +106,8 @@ export class Dialler {
     const { onProved, onRefused } = this.#options
     const count = this.#addresses.length
     const address = this.#addresses[this.#failures % count] ?? this.#addresses[0]
-    // Count the failures per address, so that each address is tried with every secret.
+    // The failure count selects which of the configured secrets to use. Count per address, so that each address is
+    // tried with every secret.
     const failures = Math.floor(this.#failures / count)
     const attempt: Attempt = new Attempt(address, this.#options, failures, {
       onProved: (proved) => {

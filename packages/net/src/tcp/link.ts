@@ -3,9 +3,9 @@
  * together. Each lane delivers in order and without loss. If it cannot (a socket error, a full queue, lost bytes), the
  * whole link breaks.
  *
- * The core decides whether a silent peer is gone. Here only the connections are watched: sent bytes must
- * arrive (`data-watch.ts`), and a frame that was begun must end. A frame with a corrupt length would
- * otherwise swallow the following ones, up to its limit of megabytes, on a link that looks alive.
+ * The peer's state machine decides whether a silent peer is gone. This file watches only the connections: sent bytes
+ * must arrive (`data-watch.ts`), and a frame that was begun must end. A frame with a corrupt length would otherwise
+ * swallow the following ones, up to its limit of megabytes, on a link that looks alive.
  */
 import { laneOf, type Message, type PeerId } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
@@ -108,7 +108,7 @@ export class Link {
     const ofLiveness =
       ofData.length === 0 ? messages : messages.filter((message) => laneOf(message) === 'liveness')
     try {
-      // Data first, so that a heartbeat of the same send already counts it.
+      // Heartbeats carry the byte counts of the data lane. Write the data first, so that those counts include it.
       if (ofData.length > 0) {
         this.#write(
           data,

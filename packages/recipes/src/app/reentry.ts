@@ -8,7 +8,7 @@ import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { link, orAborted, type Abortable } from '../support/abort-signals.ts'
 import { CallerValue } from '../support/calls/caller.ts'
 
-/** A held lock, with its `LinkedSignal`. */
+/** A held lock, with `ending`: the internal form of its abort signal. */
 export type Held = HeldLock & Pick<Holding, 'ending'>
 
 /** One callback's hold on a reentrant lock. It acts as a mutex for that callback's nested calls. */
@@ -64,7 +64,7 @@ export class Entry {
 export class Reentry {
   readonly #entries = new CallerValue<readonly Entry[]>()
 
-  /** Returns the lock `name` of the calling function; `undefined` if it does not have it. */
+  /** Returns the calling callback's hold on the lock `name`; `undefined` if it does not hold that lock. */
   find(name: string): Entry | undefined {
     return this.#entries.get()?.findLast((one) => one.name === name && !one.isOver)
   }

@@ -1,5 +1,5 @@
 /**
- * Implements `App.schedules`: schedules that are stored in the ensemble (*plans*), and that any member can change at
+ * Implements `App.schedules`: schedules that are stored in the ensemble (*plans*), and that any process can change at
  * run time. jobs/plans/ runs them within one session.
  */
 import type { Call, ReadOptions } from '@conclave/core'
@@ -40,8 +40,8 @@ export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'history
   /** The number of earlier attempts that each schedule keeps, from 0 to 100, within 8 KiB. Default: 3. */
   readonly historySize?: number | undefined
   /**
-   * The maximum number of runs at a time in this process, from 1 to 1,000. Schedules that are due wait, the oldest
-   * first. That time does not count for `maxLateMs`. Default: 10.
+   * The maximum number of runs at a time in this process, from 1 to 1,000. Further runs that are due are queued, oldest
+   * first. Time in the queue does not count towards `maxLateMs`. Default: 10.
    */
   readonly concurrency?: number | undefined
 }
@@ -106,6 +106,7 @@ export function beginSchedules<Data>(
   if (!isIdle) checkFunction(fn, what)
   const work = fn && beginRuns(member, { name, path }, fn as PlanFunction, options)
   const stop = async (): Promise<void> => work?.stop()
+  // Runs a read (`during`) or a write (`writing`). At shutdown a read is aborted, while a write gets time to finish.
   const perform = <T>(
     as: 'during' | 'writing',
     call: Call | undefined,
@@ -130,6 +131,7 @@ export function beginSchedules<Data>(
         data === undefined
           ? undefined
           : JSON.parse(jsonText(data, `the data of the plan ${key}`, maxDataBytes))
+      // A run that reschedules its own plan keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
       await perform('writing', call, (one, signal) =>
         setPlan(one, znode, { ...timing, data: copy }, isOwn, signal),

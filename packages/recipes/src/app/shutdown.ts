@@ -10,10 +10,10 @@ import type { ReconnectingSession } from './reconnecting-session.ts'
 /** Options of `close`. */
 export interface CloseOptions extends Call {
   /**
-   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job
-   * begins here meanwhile, and everything else continues. It ends early if calls only wait for other processes, without
-   * a `timeoutMs` of their own. `timeoutMs` counts from its end, unless the app owns its peer: then `timeoutMs` limits
-   * the whole close. Default: 0.
+   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. During this grace
+   * period the process starts no job runs; everything else continues. The period ends early if all remaining calls are
+   * waiting for other processes and have no timeout. The `timeoutMs` of `close` starts after the grace period, unless
+   * the app owns its peer: then it limits the whole close. Default: 0.
    */
   readonly graceMs?: number | undefined
 }
@@ -37,7 +37,8 @@ export async function shutDown(
   const until = (ms: number) => ({ signal, timeoutMs: Math.max(1, Math.round(ms - clock.now())) })
   let facts: ShutdownFacts = { startMs: clock.now(), peer }
 
-  // 1. Grace period: calls and runs may finish. Skip it if there is no quorum and none of their callbacks is running.
+  // 1. Grace period: calls and runs may finish. Skip it if there is no quorum and only `lasting` callbacks are running,
+  // such as a leader's, which never finish by themselves.
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
       app.currentSession?.state !== 'connected' &&

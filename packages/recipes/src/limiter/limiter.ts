@@ -50,7 +50,7 @@ export interface LimiterOptions extends SizeLimits {
    */
   readonly exact?: boolean | undefined
   /**
-   * Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older.
+   * Stores the SHA-256 digest of each key instead of the key, once no process of the app runs version 0.4.0 or older.
    * Default: false.
    */
   readonly hashKeys?: boolean | undefined
@@ -65,7 +65,7 @@ export interface TakeOptions extends Call {
   readonly cost?: number | undefined
 }
 
-/** Allows each key `limit` in any window of `perMs`, over all processes. Get it from `app.limiter`. */
+/** Lets each key take up to `limit` in any window of `perMs`, across all processes. Get it from `app.limiter`. */
 export class Limiter {
   readonly #sessions: TableSessions
   readonly #name: string
@@ -158,8 +158,8 @@ export class Limiter {
   }
 
   /**
-   * With `exact: false`, waits until this process has read what the others took before it began. Rejects with `TIMEOUT`
-   * after 4 s, or after `timeoutMs`. An exact limiter is always ready.
+   * With `exact: false`, waits until this process has read the usage that other processes recorded before this one
+   * started. Rejects with `TIMEOUT` after 4 s, or after `timeoutMs`. An exact limiter is always ready.
    */
   async ready(call?: Call): Promise<void> {
     checkCallOptions(call)
@@ -213,7 +213,7 @@ export class Limiter {
     signal: AbortSignal,
     timeoutMs: number | undefined,
   ): Promise<Take> {
-    // `signal` already enforces the caller's `timeoutMs`.
+    // `signal` already enforces the caller's `timeoutMs`. `neverFailsFast` keeps waiting even in a known outage.
     const call = {
       signal,
       timeoutMs: timeoutMs === undefined ? undefined : Infinity,

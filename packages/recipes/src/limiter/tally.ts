@@ -91,7 +91,7 @@ export class Tally {
   ): void {
     const rate = { limit, perMs }
     const isFixed = typeof windowHits === 'number'
-    // A refund must not remove takes that came after it.
+    // A refund must not remove later takes. Earlier ones expire within one window of `sentMs`, plus one slot.
     if (returned > 0) this.remove(returned, isFixed ? Infinity : sentMs + perMs + perMs / slotCount)
     // `takes` is a flat list of pairs: the remaining lifetime in ms, and the cost.
     for (let at = 0; at + 1 < takes.length; at += 2) {
@@ -189,7 +189,7 @@ export interface Contention {
    */
   untilMs: number
   ownUntilMs: number
-  /** Turns begin at this time, with the process after `lastTaker`. */
+  /** From this time on, the processes take turns at the key for fairness, starting with the one after `lastTaker`. */
   turnsFromMs: number
   lastTaker: string
 }

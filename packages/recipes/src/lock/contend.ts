@@ -46,8 +46,9 @@ export interface LockRequest {
 }
 
 /**
- * Options of a call that waits for a lock, and then holds it. `signal` and `timeoutMs` limit the wait. If the options
- * are an owner, such as the run of a job, the signal of the lock also aborts with that of the owner.
+ * Options of a call that waits for a lock, and then holds it. `signal` and `timeoutMs` limit the wait. You can pass an
+ * `Owner`, such as the argument of a job's callback, as the options. The lock's signal then also aborts when the
+ * owner's signal does.
  */
 export interface HoldCall extends Call, TimeLimits {}
 
@@ -84,6 +85,7 @@ export async function contend(
   const acquisition: Acquisition = {
     what,
     findBlocker,
+    // A semaphore's new holder rewrites (marks) its znode, to wake the next waiter.
     isMarked: size !== undefined,
     waits,
     timeoutMs,
@@ -152,7 +154,7 @@ export async function acquire(request: LockRequest, deadline: Deadline): Promise
 
 /** Options of the classes whose `run` calls a function. */
 export interface HolderOptions extends QueueOptions {
-  /** Receives the reports about functions of `run`: a lost lock, a time limit. Default: a warning of the process. */
+  /** Called if a callback of `run` loses its lock or exceeds a time limit. Default: a warning of the process. */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
 }
 

@@ -1,6 +1,6 @@
 /**
  * The queue of contenders below one znode, which locks, semaphores and elections share. Each contender is an ephemeral
- * sequential znode; those with lower numbers entered before it. lock-node.ts has the life of one contender.
+ * sequential znode; those with lower numbers entered before it. lock-node.ts implements the lifecycle of one contender.
  */
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Session } from '@conclave/core'
@@ -18,9 +18,9 @@ export interface QueuedName extends ParsedName {
   readonly path: string
 }
 
-/** A member that has a lock, or waits for it. */
+/** A process that holds a lock, or waits for it. */
 export interface Contender {
-  /** The name that the member gave, such as `JoinOptions.id`. */
+  /** The name that the process gave, such as `JoinOptions.id`. */
   readonly id: string
   /** The fencing token that it has as an owner. */
   readonly token: bigint

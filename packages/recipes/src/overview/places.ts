@@ -1,7 +1,7 @@
 /** Maps a znode path back to the application's names: `/shop/locks/invoice%2F7` is `invoice/7` in the group `/shop`. */
 import { decodeName } from '../support/encoding/names.ts'
 
-/** The place of a lock, a job or partitions. */
+/** Identifies a lock, a job or a set of partitions, by its name and by its znode. */
 export interface Place {
   /** The name that the application gave, such as `invoice/7`. */
   readonly name: string

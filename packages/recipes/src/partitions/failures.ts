@@ -1,9 +1,9 @@
-/** Counts consecutive callback failures per partition, so that an unhealthy member can give up its partitions. */
+/** Counts consecutive callback failures per partition, so that an unhealthy process can give up its partitions. */
 import type { Clock } from '../support/clock.ts'
 import type { Problem } from '../support/problem.ts'
 import type { RunResult } from './partition-run.ts'
 
-/** A function that runs for this time has recovered. */
+/** A restarted callback counts as recovered once it has run this long without failing. */
 const recoveredMs = 60_000
 /** After this many consecutive failures, a partition counts as persistently failing. */
 const persistentCount = 3

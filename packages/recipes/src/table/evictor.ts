@@ -1,7 +1,7 @@
 /**
  * Chooses the entries to evict from a full map. From a sample, it picks those that expire soonest, then the least
- * recently written. It only reads: the batch deletes the victims in the transaction that needs their space, so the size
- * limit holds at every commit.
+ * recently written. It only reads: the write batch deletes the victims in the transaction that needs their space, so
+ * the size limit holds at every commit.
  */
 import type { Session } from '@conclave/core'
 import type { Entropy } from '../support/entropy.ts'
@@ -37,8 +37,8 @@ export class Evictor {
   }
 
   /**
-   * Returns up to `maxCount` entries whose eviction covers the shortfall. Returns too few if only spared entries
-   * remain.
+   * Returns up to `maxCount` entries whose eviction covers the shortfall. Returns too few if all remaining entries are
+   * `spared`, which means that the batch itself needs them.
    */
   async choose(session: Session, shortfall: Shortfall, maxCount: number): Promise<Victim[]> {
     const spared = new Set(shortfall.spared)

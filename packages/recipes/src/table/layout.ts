@@ -2,11 +2,11 @@
  * The znodes of a table, which holds the keys of one map or limiter.
  * docs/decisions/0039-maps-and-limiters-are-tables.md has the reasons.
  *
- *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
+ *     keys/0 … keys/255   hash buckets; each deletion bumps its bucket's version, so that other writers detect it
  *     keys/7/NAME         an entry
  *     writers/ID          a writer's receipt: its last batch number, and its share of the size (receipt.ts)
  *     turns/turn-ID       the ticket of a writer that queues after a conflict (support/writes/turns.ts)
- *     clock               is set to learn the leader's time
+ *     clock               written only to read the leader's time from its `mtime`
  */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -14,7 +14,7 @@ import { CoordinationError, type ReadResult } from '@conclave/core'
 import { showType } from '@conclave/core/internal'
 
 const bucketCount = 256
-/** With names of at most 96 bytes, the list of a bucket fits into ZooKeeper's frame of 1 MiB. */
+/** With names of at most 96 bytes, a bucket's list of children fits into ZooKeeper's frame of 1 MiB. */
 export const maxBucketKeys = 8_192
 const maxKeyLength = 4_096
 /**

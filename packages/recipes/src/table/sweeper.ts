@@ -4,8 +4,9 @@
  * themselves.
  *
  * Each process that uses a table runs a sweeper. A sweeper claims a pass by setting the znode `writers`, and the others
- * skip theirs while that write is recent. A pass reads only the entries that expiry-index.ts names, and scans the table
- * when the index is used up. An unused table is polled less and less often, and not at all once nothing in it expires.
+ * skip theirs while that write is recent. A pass reads only the entries that are due according to an index of the
+ * earliest expiries (expiry-index.ts). Once that index is exhausted, a full scan rebuilds it. An unused table is polled
+ * less and less often, and not at all once nothing in it expires.
  */
 import type { Session } from '@conclave/core'
 import { listen } from '../support/abort-signals.ts'
@@ -23,7 +24,7 @@ import { submit } from './writer.ts'
 
 /** The pause between passes. It grows with the table, so that sweeping takes a small share of the time. */
 const pause = { minMs: 10_000, perKeyMs: 0.1, maxIdleMs: 3_600_000 }
-/** How long an idle receipt is kept. Its writer needs it to resolve a lost reply. */
+/** How long an idle receipt is kept. Its writer needs it after a lost reply, to learn whether the write was applied. */
 const receiptMs = 600_000
 /** Up to `tolerated` receipts do not trigger a pass. A pass deletes at most `perPass`. */
 const receiptCounts = { tolerated: 16, perPass: 1_000 }

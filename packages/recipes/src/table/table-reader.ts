@@ -111,7 +111,8 @@ export class TableReader {
   }
 
   /**
-   * Returns the paths of some expired entries, to make room. Searches that find few are throttled to 10 % of the time.
+   * Returns the paths of some expired entries, to make room. A search that finds few delays the next one, so that such
+   * searches take at most 10 % of the time.
    */
   async findExpired(session: Session): Promise<string[]> {
     const beganMs = this.clock.localMs

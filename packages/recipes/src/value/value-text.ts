@@ -7,8 +7,8 @@ import { checkFunction } from '../support/option-checks.ts'
 /** How a value is read and written. */
 export interface ValueFormat<T> {
   /**
-   * Returns the value of a text, such as `Number`. It is not valid if this throws or returns `NaN` or `undefined`; a
-   * number from an empty text is not valid either. Default: `JSON.parse`.
+   * Parses the stored text; for example, pass `Number`. The text is invalid if this function throws, returns `NaN` or
+   * `undefined`, or turns an empty text into a number. Default: `JSON.parse`.
    */
   readonly parse?: ((text: string) => T) | undefined
   /** Returns the text of a value. Default: `JSON.stringify`; with `parse`, a string is written as it is. */
@@ -40,7 +40,7 @@ export class ValueText<T> {
     return value
   }
 
-  /** Returns the text of a value. Throws `BAD_ARGUMENT` if the other members could not read it, or `LIMIT_EXCEEDED`. */
+  /** Returns the text of a value. Throws `BAD_ARGUMENT` if other processes could not read it, or `LIMIT_EXCEEDED`. */
   format(value: T): string {
     let bytes: number
     try {

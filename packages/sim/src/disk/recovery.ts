@@ -1,4 +1,4 @@
-/** Reads the log and the snapshot at a start, and finds corruption in the snapshot. */
+/** Rebuilds a simulated peer's state from its log and snapshot at startup, and detects a corrupt snapshot. */
 import {
   formatZxid,
   type EnsembleId,
@@ -54,7 +54,7 @@ export function recover(
   }
 }
 
-/** Returns how a start detects the corruption of a snapshot, or `null` if there is none. */
+/** Returns the error that loading a corrupted ("rotten") snapshot gives, or `null` if the snapshot is intact. */
 export function corruptionOf(snapshot: StoredSnapshot | null, machine: Machine): string | null {
   if (snapshot?.isRotten !== true || snapshot.summary === null) return null
   if (snapshot.isUnreadable) return 'a record of the snapshot has a wrong CRC'

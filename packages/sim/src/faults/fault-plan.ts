@@ -1,7 +1,7 @@
 /**
  * Generates the random fault schedule of a simulation run: which fault classes are enabled, how often they occur, and
  * each fault. Some classes, such as a rolling restart, expand to several faults. These are separate items of the
- * schedule, so that the shrinker can remove each one.
+ * schedule, so that the shrinker, which minimizes a failing run, can remove each one.
  */
 import type { PeerId } from '@conclave/core/internal'
 import { usualCrashPoints } from '../peers/crash-points.ts'
@@ -14,7 +14,7 @@ import { Random } from '../kernel/prng.ts'
 import { millisecondUs, secondUs, type Microseconds } from '../kernel/scheduler.ts'
 import { snapshotRots } from '../disk/stored-snapshot.ts'
 
-/** The relative frequency of each class, in runs that have it. */
+/** The relative frequency of each class, in runs that enable it. faults.ts describes the single faults. */
 const usualWeights = {
   crash: 6,
   'crash-at': 8,
@@ -301,7 +301,7 @@ function drawTarget(random: Random, peers: readonly PeerId[]): Target {
   return which < 0.7 ? { role: 'other', choice } : { peer }
 }
 
-/** Draws a duration: usually much shorter than the deadlines, sometimes similar or longer. */
+/** Draws a duration: usually much shorter than the protocol's timeouts, sometimes similar or longer. */
 function drawLength(random: Random): Microseconds {
   const upTo = random.pick([100, 1_000, 3_000, 12_000])
   return random.integer(1, upTo) * millisecondUs

@@ -212,7 +212,7 @@ const refusals: ReadonlySet<string | undefined> = new Set([
 ])
 
 /**
- * Returns true if the answer shows something about the tree: success, or a refusal because of it.
+ * Returns true if the answer reveals the tree's state: a success, or a refusal such as `NO_NODE`.
  */
 export function tellsOfTree({ outcome, error }: CallEntry): boolean {
   return outcome === 'ok' || (outcome === 'not-applied' && refusals.has(error))
@@ -229,8 +229,8 @@ const beginningBytes = 16
 
 /**
  * Converts bytes to a value: printable ASCII as text, other bytes as hexadecimal digits. Long data
- * is shortened, with its length and hash. Equal bytes give equal values. The bytes of a returned
- * text give the same text again.
+ * is shortened, with its length and hash. Equal bytes give equal values. Converting the bytes of a result again gives
+ * the same result.
  */
 export function textOfData(data: Uint8Array | null): Value {
   if (data === null) return null

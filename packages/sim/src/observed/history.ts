@@ -54,7 +54,9 @@ export class SessionHistory {
   readonly id: SessionId
   readonly peer: PeerId
   readonly timeoutMs: number
-  /** The zxid of the create or move that made this peer the host; the id of a read-only session. */
+  /**
+   * The zxid of the create or move that made this peer the host. A read-only session has no such txn, and uses its id.
+   */
   readonly hostedSince: Zxid
   /** The last call of this session at its earlier hosts. */
   callBefore: CallId = 0

@@ -33,7 +33,7 @@ import type { Trace } from '../kernel/trace.ts'
 /** The size, limits and environment of an ensemble. Part of a scenario. */
 export interface EnsembleProfile {
   readonly members: readonly MemberOfList[]
-  /** The peers outside the initial configuration, whose members are the "founders". Guests can be added later. */
+  /** The peers that start outside the configuration, and can be added later. All others are "founders". */
   readonly guests: readonly PeerId[]
   readonly limits: Limits
   readonly timing: Timing
@@ -72,7 +72,7 @@ export interface BootCrashes {
 }
 
 /**
- * The peers that run after the faults: all, or only a random quorum. With `connected-core` all run, but at
+ * The peers that run after the faults: all, or only a random quorum (the `core`). With `connected-core` all run, but at
  * first only a random quorum is fully connected.
  */
 export type Survivors = 'everyone' | 'core' | 'connected-core'

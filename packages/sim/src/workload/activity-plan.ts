@@ -1,4 +1,4 @@
-/** Draws the activities of all applications in a run, with their times. */
+/** Generates the random workload of a simulation run: what each client does (its *activities*), and when. */
 import type { CreateMode } from '@conclave/core/internal'
 import { listNames, type ListName } from './access.ts'
 import type {
@@ -118,7 +118,7 @@ class Planner {
     return { type: 'set-list', path: this.#drawPath(), list, version }
   }
 
-  /** Returns the name of an ACL. Usually there is none: `open`. */
+  /** Returns the name of an ACL. Usually that is `open`, which restricts nothing. */
   #drawList(): ListName {
     if (!this.#profile.lists || this.#lists.chance(0.6)) return 'open'
     return this.#lists.pick(listNames)
@@ -159,7 +159,7 @@ class Planner {
   }
 }
 
-/** Possible values for the mean time between two moves. */
+/** Possible values for the mean time between two moves of a session to another peer. */
 const usualMeansUs: readonly Microseconds[] = [100, 500, 2_000].map((ms) => ms * millisecondUs)
 
 /** Returns the moves of a run, ordered by time. */

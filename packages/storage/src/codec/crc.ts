@@ -2,14 +2,14 @@
  * CRCs of 32 bits. Node has no CRC-32C, which LevelDB uses; and for short inputs a call of Node's `crc32`
  * takes several times as long as this code.
  *
- * Handles eight bytes at a time. The tables hold the effect of each byte on a CRC that ends 0 to 7 bytes
- * later.
+ * Uses slicing-by-8, which handles eight bytes at a time. The tables hold the effect of each byte on a CRC that ends 0
+ * to 7 bytes later.
  */
 
 /** Returns the CRC of the bytes from `start` to `end`. `before` is the CRC of the bytes before them. */
 export type Crc = (bytes: Uint8Array, start?: number, end?: number, before?: number) => number
 
-/** CRC-32, as in zlib and PNG. */
+/** CRC-32, as in zlib and PNG. Meant for short inputs, where it is faster than Node's `crc32`. */
 export const shortCrc32 = crcOf(0xedb88320)
 
 /** CRC-32C, as in iSCSI and LevelDB. */

@@ -48,13 +48,14 @@ export class LevelFolder {
     let folder: LevelFolder | undefined
     try {
       if (isNew) mkdirSync(directory, { recursive: true })
-      // Use a raw descriptor: a terminated worker closes those only after its databases.
+      // Use a raw descriptor: when a worker is terminated, Node closes those only after its databases, so the path
+      // stays valid as long as LevelDB uses it.
       folder = new LevelFolder(directory, openSync(directory, 'r'))
       // In a jail, /proc may be missing.
       statSync(folder.path)
       return folder
     } catch {
-      // LevelDB will fail in the same way, and report why.
+      // Fall back to the plain path. If the folder itself is the problem, LevelDB fails too, and reports why.
       folder?.close()
       return LevelFolder.byName(directory)
     }

@@ -74,7 +74,10 @@ export async function readZnodeIn(
   }
 }
 
-/** Returns false if nothing was ever written. Throws unless the format is known and there is a summary. */
+/**
+ * Returns false if nothing was ever written. Throws if the format is unknown, or if there are records without a
+ * summary. Each checkpoint writes that summary at `firstTransferredKey`.
+ */
 async function hasCheckpoint(database: Database): Promise<boolean> {
   const view = database.view()
   try {

@@ -27,7 +27,7 @@ export interface SocketIoOptions {
   /** The name of the topic. Servers with different names do not hear each other. Default: `socket.io`. */
   readonly name?: string | undefined
   /**
-   * For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000, or as long as
+   * How long a server can be cut off without missing a broadcast, in ms; at least 1,000. Default: 60,000, or as long as
    * `connectionStateRecovery` needs.
    */
   readonly maxAgeMs?: number | undefined
@@ -88,7 +88,8 @@ export function createAdapter(
     if (hub === undefined || hub.isClosed) {
       const hasParser = server._opts?.parser !== undefined
       const ageMs = recoveryAgeMs(server)
-      // A server that has closed only opens a link for a request, and needs no log.
+      // The log keeps broadcasts for connection state recovery. A closed server needs none: it reopens its link only to
+      // make a request.
       const hasLog = ageMs !== undefined && hub === undefined
       const retention = hasLog
         ? { maxAgeMs: ageMs, maxBytes: maxBytes ?? defaultLogBytes }
@@ -366,8 +367,8 @@ function onListening(namespace: EventEmitter, callback: () => void): void {
 }
 
 /**
- * Returns for how long messages are needed for recovery. A server notices a dead connection only after a ping has timed
- * out.
+ * Returns how long connection state recovery needs messages to be kept: the allowed disconnection, the time until a
+ * ping detects a dead connection, and a margin for the age of the client's last message (see `markMs`).
  */
 function recoveryAgeMs({ _opts = {} }: Namespace['server']): number | undefined {
   const { connectionStateRecovery, pingInterval = 25_000, pingTimeout = 20_000 } = _opts

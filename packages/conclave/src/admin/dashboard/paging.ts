@@ -20,6 +20,7 @@ export function paged<T>(
   const page = Math.min(Math.max(1, Math.floor(Number(query.get(key))) || 1), pageCount)
   const link = (to: number, words: string): Content => {
     const next = new URLSearchParams(query)
+    // The page's script polls with `part` to get only a fragment. A link must load the whole page.
     next.delete('part')
     next.set(key, String(to))
     return to >= 1 && to <= pageCount && html`<a href="?${next.toString()}#${key}">${words}</a>`

@@ -23,11 +23,11 @@ export interface ImportOptions {
   /** `dataLogDir` of the `zoo.cfg`, if it has one. Default: `dataDir`. */
   readonly dataLogDir?: string | undefined
   /**
-   * Imports a tree that differs from ZooKeeper's digest, or in which txns do not fit, and says so in a note. Znodes can
-   * be missing or stale then. Default: false.
+   * Imports the tree even if it does not match ZooKeeper's digest or logged txns, and reports that to `onNote`. Znodes
+   * can be missing or stale then. Default: false.
    */
   readonly allowIncomplete?: boolean | undefined
-  /** Called often with the znodes so far, and the bytes that were read. Default: none. */
+  /** Called often with the numbers of znodes and bytes read so far. Default: none. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
   /** Called for each thing that is left out, such as a torn record or the ephemeral znodes. Default: none. */
   readonly onNote?: ((note: string) => void) | undefined
@@ -39,13 +39,13 @@ export interface ImportOptions {
 const lastImportedEpoch = maxEpoch - 2 * epochsSkipped
 
 /**
- * Yields a backup of the persistent znodes that a stopped Apache ZooKeeper 3.5 to 3.9 would serve after its restart. Give
- * it to `restore`. Its files are only read.
+ * Yields a backup of the persistent znodes that a stopped Apache ZooKeeper 3.5 to 3.9 would serve after its restart.
+ * Pass the backup to `restore`. ZooKeeper's files are only read.
  *
  * - `BAD_BACKUP`: a file is corrupt, unsupported or missing, or the tree differs from ZooKeeper's digest. The message names
  *   the file.
  * - `DIR_LOCKED`: the files changed meanwhile, so ZooKeeper still runs.
- * - `LIMIT_EXCEEDED`: its zxids are too large to be continued.
+ * - `LIMIT_EXCEEDED`: ZooKeeper's zxids are too large to be continued.
  * - `STORAGE_FAILED`: a directory or a file cannot be read.
  */
 export async function* importZooKeeper(

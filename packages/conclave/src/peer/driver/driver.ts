@@ -340,6 +340,7 @@ export class Driver implements SessionHost {
     this.measured.onApplied(core.replica.lastApplied, this.clock)
     this.#listener.onStepped(core.replica)
     this.afterStep?.(nowMs)
+    // Set the timer for the core's next deadline. Sample the application's event loop delay only if the timer moved.
     if (this.#isStopped || !this.#alarm.set(nowMs, core.restsUntilMs)) return
     this.measured.longestLoopDelay.add(this.#guests?.stalledMs(nowMs) ?? 0, nowMs)
   }

@@ -6,8 +6,8 @@
  * password shows which kind a session is (session-passwords.ts, ADR 0021). sharer-sessions.ts handles the sessions of
  * `share()`.
  *
- * The peer moves each session to itself and then closes it; leaders of every version support both requests. The move
- * fails for a session that the current process has opened, which protects it.
+ * The peer moves each session to itself and then closes it; leaders of every version support both requests. Sessions
+ * that the current process has opened are safe, because their move fails.
  */
 import { isOfApplication, type PeerId, type SessionId, type Zxid } from '@conclave/core/internal'
 import type { Driver } from './driver.ts'

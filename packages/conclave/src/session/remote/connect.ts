@@ -17,9 +17,9 @@ import { RemoteSession } from './remote-session.ts'
  * `zk://host:2181/app`. The default port is 2181, and an IPv6 address is in brackets. If a host name has several
  * addresses, all of them are tried.
  *
- * `unix:/data/peer-1` is a peer that runs on this machine with this directory, even if it has no port. It must belong
- * to the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when a process
- * opens the peer again.
+ * `unix:/data/peer-1` connects to the local peer with that data directory, even if the peer has no client port. The
+ * peer must run as the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when
+ * a process opens the peer again.
  *
  * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what went
  * wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject
@@ -77,7 +77,10 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   return reports.during(`connect ${servers}`, opening, resolved.onWait)
 }
 
-/** Converts the last connection failure, formatted as `server: problem`, into reasons for `onWait`. */
+/**
+ * Converts the last connection failure, formatted as `server: problem`, into reasons for `onWait`. The key omits the
+ * problem's digits, so that failures which differ only in a number are reported once.
+ */
 function reasonsOf(trouble: string): readonly WaitReason[] {
   const advice = 'check the address, and with `conclave status` that a quorum of the servers runs'
   return [

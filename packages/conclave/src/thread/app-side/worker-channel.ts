@@ -146,8 +146,8 @@ export class WorkerChannel {
    * Sends a request, and blocks this thread until the answer is there. Throws the peer's error, or
    * `TIMEOUT`. Other messages wait for the next turn, so that nothing else changes within a statement.
    *
-   * After a timeout, later requests do not wait until the peer's thread has answered again. It may have
-   * crashed, and this thread learns that only in its next turn.
+   * After a timeout, further requests fail at once, until the peer's thread answers again. The worker may have crashed,
+   * which this thread would learn only in its next turn.
    */
   askNow(request: UrgentRequest): unknown {
     if (this.#finalError !== undefined) throw this.#finalError
@@ -161,7 +161,7 @@ export class WorkerChannel {
         | { readonly message: UrgentAnswer }
         | undefined
       if (received !== undefined) this.#isOverdue = false
-      // This can also be the late answer to a request that timed out.
+      // Skip late answers to earlier requests that timed out.
       if (received?.message.number === number) return valueOf(received.message.reply)
       if (received !== undefined) continue
       const leftMs = this.#isOverdue ? 0 : askedMs + maxUrgentMs - this.#clock.nowMs()

@@ -62,6 +62,7 @@ export type SeriesRequest =
     }
 
 export type ToPeer =
+  /** Passes a session's event, such as a write, to the peer. */
   | { readonly type: 'submit'; readonly event: SessionEvent }
   | { readonly type: 'ask'; readonly number: number; readonly request: WorkerRequest }
   | { readonly type: 'cancel'; readonly number: number }
@@ -89,6 +90,7 @@ export interface SeriesPart {
   /** For a scan: the zxid of the state that it shows. */
   readonly at?: Zxid
   readonly isLast: boolean
+  /** True if the scan was aborted because too much changed while it ran. */
   readonly isOverrun?: boolean
   readonly error?: PackedError
 }
@@ -100,6 +102,7 @@ export type Reply =
 
 export type ToApplication =
   | { readonly type: 'opened'; readonly status: Status }
+  /** The peer could not be opened. */
   | { readonly type: 'refused'; readonly error: PackedError }
   | {
       readonly type: 'session-opened'
@@ -110,8 +113,9 @@ export type ToApplication =
       readonly type: 'session-failed'
       readonly effect: Effect & { readonly type: 'fail-session' }
     }
+  /** Replies and watch events for one session. */
   | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
-  /** Asks for a lookup of discovery. There is one at a time. */
+  /** Asks the application's thread to look up the replicas' addresses. Only one lookup runs at a time. */
   | { readonly type: 'discover' }
   /** A warning for the process. */
   | { readonly type: 'warning'; readonly code: string; readonly message: string }

@@ -13,9 +13,12 @@ import type {
 import type { Mail, ToApplication } from './messages.ts'
 import { PacketReader, PacketWriter, type Packet } from './packet.ts'
 
-/** The first number of a message. `noBeginning`: a watch has no initial changes. `noValue`: a reply of `undefined`. */
+/**
+ * The type tag that starts each message. `noBeginning`: a watch has no initial changes. `noValue`: a reply of
+ * `undefined`.
+ */
 const tags = { cloned: 0, deliver: 1, noBeginning: 2, noValue: 3 } as const
-/** The first number of a write's result. */
+/** The type tag that starts the result of a write. */
 const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
 const noChanges = [] as const
 

@@ -1,4 +1,4 @@
-/** The program of a peer's thread. Opens the peer, and answers the application's thread until it is closed. */
+/** The program of a peer's thread. Opens the peer, and answers the application's thread until the peer is closed. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
@@ -82,6 +82,7 @@ class PeerService {
     this.#series = new SeriesTable(started.driver.state, (part) => this.#outbox.add(part))
   }
 
+  /** Dispatches a message. Watches must learn of missed changes (`tellAllGaps`) before a read can show those. */
   onMessage(message: Exclude<ToPeer, { readonly type: 'discovered' }>): void {
     switch (message.type) {
       case 'submit':
@@ -202,7 +203,7 @@ function relayEvents(
   relay('failed')
 }
 
-/** Asks the application's thread for the lookups of discovery. */
+/** Asks the application's thread to look up the replicas' addresses for discovery. */
 class LookupRelay {
   readonly #send: (message: ToApplication) => void
   #pending: Promise<readonly MemberAddress[]> | undefined

@@ -2,9 +2,9 @@
  * Lets a `once` callback run again as soon as its record's `keepMs` is over, although the ensemble deletes the expired
  * record only seconds later.
  *
- * The leader's clock decides, so that no member runs the function early. A member learns that time by creating a child
- * of the record. That child also pins the record against deletion and recreation. The transaction that starts the run
- * removes the child.
+ * The leader's clock decides, so that no process runs the function early. A process reads that clock by creating a
+ * child of the record, and taking the child's `ctime`. That child also pins the record against deletion and recreation.
+ * The transaction that starts the run removes the child.
  */
 import type { Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'

@@ -1,4 +1,6 @@
-/** `Once`: a function that runs once for all members, such as a migration. once-run.ts has the steps of one call. */
+/**
+ * `Once`: a function that runs once across all processes, such as a migration. once-run.ts has the steps of one call.
+ */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
@@ -24,7 +26,7 @@ export interface OnceOptions {
   readonly clock?: Clock | undefined
   /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
-  /** Receives the reports about the function: a lost ownership, a time limit. Default: a warning of the process. */
+  /** Called if the function loses its ownership or exceeds a time limit. Default: a warning of the process. */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
 }
 
@@ -54,8 +56,8 @@ export class Once {
   }
 
   /**
-   * Runs `fn`, unless it has finished before in any member. Returns its result, as JSON, in every member; `undefined`
-   * if it was skipped. Two members never run it at the same time.
+   * Runs `fn`, unless it has finished before in any process. Returns its result, as JSON, in every process; `undefined`
+   * if it was skipped. Two processes never run it at the same time.
    *
    * Rejects with the error of `fn`. If the session ends before the result is stored, `fn` can run again: let writes to
    * other systems check `token`.
@@ -82,8 +84,8 @@ export class Once {
   }
 
   /**
-   * Deletes the record, so that the next call runs the function again. If the function runs, its signal aborts, and it
-   * runs again from the start.
+   * Deletes the record, so that the next call runs the function again. If the function is running, its signal aborts,
+   * and it runs again from the start.
    */
   async forget(call?: Call): Promise<void> {
     try {

@@ -55,7 +55,7 @@ export function planStep(
   if (next.type === 'paused') return { type: 'wait', dueMs: Infinity }
   if (next.type === 'backoff') return { type: 'wait', dueMs: next.untilMs, isRetry: true }
   if (next.type === 'run' && (next.planned.attempt ?? 1) > 1) return { ...next, isRetry: true }
-  // Times that `set` has placed before the last run never run. Record them as skipped first.
+  // `set` can reschedule a plan to times earlier than its last run. Those never run, so record them as skipped first.
   const backdated = backdatedTimes(reading, record, times, progress.skippedMs)
   if (backdated !== undefined) return { type: 'skip', dueMs: nowMs, missed: backdated }
   if (next.type === 'run') return next

@@ -37,16 +37,17 @@ export class PlanWorker {
   }
 
   /**
-   * Returns a unique id for a run, which names this worker. Without the prefix, `overview` would take the record for a
-   * job.
+   * Returns a unique run id that contains this worker's id. Without the prefix `plan-`, `overview` would mistake the
+   * run's record for that of an ordinary job.
    */
   nextRunId(): string {
     return `plan-${this.id}-${(this.#runCount += 1).toString(36)}`
   }
 
   /**
-   * Returns true if the pending retry should be left to one of `others` (worker ids), because the run has never failed
-   * there, or less recently than here. Never true for a retry that `runNow()` has requested.
+   * Returns true if the pending retry should be left to one of `others` (worker ids), because that worker has never
+   * failed this run, or failed it longer ago than this worker did. Never true for a retry that `runNow()` has
+   * requested.
    */
   shouldYield({ reading, record }: PlanState, others: readonly string[]): boolean {
     if (openRequestMs(reading.plan, record) !== undefined) return false

@@ -1,4 +1,7 @@
-/** Lets a member of a job sleep until a time, or until somebody changes the job's znode or its children. */
+/**
+ * Lets a process that schedules a job sleep until a given time, or until somebody changes the job's znode or its
+ * children.
+ */
 import type { Session, Watch } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
 import { confirmEnding } from '../../support/writes/retry.ts'
@@ -35,6 +38,7 @@ export class JobChanges {
       while ((await this.#watch.next()).done !== true) this.#wakeup.wake()
       this.#end = {}
     } catch (error) {
+      // If the session is ending, wait for `alive` to abort: callers check it before they continue in a new session.
       await confirmEnding(error, signal, session.alive)
       this.#end = { error }
     }

@@ -25,13 +25,15 @@ export interface JobDetails extends Requests {
   readonly history: readonly StoredRun[]
 }
 
-/** The details, with the version that the next writer must give; `undefined` if it must create the child. */
+/**
+ * The details, with their znode's version for a conditional write. `version` is `undefined` if the znode is missing.
+ */
 export interface DetailsReading {
   readonly details: JobDetails
   readonly version: number | undefined
 }
 
-/** Kept small, because every run writes the history, and every member reads it. */
+/** Kept small, because every run writes the history, and every process reads it. */
 const maxHistoryBytes = 65_536
 
 /** Reads the details of the job at `path`. Rejects with `BAD_ARGUMENT` if something else wrote them. */
@@ -69,7 +71,7 @@ export function writeDetails(
   return version === undefined ? txn.create(child, text) : txn.set(child, text, version)
 }
 
-/** Returns the details with the record `last` in the history, and after it the times that are `skipped`. */
+/** Returns the details with `last` added to the history, and `skipped`, if given, as the newest record. */
 export function detailsAfter(
   details: JobDetails,
   last: StoredRun,

@@ -1,10 +1,10 @@
 /**
- * The loop that each member runs for a scheduled job. Its state survives session changes. next-step.ts decides what
- * runs, perform-run.ts calls the function, and job-monitor.ts reports what does not run.
+ * The loop that each process (*member*) runs for a scheduled job. Its state survives session changes. next-step.ts
+ * decides what runs, perform-run.ts calls the function, and job-monitor.ts reports what does not run.
  *
- * The job's znode holds the last scheduled time that has run. A run begins by replacing it, with the version that was
- * read. So a member that is late, or whose clock differs, cannot run a time again. There is one run at a time: a
- * scheduled time that comes during a run, or between its attempts, counts as missed.
+ * The job's znode holds the last scheduled time that has run. A run begins by replacing that record in a
+ * compare-and-set. So a member that is late, or whose clock differs, cannot repeat the run for a scheduled time. There
+ * is one run at a time: a scheduled time that comes during a run, or between its attempts, counts as missed.
  */
 import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
 import type { Grace } from '../../support/calls/grace.ts'
@@ -181,6 +181,7 @@ export class JobLoop {
     const { name, path, plan, rules, runner, grace } = this.#job
     const { session, znode, fn, supervisor, signal } = context
     const { monitor } = this
+    // Wait until the session's lease is valid. `certain` aborts when the lease lapses.
     const certain = await certainty(session, signal)
     // After a long wait for a quorum, decide again: the run may now be too late.
     if (runner.clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
@@ -217,7 +218,7 @@ export class JobLoop {
     await runner.clock.sleep(maxSleepMs, signal)
   }
 
-  /** Records times that are too late, unless another member is faster. */
+  /** Records scheduled times as skipped because it is too late to run them, unless another member is faster. */
   async #skip(
     { session, signal }: LoopContext,
     { record, child }: JobReading,

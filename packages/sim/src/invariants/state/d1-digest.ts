@@ -1,4 +1,4 @@
-/** D1: peers that have applied the same pages (batches of txns) have the same digest. */
+/** D1: peers that have applied the same pages (batches of txns) have the same digest (hash of their state). */
 import { formatZxid, type RecoveredState } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
@@ -20,6 +20,7 @@ export class EqualDigests implements Invariant {
   }
 
   #check(peer: ObservedPeer, at: Step['after']['lastApplied'], digest: string): void {
+    // The first digest reported for a zxid is recorded, and all later ones must match it.
     const known = this.#observed.committed.digestAt(at, digest)
     demand(
       known === digest,
