@@ -63,10 +63,10 @@ export {
   type ProbeResult,
   type Sighting,
 } from './step/announcement.ts'
-export { renewalCause } from './formation/bootstrap.ts'
+export { dataLostCause } from './formation/bootstrap.ts'
 export { defaultVoterCount } from './formation/policy.ts'
 export { defaultMaxSilentPeerMs } from './zab/silence-deadline.ts'
-export { epochsSkippedByRestart } from './formation/epochs.ts'
+export { epochsSkippedByRecovery } from './formation/epochs.ts'
 export { defaultCloseMs, defaultOvertimeMs } from './formation/timing.ts'
 export type { FormationView } from './formation/formation.ts'
 export {

@@ -11,7 +11,7 @@ import {
   CoordinationError,
   formatZxid,
   messageOf,
-  renewalCause,
+  dataLostCause,
   type MemberAddress,
   type Reopening,
   type Replica,
@@ -116,7 +116,7 @@ export class StoreReplacement {
     const { store, warn } = this.#parts
     warn(code, message)
     const { backend, driver, core } = this.#started
-    if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== renewalCause)
+    if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== dataLostCause)
       return
     backend.lastRestart = noteOf(
       'the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. All of that data is lost',

@@ -1,35 +1,38 @@
 /**
- * Classifies the discovered addresses that do not answer during the hold: the waiting period in which all replicas must
- * agree before an automatic recovery (F14). An empty replica is one without data.
+ * Decides how addresses that discovery lists, but that do not answer, affect the hold: the waiting period in which all
+ * replicas must agree before an automatic recovery (F14). A replica that does not answer may still have data, and be
+ * part of a working quorum. Recovering without that replica would create a second ensemble.
  *
- *   the address                  last seen in this hold    effect
- *   refuses connections          as an empty replica       none: its container is restarting
- *   is silent                    as an empty replica       delays the recovery
- *   refuses, or is not probed    never                     delays it; resets the hold if unlisted before it answers
- *   is silent                    never, or with data       resets the hold: a quorum may run there
+ * An address is "vacant" if its host reports that nothing listens on the port, and "silent" if there is no usable
+ * answer for any other reason. It is "known empty" if a replica without data has answered there during this hold.
  *
- * A replica that does not answer may still have data, and be part of a working quorum. Recovering without it would
- * create a second ensemble. A delay lets the hold's timer run on; a reset starts the timer again.
+ *   address                    known empty   effect
+ *   vacant                     yes           none: the replica's process is restarting
+ *   silent                     yes           delay
+ *   vacant, or not probed yet  no            delay; reset if discovery drops the address before any answer
+ *   silent                     no            reset: a quorum may be running there
+ *
+ * A delay blocks the recovery while the hold's timer runs on. A reset sets the timer back to zero.
  */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { ProbeSummary } from './bootstrap.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-import type { Gap } from './obstacle.ts'
+import type { DiscoveryProblem } from './obstacle.ts'
 
-export interface Absent {
-  /** The addresses of empty replicas that are restarting. */
+export interface AbsenceEffects {
+  /** The addresses of empty replicas whose process is restarting. */
   readonly restarting: readonly MemberAddress[]
-  /** The first reason to postpone the recovery, if any. */
-  readonly delay: Gap | undefined
-  /** The first reason to start the hold again, if any. */
-  readonly reset: Gap | undefined
+  /** The first reason to delay the recovery, if any. */
+  readonly delay: DiscoveryProblem | undefined
+  /** The first reason to reset the hold, if any. */
+  readonly reset: DiscoveryProblem | undefined
 }
 
 export class Absences {
   readonly #discovered: DiscoveredPeers
   /** The listed addresses at which an empty replica has agreed in this hold. */
-  #empty = new Set<string>()
-  /** The other listed addresses that did not answer in the last round. */
+  #knownEmpty = new Set<string>()
+  /** The addresses of the table's third row in the last round: their replicas may or may not have data. */
   #unknown: readonly MemberAddress[] = []
 
   constructor(discovered: DiscoveredPeers) {
@@ -38,7 +41,7 @@ export class Absences {
 
   /** Forgets everything, because an empty replica may receive data between two holds. */
   clear(): void {
-    this.#empty.clear()
+    this.#knownEmpty.clear()
     this.#unknown = []
   }
 
@@ -47,38 +50,43 @@ export class Absences {
     const isEmpty = (address: MemberAddress): boolean => {
       const result = this.#discovered.contactAt(address)?.last?.result
       const claims = result && 'announcement' in result ? result.announcement.healing : undefined
-      return this.#wasEmpty(address) || (claims?.isEmpty === true && claims.dataView === dataView)
+      return (
+        this.#isKnownEmpty(address) || (claims?.isEmpty === true && claims.dataView === dataView)
+      )
     }
-    this.#empty = new Set(this.#discovered.recent.filter(isEmpty).map(formatAddress))
+    this.#knownEmpty = new Set(this.#discovered.recent.filter(isEmpty).map(formatAddress))
   }
 
   /**
-   * Applies the table above. An empty peer forgets the other replicas whenever it restarts, so it treats every refusing
-   * address as restarting, and leaves the decision to the replicas with data.
+   * Applies the table above to the addresses without an answer. `isThisPeerEmpty` is an exception: an empty peer may
+   * have just restarted, and forgotten which replicas were empty. So it treats every vacant address as restarting, and
+   * leaves the decision to the replicas with data.
    */
-  classify(gaps: ProbeSummary['gaps'], isOwnEmpty: boolean): Absent {
+  classify(problems: ProbeSummary['problems'], isThisPeerEmpty: boolean): AbsenceEffects {
     const discovered = this.#discovered
-    const dropped = this.#unknown.find((address) => !discovered.isDiscovered(address))
+    const dropped = this.#unknown.find((address) => !discovered.isInLastLookup(address))
     const restarting: MemberAddress[] = []
     const unknown: MemberAddress[] = []
-    let delay: Gap | undefined
-    let reset: Gap | undefined = dropped && { type: 'no-answer', address: dropped }
-    for (const { address, gap } of gaps) {
-      // Vacant: the connection was refused, so no process listens at the address.
-      const isVacant = gap.type === 'probe-failed' && gap.isVacant
-      const wasEmpty = this.#wasEmpty(address)
-      if (isVacant && (wasEmpty || isOwnEmpty)) restarting.push(address)
-      else if (wasEmpty) delay ??= gap
+    let delay: DiscoveryProblem | undefined
+    let reset: DiscoveryProblem | undefined = dropped && {
+      type: 'awaiting-answer',
+      address: dropped,
+    }
+    for (const { address, problem } of problems) {
+      const isVacant = problem.type === 'probe-failed' && problem.isVacant
+      const isKnownEmpty = this.#isKnownEmpty(address)
+      if (isVacant && (isKnownEmpty || isThisPeerEmpty)) restarting.push(address)
+      else if (isKnownEmpty) delay ??= problem
       else if (isVacant || discovered.contactAt(address)?.last === null) {
         unknown.push(address)
-        delay ??= gap
-      } else reset ??= gap
+        delay ??= problem
+      } else reset ??= problem
     }
     this.#unknown = unknown
     return { restarting, delay, reset }
   }
 
-  #wasEmpty(address: MemberAddress): boolean {
-    return this.#empty.has(formatAddress(address))
+  #isKnownEmpty(address: MemberAddress): boolean {
+    return this.#knownEmpty.has(formatAddress(address))
   }
 }

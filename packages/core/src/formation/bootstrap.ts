@@ -10,15 +10,15 @@
 import type { Member, MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { Announcement } from '../step/announcement.ts'
-import type { Gap, SearchObstacle } from './obstacle.ts'
-import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
+import type { DiscoveryProblem, SearchObstacle } from './obstacle.ts'
+import { oddUpTo, memberAt, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import { freshProbeMs } from './timing.ts'
 
 /** The `cause` recorded in the first configuration of a bootstrapped ensemble. */
 export const bootstrapCause = 'bootstrap'
-/** The `cause` of a renewal: replicas without volumes bootstrap again, because none has the former data (F15). */
-export const renewalCause = 'bootstrap, because no replica has data any more'
+/** The `cause` if replicas without volumes bootstrap again, because all copies of the former data are lost (F15). */
+export const dataLostCause = 'bootstrap, because no replica has data any more'
 
 /** A peer that has answered at a discovered address. */
 export type Answer = Announcement & { readonly address: MemberAddress }
@@ -33,12 +33,15 @@ export interface ProbeSummary {
   /** The peers that answer, each once and ordered by directory. */
   readonly answers: Answer[]
   /** The addresses in the last lookup that gave no usable answer, and peers with data under another name. */
-  readonly gaps: readonly { readonly address: MemberAddress; readonly gap: Gap }[]
+  readonly problems: readonly {
+    readonly address: MemberAddress
+    readonly problem: DiscoveryProblem
+  }[]
 }
 
 /**
- * Sorts the recently listed addresses into answers and gaps. A failed or stale probe is a gap only if the last lookup
- * still lists the address. Peers without data that have another ensemble name are ignored.
+ * Sorts the recently listed addresses by whether they gave a usable answer. A failed or stale probe is a problem only
+ * if the last lookup still lists the address. Peers without data that have another ensemble name are ignored.
  */
 export function collectAnswers(
   own: Announcement,
@@ -46,25 +49,28 @@ export function collectAnswers(
   nowMs: number,
 ): ProbeSummary {
   const answers = new Map<string, Answer>()
-  const gaps: ProbeSummary['gaps'][number][] = []
+  const problems: ProbeSummary['problems'][number][] = []
   for (const address of discovered.recent) {
-    const mustAnswer = discovered.isDiscovered(address)
+    const mustAnswer = discovered.isInLastLookup(address)
     const last = discovered.contactAt(address)?.last ?? null
     if (last !== null && 'failure' in last.result) {
-      if (mustAnswer) gaps.push({ address, gap: { type: 'probe-failed', ...last.result } })
+      if (mustAnswer) problems.push({ address, problem: { type: 'probe-failed', ...last.result } })
     } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
-      if (mustAnswer) gaps.push({ address, gap: { type: 'no-answer', address } })
-    } else if (mustAnswer || discovered.isListed(last.result.announcement.directoryId)) {
+      if (mustAnswer) problems.push({ address, problem: { type: 'awaiting-answer', address } })
+    } else if (mustAnswer || discovered.isDirectoryListed(last.result.announcement.directoryId)) {
       const { announcement } = last.result
       const answer = { ...announcement, address: announcement.address ?? address }
       if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
       else if (answer.hasData) {
-        gaps.push({ address, gap: { type: 'other-name', address, name: answer.name ?? '' } })
+        problems.push({
+          address,
+          problem: { type: 'name-mismatch', address, name: answer.name ?? '' },
+        })
       }
     }
   }
   const sorted = [...answers.values()].sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))
-  return { answers: sorted, gaps }
+  return { answers: sorted, problems }
 }
 
 /** Returns the answers of all recently discovered peers, or the reason why the list is incomplete. */
@@ -72,11 +78,11 @@ export function survey(
   own: Announcement,
   discovered: DiscoveredPeers,
   nowMs: number,
-): Answer[] | Gap {
+): Answer[] | DiscoveryProblem {
   if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
-  if (discovered.answerCount === 0) return { type: 'no-lookup' }
-  const { answers, gaps } = collectAnswers(own, discovered, nowMs)
-  return gaps[0]?.gap ?? answers
+  if (discovered.lookupCount === 0) return { type: 'awaiting-lookup' }
+  const { answers, problems } = collectAnswers(own, discovered, nowMs)
+  return problems[0]?.problem ?? answers
 }
 
 /** Returns a view: a non-zero hash of the peers' directory ids. The ids are random, so a sum is enough. */
@@ -89,14 +95,14 @@ export function viewOf(answers: readonly Answer[]): number {
 /** Returns why this peer must not bootstrap with the surveyed peers yet, or `null` if they all agree. */
 export function disagreement(own: Announcement, answers: readonly Answer[]): SearchObstacle | null {
   if (answers.length < own.founderCount) {
-    return { type: 'too-few', found: answers.length, needed: own.founderCount }
+    return { type: 'too-few-to-bootstrap', found: answers.length, needed: own.founderCount }
   }
-  if (!answers.some(({ boot }) => boot === own.boot)) return { type: 'unlisted' }
+  if (!answers.some(({ boot }) => boot === own.boot)) return { type: 'self-not-listed' }
   const mismatched = answers.find(({ founderCount }) => founderCount !== own.founderCount)
-  if (mismatched !== undefined) return { type: 'other-settings', address: mismatched.address }
+  if (mismatched !== undefined) return { type: 'settings-mismatch', address: mismatched.address }
   const view = viewOf(answers)
   const dissenter = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
-  return dissenter === undefined ? null : { type: 'other-view', address: dissenter.address }
+  return dissenter === undefined ? null : { type: 'view-mismatch', address: dissenter.address }
 }
 
 /**
@@ -117,7 +123,7 @@ export function foundersAmong(answers: readonly Answer[], voterCount: number): r
     const next = takeFromEmptiestZone(left, founders)
     if (next === undefined) break
     const { address, directoryId, zone } = next
-    founders.push(placed({ id: founders.length + 1, role: 'voter', directoryId }, address, zone))
+    founders.push(memberAt({ id: founders.length + 1, role: 'voter', directoryId }, address, zone))
   }
   return founders
 }
@@ -131,7 +137,8 @@ export function bestEnsembles(
   discovered: DiscoveredPeers,
 ): readonly EnsembleId[] {
   const known = [own, ...discovered.introduced]
-  // Without volumes, an ensemble only counts as superseded while a member of its successor has data (F17).
+  // Only a peer without volumes announces `healing`. Such a peer counts an ensemble as superseded only while a member
+  // of the ensemble that was recovered from it has data (F17).
   const trusted = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
   const superseded = new Set(
     trusted.flatMap(({ configuration }) => configuration?.supersedes ?? []),
@@ -139,7 +146,7 @@ export function bestEnsembles(
   const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
   // Another service's stale discovery may list this peer, so prefer the ensembles that our own discovery lists.
   const listed = all.filter(
-    ({ directoryId, hasData }) => hasData && discovered.isListed(directoryId),
+    ({ directoryId, hasData }) => hasData && discovered.isDirectoryListed(directoryId),
   )
   const candidates = all.filter(
     (one) => listed.length === 0 || listed.some(({ ensembleId }) => ensembleId === one.ensembleId),
@@ -150,8 +157,9 @@ export function bestEnsembles(
   if (withLeader.length > 0) return withLeader
   const withData = idsOf(candidates.filter(({ hasData }) => hasData))
   if (withData.length > 0) return withData
-  // A peer that has seen data joins only a bootstrap that it has already entered, or a renewal.
+  // Only bootstraps in progress are left. A peer that has ever seen data joins one only if it has already stored that
+  // bootstrap's configuration, or if replicas without volumes have agreed that the data is lost.
   const mayJoin = (one: Announcement): boolean =>
-    one === own || (own.healing !== undefined && one.configuration?.cause === renewalCause)
+    one === own || (own.healing !== undefined && one.configuration?.cause === dataLostCause)
   return idsOf(own.hasSeenData ? candidates.filter(mayJoin) : candidates).slice(0, 1)
 }

@@ -22,7 +22,7 @@ import {
 } from '../step/announcement.ts'
 import { listingMs, rememberMs, sightingMs, slowLookupMs } from './timing.ts'
 
-/** An announcement, with the address at which its sender is reached. */
+/** A received announcement, with the address at which its sender is reached. `atMs` is the time of receipt. */
 export interface Heard extends Announcement {
   readonly atMs: number
   /** When the sender was first heard with its current boot id. */
@@ -49,13 +49,13 @@ export class DiscoveredPeers {
   /** The result of the last successful lookup. */
   listed: readonly MemberAddress[] = []
   /** When the lookup that returned `listed` ended. */
-  discoveredMs = -Infinity
+  listedAtMs = -Infinity
   /** The start time of the lookup that returned `listed`. */
   listedAsOfMs = -Infinity
   /** When the last lookup ended, successfully or not. */
   lookupEndedMs = -Infinity
   /** The number of successful lookups. */
-  answerCount = 0
+  lookupCount = 0
   /** True if all lookups have returned the same addresses. */
   isUnchanged = true
   /** Why the last lookup has failed, or `null`. */
@@ -77,14 +77,14 @@ export class DiscoveredPeers {
     this.#own = own
   }
 
-  /** The last announcement of each other peer. */
+  /** The last announcement of every peer that has made contact, even a peer of another service. */
   get heard(): readonly Heard[] {
     return [...this.#heard.values()]
   }
 
-  /** The last announcements of the peers that our discovery lists, or whose discovery lists this peer. */
+  /** The trusted part of `heard`: the peers that our discovery lists, or whose discovery lists this peer. */
   get introduced(): readonly Heard[] {
-    return this.heard.filter((one) => this.isListed(one.directoryId) || this.#listsUs(one))
+    return this.heard.filter((one) => this.isDirectoryListed(one.directoryId) || this.#listsUs(one))
   }
 
   /** The directories that this peer's discovery has listed, for its announcement. */
@@ -110,7 +110,7 @@ export class DiscoveredPeers {
   }
 
   /** Describes a failed or slow lookup; otherwise `null`. */
-  get trouble(): string | null {
+  get lookupProblem(): string | null {
     const isSlow = this.#isLookingUp && this.#nowMs - this.#lookupStartedMs > slowLookupMs
     return this.failure ?? (isSlow ? `no answer within ${String(slowLookupMs)} ms` : null)
   }
@@ -124,17 +124,17 @@ export class DiscoveredPeers {
   }
 
   /** Returns true if the last answer of discovery has this address. */
-  isDiscovered(address: MemberAddress): boolean {
-    return this.answerCount > 0 && this.contactAt(address)?.listedMs === this.discoveredMs
+  isInLastLookup(address: MemberAddress): boolean {
+    return this.lookupCount > 0 && this.contactAt(address)?.listedMs === this.listedAtMs
   }
 
   /** Returns true if the address is among the `recent` ones. */
-  isRecent(address: MemberAddress): boolean {
+  isRecentlyListed(address: MemberAddress): boolean {
     return this.recent.some((one) => sameAddress(one, address))
   }
 
   /** Returns true if discovery has recently listed this directory, including second-hand sightings. */
-  isListed(directoryId: DirectoryId): boolean {
+  isDirectoryListed(directoryId: DirectoryId): boolean {
     return this.#sightings.has(directoryId) || this.#indirectSightings.has(directoryId)
   }
 
@@ -160,13 +160,13 @@ export class DiscoveredPeers {
   onDiscovered(addresses: readonly MemberAddress[], nowMs: number): void {
     this.#isLookingUp = false
     const isSame =
-      addresses.length === this.listed.length && addresses.every((one) => this.isDiscovered(one))
-    this.isUnchanged &&= isSame || this.answerCount === 0
+      addresses.length === this.listed.length && addresses.every((one) => this.isInLastLookup(one))
+    this.isUnchanged &&= isSame || this.lookupCount === 0
     this.listed = addresses
-    this.discoveredMs = nowMs
+    this.listedAtMs = nowMs
     this.listedAsOfMs = this.#lookupStartedMs
     this.lookupEndedMs = nowMs
-    this.answerCount += 1
+    this.lookupCount += 1
     this.failure = null
     for (const address of addresses) {
       const contact = this.#contactFor(address)
@@ -227,7 +227,7 @@ export class DiscoveredPeers {
 
   /** Returns true for a recent listing. Age counts from the last successful lookup, so an outage expires nothing. */
   #isRecentListing(listedMs: number): boolean {
-    return this.discoveredMs - listedMs <= listingMs
+    return this.listedAtMs - listedMs <= listingMs
   }
 
   #listsUs({ listsUsMs }: Heard): boolean {

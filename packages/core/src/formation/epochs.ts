@@ -10,8 +10,11 @@
  */
 import { maxEpoch } from '../zxid.ts'
 
-/** A partitioned majority of the old ensemble would need this many elections to reach the new one's fencing tokens. */
-export const epochsSkippedByRestart = 20
+/**
+ * How many epochs a recovery skips. If a majority of the old ensemble still runs behind a partition, it needs this many
+ * elections to reach the new ensemble's fencing tokens.
+ */
+export const epochsSkippedByRecovery = 20
 
 /** 2026-01-01 UTC. One epoch for every ten minutes since then lasts for 40 years. */
 const originMs = 1_767_225_600_000
@@ -31,7 +34,7 @@ export function clockEpochOf(wallMs: number): number {
 export function bootstrapEpoch(clockEpochs: readonly number[], heardEpoch: number): number {
   const sorted = clockEpochs.filter((one) => one > 0).sort((a, b) => a - b)
   const median = sorted[(sorted.length - 1) >> 1] ?? 0
-  return Math.max(median, heardEpoch === 0 ? 0 : heardEpoch + epochsSkippedByRestart)
+  return Math.max(median, heardEpoch === 0 ? 0 : heardEpoch + epochsSkippedByRecovery)
 }
 
 /** Returns an id for a recovered ensemble. Later recoveries get higher ids, and so take precedence (`lineage.ts`). */

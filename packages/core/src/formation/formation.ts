@@ -1,7 +1,7 @@
 /**
- * Formation: how a peer with discovery finds or bootstraps its ensemble, gets its server id, and leaves. It only chooses
- * configurations; Zab commits them like any other. Peers learn about each other from probes: short connections in which
- * both sides send an announcement of their state.
+ * Formation: how a peer with discovery finds or bootstraps its ensemble, gets its server id, and leaves. It only
+ * chooses configurations; Zab commits them like any other. Peers learn about each other from probes: short connections
+ * in which both sides send an announcement of their state.
  *
  *   searching ──► joining ──► serving      the peer gets data; then it becomes ready
  *   any of these ──► leaving ──► left      `close()` is called; then the departure is complete
@@ -14,7 +14,7 @@
  *   readiness.ts         why a peer that has chosen its ensemble is not ready
  *   reconciler.ts        the leader proposes what policy.ts plans
  *   departure.ts         when a closing member may stop
- *   healing.ts           automatic recovery, for replicas without volumes
+ *   auto-recovery.ts     automatic recovery, for replicas without volumes
  *   timing.ts            all intervals and timeouts
  *
  * Terms: a configuration is "bound" if it ties each server id to a data directory; a static member list is not. Server
@@ -43,9 +43,9 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import { bootstrapCause, hasOtherName, renewalCause } from './bootstrap.ts'
+import { bootstrapCause, hasOtherName, dataLostCause } from './bootstrap.ts'
 import { Departure, departureResultOf } from './departure.ts'
-import { Healing } from './healing.ts'
+import { AutoRecovery } from './auto-recovery.ts'
 import { Neighbours } from './neighbours.ts'
 import {
   bootstrapWarning,
@@ -86,7 +86,7 @@ export interface FormationView {
     readonly address: string | undefined
     readonly hasLeader: boolean
   }[]
-  /** True once a closing voter has stayed beyond the time of `close()`, to wait for a successor. */
+  /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
   readonly isInOvertime: boolean
   /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
   readonly bootstrappedAtMs: number
@@ -108,14 +108,14 @@ export class Formation {
   readonly #state: ZabState
   readonly #discovered: DiscoveredPeers
   readonly #neighbours: Neighbours
-  readonly #healing: Healing | null
+  readonly #autoRecovery: AutoRecovery | null
   /** A random id of this run of the peer, by which it recognizes its own announcement. */
   readonly #boot: number
   readonly #address: OwnAddress
   /** The flags written to the data directory. A value is `true` once the write is durable. */
   readonly #marks = new Map<DirectoryMark, boolean>()
   #phase: Phase
-  #obstacle: Obstacle | null = { type: 'no-lookup' }
+  #obstacle: Obstacle | null = { type: 'awaiting-lookup' }
   #changes: FormationView['changes'] = []
   #wallMs = 0
   #nextDecisionMs = 0
@@ -154,8 +154,10 @@ export class Formation {
     this.#phase = this.#hasData
       ? { type: 'joining' }
       : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
-    this.#healing =
-      options.volumes === false ? new Healing({ ...parts, options, discovered, voterCount }) : null
+    this.#autoRecovery =
+      options.volumes === false
+        ? new AutoRecovery({ ...parts, options, discovered, voterCount })
+        : null
     this.#lastConfiguration = state.configurations.committed
     this.#addressToCheck = this.#member?.address
   }
@@ -165,7 +167,7 @@ export class Formation {
     const { directoryId, zone, name, founderCount } = this.#options
     const phase = this.#phase
     const { ready, leader } = this.#parts.zab.status
-    const isApplying = this.#member === undefined || this.#chosen !== ensembleId
+    const needsAdmission = this.#member === undefined || this.#chosen !== ensembleId
     return {
       directoryId,
       boot: this.#boot,
@@ -180,7 +182,7 @@ export class Formation {
       last: history.end.last,
       leader: ready ? leader : 0,
       isStable: this.#reconciler?.isStable ?? false,
-      joins: isApplying && id === 0 ? this.#chosen : 0,
+      joins: needsAdmission && id === 0 ? this.#chosen : 0,
       isLeaving: phase.type === 'leaving' || phase.type === 'left',
       mayBind: this.#marks.get('mayBind') === true,
       hasSeenData: this.#marks.has('hasSeenData'),
@@ -190,7 +192,7 @@ export class Formation {
       sightings: this.#discovered.sightings,
       reached: this.#reconciler?.reached ?? [],
       isNearDeadline: phase.type === 'leaving' && phase.departure.isNearDeadline(nowMs),
-      healing: this.#healing?.claims(this.#hasData),
+      healing: this.#autoRecovery?.announcedState(this.#hasData),
     }
   }
 
@@ -204,10 +206,10 @@ export class Formation {
         address: address && formatAddress(address),
         hasLeader: leader !== 0,
       }))
-    const pending = this.#obstacle?.type === 'restarting' ? this.#obstacle : null
+    const pending = this.#obstacle?.type === 'recovery-pending' ? this.#obstacle : null
     return {
       directoryId: this.#options.directoryId,
-      discoveryFailure: this.#discovered.trouble,
+      discoveryFailure: this.#discovered.lookupProblem,
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
       isInOvertime: this.#isInOvertime,
@@ -269,7 +271,7 @@ export class Formation {
     this.#nextDecisionMs = nowMs + decideMs
     this.#discovered.update(nowMs, this.#phase.type === 'searching')
     this.#recordEvidence()
-    this.#heal()
+    this.#stepRecovery()
     const phase = this.#phase
     if (phase.type === 'left' || phase.type === 'stopped') return
     if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
@@ -279,13 +281,13 @@ export class Formation {
     // A leaving member keeps its server id: its clients' sessions must be able to move to other peers.
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
-    const leading = this.#findLeader()
-    this.#lead()
-    this.#obstacle ??= this.#synced.is ? this.#join(leading) : this.#leaderObstacle()
-    if (this.#healing !== null) this.#obstacle = this.#healing.amend(this.#obstacle)
+    const leaderMember = this.#findLeader()
+    this.#stepReconciler()
+    this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
+    if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
     if (phase.type === 'leaving') this.#depart(phase.departure)
     this.#neighbours.connect()
-    this.#probe(leading)
+    this.#probe(leaderMember)
   }
 
   get #hasJoined(): boolean {
@@ -321,7 +323,7 @@ export class Formation {
 
   #onProbed(address: MemberAddress, result: ProbeResult): void {
     this.#discovered.onProbed(address, result)
-    this.#address.onProbed(address, result, this.#discovered.isRecent(address))
+    this.#address.onProbed(address, result, this.#discovered.isRecentlyListed(address))
     if (sameAddress(address, this.#addressToCheck)) this.#addressToCheck = undefined
     if ('announcement' in result) this.#hear(result.announcement, address)
   }
@@ -347,7 +349,7 @@ export class Formation {
     for (const { hasData, configuration, address } of this.#discovered.introduced) {
       if (!this.#hasData) {
         if (hasData) this.#mark('hasSeenData')
-      } else if (this.#healing === null && configuration?.supersedes?.includes(ensembleId)) {
+      } else if (this.#autoRecovery === null && configuration?.supersedes?.includes(ensembleId)) {
         this.#mark('isSuperseded')
         return this.#fail('CONFIG_MISMATCH', supersededDetail(ensembleId, address))
       }
@@ -355,12 +357,12 @@ export class Formation {
   }
 
   /** Runs automatic recovery, which may bootstrap a new ensemble, or stop the peer so that its store is reopened. */
-  #heal(): void {
+  #stepRecovery(): void {
     const { type } = this.#phase
-    if (this.#healing === null || type === 'left' || type === 'stopped') return
-    const action = this.#healing.step(this.announcement, this.#wallMs)
+    if (this.#autoRecovery === null || type === 'left' || type === 'stopped') return
+    const action = this.#autoRecovery.step(this.announcement, this.#wallMs)
     if (action === null) return
-    if (action.type === 'found') return this.#enter(action.configuration)
+    if (action.type === 'bootstrap') return this.#switchEnsemble(action.configuration)
     this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
     this.#state.outbox.add({ type: 'reopen', reopening: action })
   }
@@ -384,7 +386,7 @@ export class Formation {
     this.#chosen = ensembleId
     if (this.#hasData) {
       this.#phase = { type: 'joining' }
-      const isFounder = [bootstrapCause, renewalCause].includes(
+      const isFounder = [bootstrapCause, dataLostCause].includes(
         this.#lastConfiguration?.cause ?? '',
       )
       if (isFounder) {
@@ -395,7 +397,7 @@ export class Formation {
     }
     if (this.#parts.zab.role !== 'looking') return null
     const choice = search.choose(this.announcement, nowMs)
-    if (choice.type === 'found') this.#enter(choice.configuration)
+    if (choice.type === 'bootstrap') this.#switchEnsemble(choice.configuration)
     else this.#chosen = choice.type === 'join' ? choice.ensembleId : 0
     // Restart the timer, so that the newly chosen ensemble gets the full time to elect a leader.
     if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
@@ -409,7 +411,7 @@ export class Formation {
     if (newest !== null && this.#parts.zab.role === 'looking') {
       const isOwn = newest.ensembleId === ensembleId
       if (isOwn && configurations.committed !== null) this.#parts.zab.learnOf(newest)
-      else if (isOwn || memberWith(newest, this.#options.directoryId)) this.#enter(newest)
+      else if (isOwn || memberWith(newest, this.#options.directoryId)) this.#switchEnsemble(newest)
     }
     const { committed } = configurations
     if (committed === this.#lastConfiguration) return
@@ -421,7 +423,7 @@ export class Formation {
   }
 
   /** Durably switches to this ensemble. That is safe, because a peer without data has acknowledged nothing. */
-  #enter(configuration: Configuration): void {
+  #switchEnsemble(configuration: Configuration): void {
     this.#chosen = configuration.ensembleId
     this.#parts.zab.renumber(0)
     this.#state.append({ type: 'configuration', configuration })
@@ -435,7 +437,7 @@ export class Formation {
   #takeServerId(): void {
     const { ensembleId, configurations } = this.#state
     const { committed } = configurations
-    if (this.#healing?.mayVote === false) return
+    if (this.#autoRecovery?.mayVote === false) return
     const hasStaticList = committed !== null && !isBound(committed)
     const isWithheld = this.#addressToCheck !== undefined || this.#chosen !== ensembleId
     const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
@@ -454,7 +456,7 @@ export class Formation {
   }
 
   /** Runs the membership reconciler while this peer is an established leader. */
-  #lead(): void {
+  #stepReconciler(): void {
     const learners = this.#parts.zab.servedLearners
     if (learners === null) {
       this.#reconciler = null
@@ -472,19 +474,19 @@ export class Formation {
   }
 
   /** Moves a synced peer from `joining` to `serving`. Returns the obstacle if it is not ready yet. */
-  #join(leading: Member | undefined): Obstacle | null {
-    const { id, members, isBound: areBound } = this.#state
+  #join(leaderMember: Member | undefined): Obstacle | null {
+    const { id, members, isBound: areIdsBound } = this.#state
     // Every member answers probes, and so uses discovery: the leader may now bind server ids to directories.
-    if (!areBound) {
+    if (!areIdsBound) {
       const ids = new Set([id, ...this.#otherMembers.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }
     if (this.#phase.type !== 'joining') return null
     const leader = {
       id: this.#parts.zab.status.leader,
-      heard: this.#discovered.heardOf(leading?.directoryId),
+      heard: this.#discovered.heardOf(leaderMember?.directoryId),
     }
-    const obstacle = areBound
+    const obstacle = areIdsBound
       ? joiningObstacle(this.announcement, leader, this.#synced.sinceMs)
       : null
     if (obstacle === null) this.#phase = { type: 'serving' }
@@ -507,7 +509,7 @@ export class Formation {
   }
 
   #isLastCopy({ sinceMs }: Departure): boolean {
-    return this.#healing?.isLastCopy(this.announcement, sinceMs) === true
+    return this.#autoRecovery?.isLastCopy(this.announcement, sinceMs) === true
   }
 
   #noteOvertime(departure: Departure): void {
@@ -545,19 +547,19 @@ export class Formation {
     this.#parts.zab.close()
   }
 
-  #probe(leading: Member | undefined): void {
-    const { isBound: areBound, members, ensembleId } = this.#state
+  #probe(leaderMember: Member | undefined): void {
+    const { isBound: areIdsBound, members, ensembleId } = this.#state
     const neighbours = this.#neighbours
     const { watched } = this.#address
-    const isUnlisted = watched !== undefined && !this.#discovered.isDiscovered(watched)
-    const asked = neighbours.addressesOf(this.#urgentTargets(leading))
+    const isUnlisted = watched !== undefined && !this.#discovered.isInLastLookup(watched)
+    const asked = neighbours.addressesOf(this.#urgentTargets(leaderMember))
     neighbours.probe({
       urgent: this.#addressToCheck === undefined ? asked : [this.#addressToCheck, ...asked],
       unverified: neighbours.addressesOf(this.#reconciler?.unverified ?? []),
-      watched: this.#healing?.watched ?? [],
+      watched: this.#autoRecovery?.watched ?? [],
       own: isUnlisted ? watched : undefined,
       // Some platforms unlist a terminating replica. It must keep probing, so that new replicas do not bootstrap.
-      isSearching: leading === undefined || !areBound || this.#phase.type === 'leaving',
+      isSearching: leaderMember === undefined || !areIdsBound || this.#phase.type === 'leaving',
       probesLinked: this.#reconciler !== null,
       members: this.#chosen === ensembleId ? members : (this.#newest?.members ?? []),
     })
@@ -569,7 +571,7 @@ export class Formation {
    * - without a server id, the leader, which must admit the peer;
    * - while it joins or leaves, or its entry in the configuration is out of date, the leader.
    */
-  #urgentTargets(leading: Member | undefined): readonly Member[] {
+  #urgentTargets(leaderMember: Member | undefined): readonly Member[] {
     const members = this.#newest?.members ?? []
     const { id } = this.#state
     const others = members.filter(({ directoryId }) => directoryId !== this.#options.directoryId)
@@ -581,11 +583,11 @@ export class Formation {
       return isBound(this.#newest) ? others.filter((one) => leaders.includes(one.id)) : []
     }
     const member = this.#member
-    if (member === undefined || leading === undefined || leading.id === id) return []
+    if (member === undefined || leaderMember === undefined || leaderMember.id === id) return []
     const isEntryCurrent =
       sameAddress(member.address, this.#address.value ?? member.address) &&
       member.zone === this.#options.zone &&
       member.hasLeft === undefined
-    return phase.type === 'serving' && isEntryCurrent ? [] : [leading]
+    return phase.type === 'serving' && isEntryCurrent ? [] : [leaderMember]
   }
 }

@@ -20,9 +20,10 @@ export function compareLineages(a: Descent, b: Descent): number | null {
   const [ofA, ofB] = [lineageOf(a), lineageOf(b)]
   const common = ofA.findLast((id) => ofB.includes(id))
   if (common === undefined) return null
-  const heirIn = (lineage: readonly EnsembleId[]): number =>
+  // The ensemble that was recovered from the last common ancestor, or 0 if the lineage ends there.
+  const childIn = (lineage: readonly EnsembleId[]): number =>
     lineage[lineage.indexOf(common) + 1] ?? 0
-  return heirIn(ofA) - heirIn(ofB)
+  return childIn(ofA) - childIn(ofB)
 }
 
 /** Returns true if both have data, and the ensemble of `a` beats that of `b`. */

@@ -138,7 +138,7 @@ export class Neighbours {
     for (const address of [...discovered.listed, ...stored]) {
       const { result, askedMs = -Infinity } = discovered.contactAt(address)?.last ?? {}
       if (result !== undefined && 'failure' in result) {
-        const mayRun = result.isRefused || discovered.isDiscovered(address)
+        const mayRun = result.isRefused || discovered.isInLastLookup(address)
         if (mayRun && !result.isVacant) return result.failure
       } else if (this.#state.nowMs - askedMs >= leaderlessMs) unanswered ??= address
     }

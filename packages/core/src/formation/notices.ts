@@ -15,6 +15,7 @@ export function bootstrapWarning(ensembleId: EnsembleId, volumes: boolean | unde
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 
+/** Warns that a voter shuts down while it still has its vote. A "successor" is a replica that could take the vote. */
 export function noHandoverWarning(result: Exclude<DepartureResult, 'released'>): Warning {
   const why =
     result === 'last'
@@ -31,10 +32,12 @@ export const overtimeWarning: Warning = {
     'close() waits for a new replica to take over the data, because all voters are leaving: let the rollout wait for readiness, or limit the wait with timeoutMs',
 }
 
+/** The error text for two running peers with the same directory id. */
 export function copyDetail(address: MemberAddress | undefined): string {
   return `${nameOf(address)} runs on a copy of this peer's directory: start this replica on an empty one, and put no directory into an image`
 }
 
+/** The error text for a peer that learns from the peer at `address` that its ensemble was recovered without it. */
 export function supersededDetail(
   ensembleId: EnsembleId,
   address: MemberAddress | undefined,

@@ -9,36 +9,36 @@ import { sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { ProbeResult } from '../step/announcement.ts'
 
 export class OwnAddress {
-  readonly #given: MemberAddress | undefined
+  readonly #configured: MemberAddress | undefined
   readonly #boot: number
   /**
-   * `found`: a probe of this listed address reached this peer. `guessed`: the address is unlisted, or inferred from a
-   * connection. `failing`: a probe of the address no longer reached this peer.
+   * `confirmed`: discovery lists the address, and a probe of it reached this peer. `guessed`: the address is unlisted,
+   * or inferred from a connection. `failing`: a probe of the address no longer reached this peer.
    */
   #known:
-    | { readonly address: MemberAddress; readonly is: 'found' | 'guessed' | 'failing' }
+    | { readonly address: MemberAddress; readonly is: 'confirmed' | 'guessed' | 'failing' }
     | undefined
 
-  constructor(given: MemberAddress | undefined, boot: number) {
-    this.#given = given
+  constructor(configured: MemberAddress | undefined, boot: number) {
+    this.#configured = configured
     this.#boot = boot
   }
 
   get value(): MemberAddress | undefined {
-    return this.#given ?? this.#known?.address
+    return this.#configured ?? this.#known?.address
   }
 
   /** The learned address, which must be probed periodically to notice when it stops reaching this peer. */
   get watched(): MemberAddress | undefined {
-    return this.#given === undefined ? this.#known?.address : undefined
+    return this.#configured === undefined ? this.#known?.address : undefined
   }
 
   /** Updates the address from a probe. A working address is kept, so that a peer with two addresses does not flap. */
   onProbed(address: MemberAddress, result: ProbeResult, isListed: boolean): void {
     const known = this.#known
     if ('announcement' in result && result.announcement.boot === this.#boot) {
-      const isBetter = known?.is === 'guessed' ? isListed : known?.is !== 'found'
-      if (isBetter) this.#known = { address, is: isListed ? 'found' : 'guessed' }
+      const isBetter = known?.is === 'guessed' ? isListed : known?.is !== 'confirmed'
+      if (isBetter) this.#known = { address, is: isListed ? 'confirmed' : 'guessed' }
       return
     }
     if (sameAddress(address, known?.address)) this.#known = { address, is: 'failing' }

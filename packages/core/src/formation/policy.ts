@@ -22,7 +22,7 @@ import { awaitedMs, deadMs, fullStopMs, stabilizationMs } from './timing.ts'
 export const defaultVoterCount = 3
 
 /** The relevant fields of a replica's latest announcement. */
-export interface Claims {
+export interface AnnouncedState {
   readonly directoryId: DirectoryId
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
@@ -39,7 +39,7 @@ export interface Condition {
   readonly isCaughtUp: boolean
   /** The result of probing the member's address. For a silent member, only probes since it fell silent count. */
   readonly reach: Reach
-  readonly claims: Claims | undefined
+  readonly claims: AnnouncedState | undefined
   /** Set if the member is leaving: how long this leader has known that, and whether the member's deadline is near. */
   readonly leaving: { readonly forMs: number; readonly isNearDeadline: boolean } | null
 }
@@ -49,7 +49,7 @@ export interface Situation {
   readonly leader: PeerId
   readonly conditionOf: (member: Member) => Condition
   /** Peers that ask to join. */
-  readonly applicants: readonly Claims[]
+  readonly applicants: readonly AnnouncedState[]
   /** Returns true if sessions of a former member with this server id are left. */
   readonly hasSessions: (id: PeerId) => boolean
   /** How many voters there should be. */
@@ -119,7 +119,7 @@ function mostCrowded(voters: readonly Member[], leader: PeerId): Member | undefi
 }
 
 function asObserver(voter: Member): Member {
-  return placed({ ...voter, role: 'observer' }, voter.address, voter.zone)
+  return memberAt({ ...voter, role: 'observer' }, voter.address, voter.zone)
 }
 
 /** A draft of the next configuration. Each method edits the members, and records a cause for each change. */
@@ -153,10 +153,11 @@ class Plan {
   updateMembers(): void {
     for (const listed of [...this.#members.values()]) {
       const { silentMs, isCaughtUp, reach, claims } = this.#situation.conditionOf(listed)
-      const member = claims === undefined || silentMs > 0 ? listed : this.#updated(listed, claims)
+      const member =
+        claims === undefined || silentMs > 0 ? listed : this.#withAnnouncedChanges(listed, claims)
       this.#members.set(member.id, member)
       if (member.role === 'voter') continue
-      const absence = this.#absenceOf(member)
+      const absence = this.#whyGone(member)
       if (absence !== null) this.#remove(member, `observer ${String(member.id)} ${absence}`)
       else if (isCaughtUp && reach === 'answered') this.#spares.push(member)
       else this.#awaitsObserver ||= this.#isAwaited(member)
@@ -167,7 +168,7 @@ class Plan {
     for (const { directoryId, address, zone, isLeaving } of this.#situation.applicants) {
       const id = this.#freeServerId()
       if (id === null || address === undefined || isLeaving) continue
-      const member = placed({ id, role: 'observer', directoryId }, address, zone)
+      const member = memberAt({ id, role: 'observer', directoryId }, address, zone)
       this.#set(member, `peer ${String(id)} joins`)
       this.#awaitsObserver = true
     }
@@ -179,7 +180,7 @@ class Plan {
     const silenceOf = (voter: Member): number => conditionOf(voter).silentMs
     for (const voter of this.#voters.sort((a, b) => silenceOf(b) - silenceOf(a))) {
       if (this.#spares.length === 0) return
-      const absence = this.#absenceOf(voter)
+      const absence = this.#whyGone(voter)
       const name = `voter ${String(voter.id)}`
       if (absence !== null) {
         this.#members.delete(voter.id)
@@ -202,9 +203,9 @@ class Plan {
     const departures = present.flatMap((voter) => conditionOf(voter).leaving ?? [])
     const isNearDeadline = departures.some((one) => one.isNearDeadline)
     if (departures.length === 0 || (this.#awaitsObserver && !isNearDeadline)) return
-    const others = present.filter((voter) => conditionOf(voter).leaving === null)
-    const staying = others.filter((voter) => conditionOf(voter).syncedMs !== null)
-    const whoStays = this.#whoStays(staying, others)
+    const notLeaving = present.filter((voter) => conditionOf(voter).leaving === null)
+    const staying = notLeaving.filter((voter) => conditionOf(voter).syncedMs !== null)
+    const whoStays = this.#whoStays(staying, notLeaving)
     if (whoStays === 'a-minority') {
       // Wait briefly before shrinking: the other voters may be about to leave too, if the whole service shuts down.
       const isStaggered = departures.every(({ forMs }) => forMs >= fullStopMs)
@@ -214,7 +215,7 @@ class Plan {
     // If no voter stays, the leaving ones wait until their deadline: being marked as left would not free their votes.
     if (whoStays === 'a-successor' && (!isNearDeadline || staying.length === 0)) return
     if (whoStays === 'perhaps-a-successor' && !isNearDeadline) return
-    for (const voter of present.filter((one) => !others.includes(one))) {
+    for (const voter of present.filter((one) => !notLeaving.includes(one))) {
       const cause = `voter ${String(voter.id)} has left without a successor`
       this.#set({ ...voter, hasLeft: true }, cause)
     }
@@ -228,42 +229,44 @@ class Plan {
     const voters = this.#voters
     if (this.#causes.length > 0 || voters.length <= voterCount) return
     const behind = voters.find((voter) => !conditionOf(voter).isCaughtUp)
-    const worst = behind ?? mostCrowded(voters, leader)
-    if (worst === undefined) return
-    const cause = `voter ${String(worst.id)} becomes an observer, to make ${String(voterCount)} voters`
-    this.#set(asObserver(worst), cause)
+    const demoted = behind ?? mostCrowded(voters, leader)
+    if (demoted === undefined) return
+    const cause = `voter ${String(demoted.id)} becomes an observer, to make ${String(voterCount)} voters`
+    this.#set(asObserver(demoted), cause)
   }
 
   /** Moves one vote out of a crowded zone, if nothing else changes. Returns true if it does. */
   spreadVoters(): boolean {
     const { leader, conditionOf, sinceSpreadMs } = this.#situation
     const voters = this.#voters
-    const worst = mostCrowded(voters, leader)
-    if (this.#causes.length > 0 || worst === undefined || sinceSpreadMs < stabilizationMs)
+    const demoted = mostCrowded(voters, leader)
+    if (this.#causes.length > 0 || demoted === undefined || sinceSpreadMs < stabilizationMs)
       return false
-    const proven = this.#spares.filter(
+    const stableSpares = this.#spares.filter(
       (spare) =>
         (conditionOf(spare).syncedMs ?? 0) >= stabilizationMs &&
-        countIn(spare.zone, voters) + 1 < countIn(worst.zone, voters),
+        countIn(spare.zone, voters) + 1 < countIn(demoted.zone, voters),
     )
-    if (proven.length === 0) return false
-    this.#members.set(worst.id, asObserver(worst))
+    if (stableSpares.length === 0) return false
+    this.#members.set(demoted.id, asObserver(demoted))
     this.#promote(
-      `instead of voter ${String(worst.id)}, to spread the voters over the zones`,
-      proven,
+      `instead of voter ${String(demoted.id)}, to spread the voters over the zones`,
+      stableSpares,
     )
     return true
   }
 
-  /** `others` are the voters that do not leave, and `staying` the synced ones among them. */
-  #whoStays(staying: readonly Member[], others: readonly Member[]): WhoStays {
+  /** `notLeaving` are the voters that do not leave, and `staying` the synced ones among them. */
+  #whoStays(staying: readonly Member[], notLeaving: readonly Member[]): WhoStays {
     const { shrink, successor } = this.#situation
     // How many staying voters may still fail. Negative if they are no quorum.
     const margin = staying.length - Math.floor(this.#voters.length / 2) - 1
     const mayShrink = shrink && staying.length > 0
     if (mayShrink && margin < (oddUpTo(staying.length) - 1) / 2) return 'a-minority'
     if (margin >= 0) return 'a-quorum'
-    const isReturning = others.some((voter) => !staying.includes(voter) && this.#isAwaited(voter))
+    const isReturning = notLeaving.some(
+      (voter) => !staying.includes(voter) && this.#isAwaited(voter),
+    )
     if (successor === 'coming' || this.#awaitsObserver || isReturning) return 'a-successor'
     return successor === 'unknown' ? 'perhaps-a-successor' : 'nobody'
   }
@@ -291,7 +294,10 @@ class Plan {
     return silentMs < awaitedMs && (reach === 'answered' || reach === 'pending')
   }
 
-  #updated(member: Member, { address = member.address, zone, isLeaving }: Claims): Member {
+  #withAnnouncedChanges(
+    member: Member,
+    { address = member.address, zone, isLeaving }: AnnouncedState,
+  ): Member {
     const changes = [
       sameAddress(address, member.address) ? [] : 'has a new address',
       zone === member.zone ? [] : 'is in another zone',
@@ -299,11 +305,11 @@ class Plan {
     ].flat()
     if (changes.length === 0 || isLeaving) return member
     this.#causes.push(`peer ${String(member.id)} ${changes.join(' and ')}`)
-    return placed(member, address, zone)
+    return memberAt(member, address, zone)
   }
 
   /** Returns why a member has gone, or `null` if it has not. */
-  #absenceOf(member: Member): string | null {
+  #whyGone(member: Member): string | null {
     const { conditionOf, replaceAfterMs } = this.#situation
     const { silentMs, leaving } = conditionOf(member)
     if (leaving !== null) return 'leaves'
@@ -341,7 +347,7 @@ class Plan {
 }
 
 /** Returns the member at this address and in this zone, without the mark that it has left. */
-export function placed(
+export function memberAt(
   { id, role, clientAddress, directoryId }: Member,
   address: MemberAddress | undefined,
   zone: string | undefined,

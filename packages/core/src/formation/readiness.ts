@@ -23,28 +23,30 @@ export interface Chosen {
   readonly ensembleId: EnsembleId
   readonly newest: Configuration | null
   readonly announcements: readonly Heard[]
-  /** An introduced peer of another ensemble that has a leader. */
+  /** A discovered peer that belongs to another ensemble, and has a leader. */
   readonly rival: Heard | undefined
 }
 
 /**
- * Returns why this peer, synced since `syncedMs`, is not ready yet, or `null`. Readiness tells a rolling deploy that it
- * may stop the next replica. `id` and `heard` are the leader's server id and last announcement.
+ * Returns why this peer, which is synced with its leader, is not ready yet, or `null`. Readiness tells a rolling deploy
+ * that it may stop the next replica. `id` and `heard` are the leader's server id and last announcement.
  */
 export function joiningObstacle(
   own: Announcement,
   { id, heard }: { readonly id: PeerId; readonly heard: Heard | undefined },
-  syncedMs: number,
+  syncedSinceMs: number,
 ): Obstacle | null {
   if (id === own.id) return null
-  if (heard === undefined || heard.atMs <= syncedMs) return { type: 'unstable' }
+  if (heard === undefined || heard.atMs <= syncedSinceMs) return { type: 'awaiting-stable-voters' }
   if (heard.reached?.includes(own.boot) === false) {
-    const isLate = heard.atMs - syncedMs > reachMs
-    return isLate ? { type: 'unreached', leader: id, at: own.address } : { type: 'unstable' }
+    const isLate = heard.atMs - syncedSinceMs > reachMs
+    return isLate
+      ? { type: 'unreachable-from-leader', leader: id, at: own.address }
+      : { type: 'awaiting-stable-voters' }
   }
   const member = memberWith(own.configuration, own.directoryId)
   const votes = member?.role === 'voter' && member.hasLeft === undefined
-  return votes || heard.isStable ? null : { type: 'unstable' }
+  return votes || heard.isStable ? null : { type: 'awaiting-stable-voters' }
 }
 
 /**
@@ -61,15 +63,18 @@ export function leaderObstacle(
   const { id, nowMs } = state
   const running = announcements.filter(({ atMs }) => nowMs - atMs < leaderlessMs)
   if (running.some(({ leader }) => leader !== 0)) {
-    return id === 0 ? { type: isBound(newest) ? 'applying' : 'unbound', ensembleId } : null
+    return id === 0
+      ? { type: isBound(newest) ? 'awaiting-admission' : 'awaiting-migration', ensembleId }
+      : null
   }
   if (nowMs - sinceMs < leaderlessMs) return id === 0 ? { type: 'joining', ensembleId } : null
   const members = id === 0 ? (newest?.members ?? []) : state.members
-  // Without volumes, a member runs without its server id until it may vote (F16).
-  const withheld = [own, ...running]
+  // A member without volumes (it announces `healing`) has the server id 0 until it may vote (F16). It is running all
+  // the same, so look up its id by its directory.
+  const idsWithoutVolumes = [own, ...running]
     .filter(({ healing, ensembleId: its }) => healing !== undefined && its === ensembleId)
     .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
-  const present = [id, ...state.links, ...running.map((one) => one.id), ...withheld]
+  const present = [id, ...state.links, ...running.map((one) => one.id), ...idsWithoutVolumes]
   const voters = id === 0 ? votersOf(members) : state.voters
   const missing = voters.filter((voter) => !present.includes(voter))
   return {

@@ -2,37 +2,38 @@
 import { formatAddress } from '../ensemble/configuration.ts'
 import { nameOf } from './notices.ts'
 import type {
-  Gap,
-  HealingObstacle,
+  DiscoveryProblem,
+  RecoveryObstacle,
   Leaderless,
   Obstacle,
-  RestartBlock,
+  RecoveryBlocker,
   SearchObstacle,
 } from './obstacle.ts'
 
-const unready = 'let discovery also return the replicas that are not ready'
-const manual = 'if replicas are gone for good, see "Losing a quorum" in docs/discovery.md'
+const listUnreadyAdvice = 'let discovery also return the replicas that are not ready'
+const lostQuorumAdvice = 'if replicas are gone for good, see "Losing a quorum" in docs/discovery.md'
 
 /** Returns what the peer waits for, and what to do about it. */
 export function describe(obstacle: Obstacle): string {
   switch (obstacle.type) {
     case 'joining':
       return `joins ensemble ${String(obstacle.ensembleId)}`
-    case 'applying':
+    case 'awaiting-admission':
       return `asks the leader of ensemble ${String(obstacle.ensembleId)} to admit this peer`
-    case 'unbound':
+    case 'awaiting-migration':
+      // The "listed members" are those of the static member list from which the ensemble is migrating.
       return `ensemble ${String(obstacle.ensembleId)} admits newcomers once all its listed members use discovery`
-    case 'unstable':
+    case 'awaiting-stable-voters':
       return 'is synced, and waits until it votes, or all voters are synced'
-    case 'unreached': {
+    case 'unreachable-from-leader': {
       const at = obstacle.at === undefined ? 'any address' : formatAddress(obstacle.at)
       return `is synced, but the leader, peer ${String(obstacle.leader)}, has not reached it at ${at}: let the other replicas connect to that address, or correct ensemble.address`
     }
     case 'superseded':
     case 'abstaining':
-    case 'restarting':
-    case 'restart-blocked':
-      return describeHealing(obstacle)
+    case 'recovery-pending':
+    case 'recovery-blocked':
+      return describeRecovery(obstacle)
     case 'leaderless':
       return describeLeaderless(obstacle)
     default:
@@ -51,7 +52,7 @@ function describeLeaderless({
     return `${name}, although a quorum of its voters runs: check that they can connect to each other`
   }
   const silent = `${name}, and voters ${missing.join(', ')} do not answer`
-  if (networkProblem !== null) return `${silent}: ${networkProblem}; ${manual}`
+  if (networkProblem !== null) return `${silent}: ${networkProblem}; ${lostQuorumAdvice}`
   return (
     `${silent}: start a quorum of its voters on their directories; if their disks are gone for good, run ` +
     '`conclave recover --dir` on the survivor with the newest data'
@@ -61,104 +62,113 @@ function describeLeaderless({
 function describeSearch(obstacle: SearchObstacle): string {
   switch (obstacle.type) {
     case 'bootstrap-off':
-      return `no ensemble answers, and bootstrap is false${obstacle.gap === null ? '' : `: ${describeGap(obstacle.gap)}`}`
-    case 'seen-data': {
+      return `no ensemble answers, and bootstrap is false${obstacle.problem === null ? '' : `: ${describeDiscoveryProblem(obstacle.problem)}`}`
+    case 'data-seen-earlier': {
       const fact = 'an ensemble with data has answered earlier, so no new one is begun'
-      if (obstacle.networkProblem !== null) return `${fact}: ${obstacle.networkProblem}; ${manual}`
+      if (obstacle.networkProblem !== null)
+        return `${fact}: ${obstacle.networkProblem}; ${lostQuorumAdvice}`
       return (
         `${fact}: start its peers again, or run \`conclave recover --dir\` on a survivor; to begin without that ` +
         'data, stop all replicas and empty their directories'
       )
     }
-    case 'too-few':
+    case 'too-few-to-bootstrap':
       return `a new ensemble needs more replicas, discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)}: start more, and let discovery also return those that are not ready; a service with fewer replicas gives their number as ensemble.bootstrap`
-    case 'unlisted':
+    case 'self-not-listed':
       return 'discovery does not return this peer, so it waits for an ensemble of the others'
-    case 'other-settings':
+    case 'settings-mismatch':
       return `${formatAddress(obstacle.address)} has other settings: give every replica the same voters and bootstrap`
-    case 'other-view':
+    case 'view-mismatch':
       return `${formatAddress(obstacle.address)} does not find the same replicas as this peer yet`
-    case 'agreeing':
+    case 'bootstrap-pending':
       return `bootstrap: ${String(obstacle.count)} replicas agree`
     case 'several-ensembles':
       return `the ensembles ${obstacle.ensembleIds.join(' and ')} answer under one name: stop the replicas of all but one, and empty their directories`
     case 'probe-failed':
-      return `every discovered address must answer, but ${obstacle.failure}${causeOf(obstacle)}`
+      return `every discovered address must answer, but ${obstacle.failure}${probeAdvice(obstacle)}`
     default:
-      return describeGap(obstacle)
+      return describeDiscoveryProblem(obstacle)
   }
 }
 
-function describeGap(gap: Gap): string {
-  switch (gap.type) {
-    case 'no-lookup':
+function describeDiscoveryProblem(problem: DiscoveryProblem): string {
+  switch (problem.type) {
+    case 'awaiting-lookup':
       return 'waits for discovery'
     case 'lookup-failed':
-      return `discovery fails: ${gap.failure}`
-    case 'no-answer':
-      return `waits for an answer of ${formatAddress(gap.address)}`
+      return `discovery fails: ${problem.failure}`
+    case 'awaiting-answer':
+      return `waits for an answer of ${formatAddress(problem.address)}`
     case 'probe-failed':
-      return gap.failure
-    case 'other-name':
-      return `discovery lists ${formatAddress(gap.address)}, which has data under the name ${JSON.stringify(gap.name)}: correct ensemble.name, or let discovery list only this service`
+      return problem.failure
+    case 'name-mismatch':
+      return `discovery lists ${formatAddress(problem.address)}, which has data under the name ${JSON.stringify(problem.name)}: correct ensemble.name, or let discovery list only this service`
   }
 }
 
-function describeHealing(obstacle: HealingObstacle): string {
+/** In these texts, "to start again" means automatic recovery. */
+function describeRecovery(obstacle: RecoveryObstacle): string {
   switch (obstacle.type) {
     case 'superseded':
       return `ensemble ${String(obstacle.by)} has replaced this peer's: once it serves in a higher epoch, this peer sets its files aside and joins it`
     case 'abstaining': {
       const { blocker } = obstacle
+      // "Another line of it" is a related ensemble: an ancestor, or the result of another recovery.
       const why =
-        blocker.type === 'rival'
+        blocker.type === 'rival-ensemble'
           ? `${nameOf(blocker.address)} belongs to another line of it`
-          : describeBlock(blocker)
+          : describeBlocker(blocker)
       return `does not vote until it knows that its ensemble was not replaced: ${why}`
     }
-    case 'restarting': {
+    case 'recovery-pending': {
       // Round up to 5 s, because every change of the status text is reported.
       const time = `in about ${String(5 * Math.max(1, Math.ceil(obstacle.inMs / 5_000)))} s`
       return obstacle.how === 'recover'
         ? `the quorum is lost: ${time}, the ensemble starts again with the data of ${nameOf(obstacle.address)}, unless its voters return`
         : `no replica has data any more: ${time}, they begin a new ensemble, unless one with data returns`
     }
-    case 'restart-blocked': {
-      const { missing, block } = obstacle
+    case 'recovery-blocked': {
+      const { missing, blocker } = obstacle
       const lost =
         missing.length > 0 ? `voters ${missing.join(', ')} do not answer` : 'no ensemble answers'
-      return `${lost}, and the replicas cannot start again by themselves yet: ${describeBlock(block)}`
+      return `${lost}, and the replicas cannot start again by themselves yet: ${describeBlocker(blocker)}`
     }
   }
 }
 
-function describeBlock(block: RestartBlock): string {
-  switch (block.type) {
-    case 'quorum':
+function describeBlocker(blocker: RecoveryBlocker): string {
+  switch (blocker.type) {
+    case 'quorum-running':
       return 'a quorum of the voters runs; check that they can connect to each other'
-    case 'led':
-      return `${nameOf(block.address)} has a leader; if that is another ensemble, replace the replicas of the one that you do not need`
-    case 'has-volumes':
-      return `${nameOf(block.address)} does not have volumes=false; give every replica that setting, or ${manual}`
-    case 'closing':
-      return `${nameOf(block.address)} is closing`
-    case 'disagrees':
-      return `${nameOf(block.address)} does not find the same replicas as this peer, or is blocked; see its status`
+    case 'replica-has-leader':
+      return `${nameOf(blocker.address)} has a leader; if that is another ensemble, replace the replicas of the one that you do not need`
+    case 'replica-has-volumes':
+      return `${nameOf(blocker.address)} does not have volumes=false; give every replica that setting, or ${lostQuorumAdvice}`
+    case 'replica-closing':
+      return `${nameOf(blocker.address)} is closing`
+    case 'replica-disagrees':
+      return `${nameOf(blocker.address)} does not find the same replicas as this peer, or is blocked; see its status`
     case 'none-listed':
-      return `discovery lists no replica; ${unready}`
-    case 'damaged':
+      return `discovery lists no replica; ${listUnreadyAdvice}`
+    case 'all-stores-corrupt':
       return 'the only stores with data were corrupt; restore a backup, or replace those replicas to begin without data'
-    case 'not-bound':
-      return `not all members have used discovery; ${manual}`
-    case 'too-few-to-restart':
-      return `${String(block.found)} of ${String(block.needed)} replicas answer; start more, and ${unready}`
+    case 'static-member-list':
+      return `not all members have used discovery; ${lostQuorumAdvice}`
+    case 'too-few-to-recover':
+      return `${String(blocker.found)} of ${String(blocker.needed)} replicas answer; start more, and ${listUnreadyAdvice}`
     default:
-      return describeSearch(block)
+      return describeSearch(blocker)
   }
 }
 
-/** Names the usual cause of a listed address that does not answer. */
-function causeOf({ isRefused, isVacant }: Gap & { readonly type: 'probe-failed' }): string {
+/**
+ * Returns advice for a failed probe. A failed handshake (`isRefused`) needs none, because its message has the cause.
+ * Otherwise nothing listens on the port (`isVacant`), or the machine is silent.
+ */
+function probeAdvice({
+  isRefused,
+  isVacant,
+}: DiscoveryProblem & { readonly type: 'probe-failed' }): string {
   if (isRefused) return ''
   return isVacant
     ? '. If that replica crashes at every start, repair it in place, which keeps its directory'

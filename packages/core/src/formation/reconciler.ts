@@ -16,7 +16,13 @@ import type { Announcement } from '../step/announcement.ts'
 import type { Neighbours } from './neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
 import type { Heard, DiscoveredPeers } from './discovered-peers.ts'
-import { freshRequestMs, lagMs, lingerMs, olderNearDeadlineMs, successorLookups } from './timing.ts'
+import {
+  freshRequestMs,
+  lagMs,
+  lingerMs,
+  legacyNearDeadlineMs,
+  successorLookups,
+} from './timing.ts'
 
 export interface ReconcilerParts {
   readonly state: ZabState
@@ -28,6 +34,7 @@ export interface ReconcilerParts {
   readonly voters: number | undefined
   readonly shrink: boolean
   readonly volumes?: boolean | undefined
+  /** True if discovery is a fixed list of addresses, so a listed address is no sign of a starting replica. */
   readonly isListFixed: boolean
   readonly replaceAfterMs: number
   readonly maxId: PeerId
@@ -90,7 +97,7 @@ export class Reconciler {
     this.#observe(configuration, own, learners)
     const next = isBound(configuration)
       ? this.#plan(configuration, own, learners)
-      : this.#binding(configuration, own)
+      : this.#bindServerIds(configuration, own)
     if (next !== null && zab.hasSyncedQuorum(next.members)) state.machine.configure(next)
   }
 
@@ -136,7 +143,7 @@ export class Reconciler {
     const next = planMembers({
       ...{ configuration, leader: state.id, conditionOf, applicants, hasSessions },
       ...{ voterCount, shrink, replaceAfterMs, maxId },
-      successor: this.#successor(configuration),
+      successor: this.#expectedSuccessor(configuration),
       sinceSpreadMs: state.nowMs - this.#spreadMs,
     })
     if (next?.spreads === true) this.#spreadMs = state.nowMs
@@ -191,7 +198,7 @@ export class Reconciler {
     const sinceMs = this.#leaving.sinceMsOf(id)
     if (sinceMs === undefined) return null
     const forMs = this.#parts.state.nowMs - sinceMs
-    return { forMs, isNearDeadline: claims?.isNearDeadline ?? forMs >= olderNearDeadlineMs }
+    return { forMs, isNearDeadline: claims?.isNearDeadline ?? forMs >= legacyNearDeadlineMs }
   }
 
   /**
@@ -200,14 +207,14 @@ export class Reconciler {
    * - `unknown`: the extra lookups after a departure are still running, or such an address may be a stale record.
    * - `none`: no member is leaving, or those lookups have found no new address.
    */
-  #successor(configuration: Configuration): Situation['successor'] {
+  #expectedSuccessor(configuration: Configuration): Situation['successor'] {
     const { state, discovered, isListFixed } = this.#parts
     const sinceMs = this.#leaving.latestMs
     if (sinceMs === -Infinity) return 'none'
     // Without volumes, always wait: the data would be lost, and DNS may list a successor late.
     if (this.#parts.volumes === false) return 'coming'
-    const isFresh = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
-    if (!isFresh) discovered.lookUp(state.nowMs, successorLookups.everyMs)
+    const areLookupsDone = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
+    if (!areLookupsDone) discovered.lookUp(state.nowMs, successorLookups.everyMs)
     const isSuccessor = (one: Heard | undefined): boolean =>
       one !== undefined &&
       !one.isLeaving &&
@@ -218,9 +225,10 @@ export class Reconciler {
     const closing = discovered.heard.filter(
       (one) => one.isLeaving && one.atMs > sinceMs - freshRequestMs,
     )
+    // True if a new replica has answered at this listed address, or the address belongs to no known replica.
     const isStarting = (address: MemberAddress): boolean => {
       const { last = null, directoryId, listedMs = -Infinity } = discovered.contactAt(address) ?? {}
-      if (listedMs < sinceMs && !discovered.isDiscovered(address)) return false
+      if (listedMs < sinceMs && !discovered.isInLastLookup(address)) return false
       if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) {
         // A lookup may return only a sample of the replicas, so this replica may not be introduced yet.
         return isSuccessor(discovered.heardOf(directoryId))
@@ -235,21 +243,21 @@ export class Reconciler {
     const mayBeStatic = (address: MemberAddress): boolean =>
       discovered.isUnchanged && discovered.contactAt(address)?.directoryId !== undefined
     if (hasAnswered || !starting.every(mayBeStatic)) return 'coming'
-    return isFresh && starting.length === 0 ? 'none' : 'unknown'
+    return areLookupsDone && starting.length === 0 ? 'none' : 'unknown'
   }
 
   /**
-   * Migrates a listed ensemble to discovery: returns a configuration that binds each server id to a directory id.
-   * Returns `null` until every member can read such a configuration (F7).
+   * Migrates an ensemble from a static member list to discovery: returns a configuration that binds each server id to
+   * the id of a data directory. Returns `null` until every member can read such a configuration (F7).
    */
-  #binding(configuration: Configuration, own: Announcement): Configuration | null {
+  #bindServerIds(configuration: Configuration, own: Announcement): Configuration | null {
     const known = [own, ...this.#parts.discovered.heard].filter(
       ({ ensembleId, mayBind }) => ensembleId === configuration.ensembleId && mayBind,
     )
     const members: Member[] = []
     for (const member of configuration.members) {
-      const [claim, rival] = known.filter(({ id }) => id === member.id)
-      if (claim === undefined || rival !== undefined) return null
+      const [claim, duplicate] = known.filter(({ id }) => id === member.id)
+      if (claim === undefined || duplicate !== undefined) return null
       members.push({ ...member, directoryId: claim.directoryId })
     }
     const cause = 'every member uses discovery now'

@@ -61,7 +61,7 @@ export function recoveryRefusal(
 ): string | null {
   const { ensembleId, members } = survivor.configuration
   const voting = [survivor.id]
-  let fresher: string | null = null
+  let newerLogRefusal: string | null = null
   for (const [address, other] of answers) {
     const at = formatAddress(address)
     if (other.configuration?.supersedes?.includes(ensembleId) === true) {
@@ -69,13 +69,14 @@ export function recoveryRefusal(
     }
     if (other.ensembleId !== ensembleId) continue
     if (other.leader !== 0) return `the ensemble has a leader, as ${at} says: just start this peer`
-    const isOther = isBoundToOther(survivor.configuration, other.id, other.directoryId)
-    if (!isOther && other.epoch > 0 && !voting.includes(other.id)) voting.push(other.id)
+    // A peer has no vote if the configuration gives its server id to another data directory.
+    const isImpostor = isBoundToOther(survivor.configuration, other.id, other.directoryId)
+    if (!isImpostor && other.epoch > 0 && !voting.includes(other.id)) voting.push(other.id)
     const isNewer = (other.epoch - survivor.epoch || other.last - survivor.last) > 0
     if (isNewer) {
-      fresher = `${at} has a newer log, up to ${formatZxid(other.last)}: recover that replica instead`
+      newerLogRefusal = `${at} has a newer log, up to ${formatZxid(other.last)}: recover that replica instead`
     }
   }
-  if (voting.length === 1 || !quorumOf(members).includes(voting)) return fresher
+  if (voting.length === 1 || !quorumOf(members).includes(voting)) return newerLogRefusal
   return `the voters ${voting.sort((a, b) => a - b).join(', ')} are a quorum: just start this peer`
 }

@@ -1,6 +1,7 @@
 /**
  * Chooses the ensemble that a peer without data joins, or bootstraps one once the discovered peers have agreed for long
- * enough. bootstrap.ts has the stateless rules.
+ * enough. Peers agree if they announce the same view: a hash of the peers that their discovery finds. `own` is the
+ * state that this peer announces. bootstrap.ts has the stateless rules.
  */
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
@@ -20,10 +21,10 @@ import type { SearchObstacle } from './obstacle.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import { agreementMs } from './timing.ts'
 
-/** `found` (as in "to found") means that this peer bootstraps a new ensemble with the given configuration. */
+/** What a peer without data does next. */
 export type Choice =
   | { readonly type: 'join'; readonly ensembleId: EnsembleId }
-  | { readonly type: 'found'; readonly configuration: Configuration }
+  | { readonly type: 'bootstrap'; readonly configuration: Configuration }
   | { readonly type: 'wait'; readonly obstacle: SearchObstacle }
 
 export interface SearchParts {
@@ -40,7 +41,7 @@ const confirmations = { usual: 1, ofFew: 4 }
 interface Agreement {
   readonly view: number
   readonly sinceMs: number
-  readonly answerCount: number
+  readonly lookupCount: number
 }
 
 export class Search {
@@ -53,7 +54,7 @@ export class Search {
     this.#parts = parts
   }
 
-  /** Chooses an ensemble to join, preferring the one that the peer has already entered, or bootstraps one. */
+  /** Chooses an ensemble to join, preferring the one whose configuration the peer has stored, or bootstraps one. */
   choose(own: Announcement, nowMs: number): Choice {
     const before = this.#agreement
     this.view = 0
@@ -77,27 +78,30 @@ export class Search {
     const allAnswered = Array.isArray(answers)
     if (allAnswered) this.view = viewOf(answers)
     if (own.founderCount === 0) {
-      return waitFor({ type: 'bootstrap-off', gap: allAnswered ? null : answers })
+      return waitFor({ type: 'bootstrap-off', problem: allAnswered ? null : answers })
     }
     if ([own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
-      return waitFor({ type: 'seen-data', networkProblem: neighbours.networkProblemAmong([]) })
+      return waitFor({
+        type: 'data-seen-earlier',
+        networkProblem: neighbours.networkProblemAmong([]),
+      })
     }
     if (!allAnswered) return waitFor(answers)
     const obstacle = disagreement(own, answers)
     if (obstacle !== null) return waitFor(obstacle)
     const { view } = this
-    const { answerCount } = discovered
-    const agreement = before?.view === view ? before : { view, sinceMs: nowMs, answerCount }
+    const { lookupCount } = discovered
+    const agreement = before?.view === view ? before : { view, sinceMs: nowMs, lookupCount }
     this.#agreement = agreement
     const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual
     const hasLasted =
-      nowMs - agreement.sinceMs >= agreementMs && answerCount - agreement.answerCount >= needed
+      nowMs - agreement.sinceMs >= agreementMs && lookupCount - agreement.lookupCount >= needed
     if (!hasLasted || answers[0]?.boot !== own.boot || awaitsIntroduction(discovered, nowMs)) {
-      return waitFor({ type: 'agreeing', count: answers.length })
+      return waitFor({ type: 'bootstrap-pending', count: answers.length })
     }
     const members = foundersAmong(answers, voterCount)
     const founding = { version: 1, members, cause: bootstrapCause, supersedes: [] }
-    return { type: 'found', configuration: { ensembleId: random.identifier(), ...founding } }
+    return { type: 'bootstrap', configuration: { ensembleId: random.identifier(), ...founding } }
   }
 }
 

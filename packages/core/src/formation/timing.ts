@@ -83,12 +83,12 @@ export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
 /** The time that a voter in overtime still gets once a successor votes, to hand over its own vote. */
 export const afterSuccessorMs = 2 * maxReserveMs
 /** Older versions do not announce that their deadline is near, so assume the default close timeout. */
-export const olderNearDeadlineMs = defaultCloseMs - 2 * maxReserveMs
+export const legacyNearDeadlineMs = defaultCloseMs - 2 * maxReserveMs
 /** Replicas that start closing within this time count as one shutdown of the service, so the voters do not shrink. */
 export const fullStopMs = 1_000
 /**
  * A leader that leaves keeps its vote this long if there are observers. Replicas that are stopped together announce
- * that at slightly different times, and a successor that leaves too would cost a second election.
+ * their departure at slightly different times, and a successor that leaves too would cost a second election.
  */
 export const lingerMs = fullStopMs / 2
 /** After a departure, the leader looks for successors this long and this often: a lookup may return only a sample. */
@@ -97,7 +97,7 @@ export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
 // Automatic recovery without volumes.
 
 /** The hold: how long the replicas must agree before an automatic recovery. It outlasts Kubernetes' DNS cache. */
-export const restartHoldMs = 30_000
+export const recoveryHoldMs = 30_000
 /** The hold while a peer with data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
 export const closingHoldMs = 20_000
 /**
@@ -106,7 +106,7 @@ export const closingHoldMs = 20_000
  */
 export const briefStopMs = closingHoldMs - 2_000
 /** How often a peer with a leader persists the current time, to measure its downtime after a restart. */
-export const noteLedMs = 3_000
+export const persistLeaderTimeMs = 3_000
 /** The hold also exceeds the longest session timeout by this margin. */
 export const sessionMarginMs = 2_000
 /**

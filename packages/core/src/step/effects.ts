@@ -193,7 +193,7 @@ export type FormationEffect =
   /** Store this flag durably in the data directory. Answered by `directory-marked`. */
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
   /** Try to record in the data directory that the peer had a leader at this time (`ledAtMs`). Not answered. */
-  | { readonly type: 'note-led'; readonly wallMs: number }
+  | { readonly type: 'persist-leader-time'; readonly wallMs: number }
   /** Emit a warning for the operator. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** Stop this peer in this step, replace its store, and start it again. Not answered. */

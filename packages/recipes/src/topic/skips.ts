@@ -4,7 +4,7 @@
  * new messages. So the numbering jumps far ahead, such as from 7 to 3,000,007. Decision record 51 has the reasons.
  */
 import type { Session, Stat } from '@conclave/core'
-import { epochOf, epochsSkippedByRestart } from '@conclave/core/internal'
+import { epochOf, epochsSkippedByRecovery } from '@conclave/core/internal'
 import { retry, type Dependencies } from '../support/writes/retry.ts'
 
 /** A jump spans one to nine times this many numbers. The ensemble runs out of epochs before 12 digits overflow. */
@@ -18,7 +18,7 @@ export async function mayHaveLostEnd(dependencies: Dependencies, segment: Stat):
   const { session } = dependencies
   const epoch = epochs.get(session) ?? epochOf(await retry(dependencies, () => session.sync()))
   epochs.set(session, epoch)
-  return epoch - epochOf(segment.pzxid) >= epochsSkippedByRestart
+  return epoch - epochOf(segment.pzxid) >= epochsSkippedByRecovery
 }
 
 /** Returns the distance to the next segment. It is random, so that two restores of one backup differ too. */

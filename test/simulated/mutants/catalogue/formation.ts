@@ -32,7 +32,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: "if (mustAnswer) gaps.push({ address, gap: { type: 'probe-failed', ...last.result } })",
+        from: "if (mustAnswer) problems.push({ address, problem: { type: 'probe-failed', ...last.result } })",
         to: 'continue',
       },
     ],
@@ -271,7 +271,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/reconciler.ts`,
-        from: "return isFresh && starting.length === 0 ? 'none' : 'unknown'",
+        from: "return areLookupsDone && starting.length === 0 ? 'none' : 'unknown'",
         to: "return 'none'",
       },
     ],
@@ -405,7 +405,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/discovered-peers.ts`,
-        from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
+        from: 'this.isDirectoryListed(one.directoryId) || this.#listsUs(one))',
         to: 'one.atMs >= 0)',
       },
     ],
@@ -419,8 +419,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/discovered-peers.ts`,
-        from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
-        to: 'this.isListed(one.directoryId))',
+        from: 'this.isDirectoryListed(one.directoryId) || this.#listsUs(one))',
+        to: 'this.isDirectoryListed(one.directoryId))',
       },
     ],
     found: failing(introductions, 'a replica that is unlisted'),

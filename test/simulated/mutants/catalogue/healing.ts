@@ -13,8 +13,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/timing.ts`,
-        from: 'restartHoldMs = 30_000',
-        to: 'restartHoldMs = 3_000',
+        from: 'recoveryHoldMs = 30_000',
+        to: 'recoveryHoldMs = 3_000',
       },
     ],
     found: failing(restarts, 'two of three are lost'),
@@ -26,7 +26,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/restart-hold.ts`,
+        file: `${formation}/recovery-hold.ts`,
         from: 'return longestMs + sessionMarginMs',
         to: 'return 0',
       },
@@ -41,8 +41,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/bootstrap.ts`,
-        from: 'const mustAnswer = discovered.isDiscovered(address)',
-        to: 'const mustAnswer = discovered.isDiscovered(address) && own.healing === undefined',
+        from: 'const mustAnswer = discovered.isInLastLookup(address)',
+        to: 'const mustAnswer = discovered.isInLastLookup(address) && own.healing === undefined',
       },
     ],
     found: failing(restarts, 'blocks the restart until it is unlisted'),
@@ -54,7 +54,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/restart-plan.ts`,
+        file: `${formation}/recovery-plan.ts`,
         from: 'found < needed',
         to: 'found < 1',
       },
@@ -68,7 +68,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/restart-plan.ts`,
+        file: `${formation}/recovery-plan.ts`,
         from: 'b.epoch - a.epoch || b.last - a.last',
         to: 'a.epoch - b.epoch || a.last - b.last',
       },
@@ -82,9 +82,9 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/restart-plan.ts`,
-        from: 'holders.length > 0 ?',
-        to: 'holders.length > 1 ?',
+        file: `${formation}/recovery-plan.ts`,
+        from: 'withData.length > 0 ?',
+        to: 'withData.length > 1 ?',
       },
     ],
     found: failing(restarts, 'two of three are lost'),
@@ -96,7 +96,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/restart-plan.ts`,
+        file: `${formation}/recovery-plan.ts`,
         from: 'founderCount === 0',
         to: 'founderCount < 0',
       },
@@ -110,7 +110,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'options.hasSetAside === true && !own.hasData',
         to: 'options.hasSetAside === false && !own.hasData',
       },
@@ -138,7 +138,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'this.#abstention = parts.state.isBound',
         to: 'this.#abstention = parts.state.id > 0',
       },
@@ -152,7 +152,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/clearance.ts`,
+        file: `${formation}/vote-clearance.ts`,
         from: 'if (isVouchedFor) return null',
         to: 'if (isVouchedFor && nowMs < 0) return null',
       },
@@ -166,7 +166,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'successor.epoch <= own.epoch',
         to: 'successor.epoch < 0',
       },
@@ -180,7 +180,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'if (loserHasReachedEpoch && own.leader !== 0)',
         to: 'if (loserHasReachedEpoch && own.leader < 0)',
       },
@@ -195,8 +195,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/lineage.ts`,
-        from: 'heirIn(ofA) - heirIn(ofB)',
-        to: 'heirIn(ofB) - heirIn(ofA)',
+        from: 'childIn(ofA) - childIn(ofB)',
+        to: 'childIn(ofB) - childIn(ofA)',
       },
     ],
     found: failing(restarts, 'the recovered one wins'),
@@ -208,8 +208,8 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F18'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
-        from: 'state.epochFloor + epochsSkippedByRestart',
+        file: `${formation}/auto-recovery.ts`,
+        from: 'state.epochFloor + epochsSkippedByRecovery',
         to: 'state.epochFloor + 1',
       },
     ],

@@ -17,7 +17,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/clearance.ts`,
+        file: `${formation}/vote-clearance.ts`,
         from: 'isManuallyRecovered = isManualSeed(own.configuration)',
         to: 'isManuallyRecovered = isManualSeed(null)',
       },
@@ -45,7 +45,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/restart-hold.ts`,
+        file: `${formation}/recovery-hold.ts`,
         from: 'replicas.filter((one) => !isEmpty(one))',
         to: 'replicas',
       },
@@ -59,7 +59,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/restart-plan.ts`,
+        file: `${formation}/recovery-plan.ts`,
         from: 'replicas.length + restartingCount',
         to: 'replicas.length',
       },
@@ -72,7 +72,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: ['F14'],
     edits: [
-      { file: `${formation}/absences.ts`, from: 'if (wasEmpty) delay', to: 'if (wasEmpty) reset' },
+      {
+        file: `${formation}/absences.ts`,
+        from: 'if (isKnownEmpty) delay',
+        to: 'if (isKnownEmpty) reset',
+      },
     ],
     found: failing(interruptions, 'their replacement by other empty'),
   },
@@ -84,8 +88,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/absences.ts`,
-        from: 'isVacant && (wasEmpty || isOwnEmpty)',
-        to: 'wasEmpty || isOwnEmpty',
+        from: 'isVacant && (isKnownEmpty || isThisPeerEmpty)',
+        to: 'isKnownEmpty || isThisPeerEmpty',
       },
     ],
     found: failing(interruptions, 'one that is cut off'),
@@ -110,7 +114,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: ['F16'],
     edits: [
-      { file: `${formation}/healing.ts`, from: 'stoppedMs < briefStopMs', to: 'stoppedMs < 0' },
+      {
+        file: `${formation}/auto-recovery.ts`,
+        from: 'stoppedMs < briefStopMs',
+        to: 'stoppedMs < 0',
+      },
     ],
     found: failing(interruptions, 'they do not wait for the silent'),
   },
@@ -120,7 +128,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: ['F16'],
     edits: [
-      { file: `${formation}/clearance.ts`, from: 'isMember || !followsBriefStop', to: 'isMember' },
+      {
+        file: `${formation}/vote-clearance.ts`,
+        from: 'isMember || !followsBriefStop',
+        to: 'isMember',
+      },
     ],
     found: failing(interruptions, 'after a longer stop'),
   },
@@ -131,7 +143,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/clearance.ts`,
+        file: `${formation}/vote-clearance.ts`,
         from: 'isMember || !followsBriefStop',
         to: '!followsBriefStop',
       },
@@ -159,9 +171,9 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/restart-hold.ts`,
-        from: 'isClosing ? closingHoldMs : restartHoldMs',
-        to: 'restartHoldMs',
+        file: `${formation}/recovery-hold.ts`,
+        from: 'isClosing ? closingHoldMs : recoveryHoldMs',
+        to: 'recoveryHoldMs',
       },
     ],
     found: failing(interruptions, 'it recovers and hands over'),
@@ -172,7 +184,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: ['F19'],
     edits: [
-      { file: `${formation}/healing.ts`, from: 'isSeed(own.configuration)', to: 'isSeed(null)' },
+      {
+        file: `${formation}/auto-recovery.ts`,
+        from: 'isSeed(own.configuration)',
+        to: 'isSeed(null)',
+      },
     ],
     found: failing(interruptions, 'it recovers and hands over'),
   },
@@ -183,7 +199,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'hasData && atMs > closingMs + fullStopMs',
         to: 'hasData',
       },
@@ -197,9 +213,9 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/restart-hold.ts`,
-        from: 'restartHoldMs, this.#sessionExpiryMs',
-        to: 'restartHoldMs, isClosing ? 0 : this.#sessionExpiryMs',
+        file: `${formation}/recovery-hold.ts`,
+        from: 'recoveryHoldMs, this.#sessionExpiryMs',
+        to: 'recoveryHoldMs, isClosing ? 0 : this.#sessionExpiryMs',
       },
     ],
     found: failing(interruptions, 'before the longest session'),
@@ -211,9 +227,9 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/healing.ts`,
-        from: 'own.leader === 0 && possibleRivals',
-        to: 'own.leader < 0 && possibleRivals',
+        file: `${formation}/auto-recovery.ts`,
+        from: 'own.leader === 0 && possibleServicePeers',
+        to: 'own.leader < 0 && possibleServicePeers',
       },
     ],
     found: failing(restarts, 'resigns at the first probe'),
@@ -255,7 +271,7 @@ export const interruptionMutants: readonly Mutant[] = [
     bug: 'a topic reuses the offsets of lost messages',
     origin: '',
     expects: [],
-    edits: [{ file: `${topic}/skips.ts`, from: '>= epochsSkippedByRestart', to: '>= Infinity' }],
+    edits: [{ file: `${topic}/skips.ts`, from: '>= epochsSkippedByRecovery', to: '>= Infinity' }],
     found: failing(lostWrites, 'lost writes gives a gap'),
   },
   {
@@ -289,7 +305,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${formation}/healing.ts`,
+        file: `${formation}/auto-recovery.ts`,
         from: 'if (awaitsIntroduction(discovered, state.nowMs)) return null',
         to: '',
       },
@@ -301,7 +317,9 @@ export const interruptionMutants: readonly Mutant[] = [
     bug: 'the last copy relies on a corrupt store',
     origin: '',
     expects: [],
-    edits: [{ file: `${formation}/healing.ts`, from: ' && healing?.isDamaged !== true', to: '' }],
+    edits: [
+      { file: `${formation}/auto-recovery.ts`, from: ' && healing?.isDamaged !== true', to: '' },
+    ],
     found: failing(interruptions, 'does not rely on a replica whose store is corrupt'),
   },
 ]

@@ -54,7 +54,7 @@ export function formationWork({
           throw storageError('conclave.json', error)
         })
         return { type: 'directory-marked', mark: effect.mark }
-      case 'note-led':
+      case 'persist-leader-time':
         store.noteLed(effect.wallMs)
         return null
       case 'warn':

@@ -3,12 +3,16 @@
  * a waiting period (the hold), one replica starts a new ensemble, the successor. Peers of the old ensemble stop voting,
  * set their files aside, and join the successor.
  *
- *   restart-plan.ts  whether the replicas may recover, and which replica does so
- *   restart-hold.ts  the hold
- *   absences.ts      how unresponsive addresses affect the hold
- *   clearance.ts     when a peer may vote after a start, or after agreeing to a recovery
- *   lineage.ts       which of two ensembles takes precedence
- *   epochs.ts        where the epochs of a new ensemble begin
+ * Peers exchange announcements of their state, and `own` is this peer's. Only peers with `volumes=false` announce the
+ * field `healing`, their recovery state. `discovered.heard` has the last announcement of every peer that made contact.
+ * `discovered.introduced` is the trusted part: the peers that our discovery lists, or whose discovery lists us.
+ *
+ *   recovery-plan.ts   whether the replicas may recover, and which replica does so
+ *   recovery-hold.ts   the hold
+ *   absences.ts        how unresponsive addresses affect the hold
+ *   vote-clearance.ts  when a peer may vote after a start, or after agreeing to a recovery
+ *   lineage.ts         which of two ensembles takes precedence
+ *   epochs.ts          where the epochs of a new ensemble begin
  *
  * Invariants F14 to F19: docs/internals/PROTOCOL.md.
  */
@@ -18,53 +22,60 @@ import type { Announcement, HealingClaims } from '../step/announcement.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
 import type { Reopening } from '../step/reopening.ts'
 import type { Zab } from '../zab/zab.ts'
-import { awaitsIntroduction, foundersAmong, renewalCause } from './bootstrap.ts'
+import { awaitsIntroduction, foundersAmong, dataLostCause } from './bootstrap.ts'
 import type { Heard } from './discovered-peers.ts'
-import type { VoteBlocker, Obstacle, RestartBlock } from './obstacle.ts'
-import { briefStopMs, fullStopMs, leaderlessMs, noteLedMs, takeBackMs } from './timing.ts'
-import { voteBlockerOf, possibleRivals, type Abstention } from './clearance.ts'
-import { bootstrapEpoch, clockEpochOf, epochsSkippedByRestart, recoveredIdOf } from './epochs.ts'
-import { Hold, type HoldParts, type Pending } from './restart-hold.ts'
+import type { VoteBlocker, Obstacle, RecoveryBlocker } from './obstacle.ts'
+import { briefStopMs, fullStopMs, leaderlessMs, persistLeaderTimeMs, takeBackMs } from './timing.ts'
+import { voteBlockerOf, possibleServicePeers, type Abstention } from './vote-clearance.ts'
+import { bootstrapEpoch, clockEpochOf, epochsSkippedByRecovery, recoveredIdOf } from './epochs.ts'
+import { Hold, type HoldParts, type PendingRecovery } from './recovery-hold.ts'
 import { beats } from './lineage.ts'
 import { isSeed } from './recovery.ts'
 
-export interface HealingParts extends HoldParts {
+export interface AutoRecoveryParts extends HoldParts {
   readonly zab: Zab
   readonly random: Random
   readonly options: FormationOptions
 }
 
-/** What the peer must do now. */
+/** What the peer must do now: reopen its store (to recover, or to move its files), or bootstrap an ensemble. */
 export type RecoveryAction =
   | Reopening
-  | { readonly type: 'found'; readonly configuration: Configuration }
+  | { readonly type: 'bootstrap'; readonly configuration: Configuration }
 
-export class Healing {
-  readonly #parts: HealingParts
+export class AutoRecovery {
+  readonly #parts: AutoRecoveryParts
   readonly #hold: Hold
   /** The recovery that is counting down, or the reason why none can start. `null` while the peer has a leader. */
-  #restart: Pending | RestartBlock | null = null
+  #holdResult: PendingRecovery | RecoveryBlocker | null = null
   /** A replica of an ensemble that takes precedence over this peer's, preferably a replica with a leader. */
   #successor: Heard | undefined
   /** Since when and why the peer does not vote. `null` while it may vote. */
   #abstention: (Abstention & { readonly blocker: VoteBlocker | null }) | null
-  /** When a leader was last known. */
+  /** While this peer's files are set aside: when another replica last had a leader. */
   #leaderSeenMs: number | undefined
   #nextPersistMs = -Infinity
   #isFirstStep = true
+  /** The highest epoch that this peer has heard of, in any ensemble. */
   #heardEpoch = 0
   #wallMs = 0
 
-  constructor(parts: HealingParts) {
+  constructor(parts: AutoRecoveryParts) {
     this.#parts = parts
     this.#hold = new Hold(parts)
+    // A member starts by abstaining, because its ensemble may have been recovered while it was stopped. That applies
+    // only if discovery manages the members (`isBound`: server ids are bound to data directories).
     this.#abstention = parts.state.isBound
-      ? { sinceMs: -Number.MAX_VALUE, followsBriefStop: false, blocker: { type: 'no-lookup' } }
+      ? {
+          sinceMs: -Number.MAX_VALUE,
+          followsBriefStop: false,
+          blocker: { type: 'awaiting-lookup' },
+        }
       : null
   }
 
-  /** Returns the recovery state that this peer announces to other peers. */
-  claims(hasData: boolean): HealingClaims {
+  /** Returns the `healing` field of this peer's announcement. */
+  announcedState(hasData: boolean): HealingClaims {
     const { state, options } = this.#parts
     return {
       view: this.#hold.view,
@@ -85,8 +96,8 @@ export class Healing {
   }
 
   /** The automatic recovery that is counting down, if any. */
-  get pending(): Pending | null {
-    return this.#restart !== null && 'actor' in this.#restart ? this.#restart : null
+  get pending(): PendingRecovery | null {
+    return this.#holdResult !== null && 'actor' in this.#holdResult ? this.#holdResult : null
   }
 
   /** The addresses to keep probing during the hold. */
@@ -107,12 +118,12 @@ export class Healing {
     this.#successor = successors.find((one) => this.#hasLiveLeader(one)) ?? successors[0]
     const awaitsSuccessorData = this.#parts.options.hasSetAside === true && !own.hasData
     if (own.leader !== 0 || awaitsSuccessorData) this.#hold.end()
-    this.#restart = own.leader !== 0 || awaitsSuccessorData ? null : this.#hold.step(own)
+    this.#holdResult = own.leader !== 0 || awaitsSuccessorData ? null : this.#hold.step(own)
     this.#decideVote(own)
     this.#maybePersistLeaderTime(own)
-    if (own.isLeaving) return this.#maybeRestart(own)
+    if (own.isLeaving) return this.#maybeStartEnsemble(own)
     if (awaitsSuccessorData) return this.#maybeTakeBack(introduced)
-    return this.#maybeSetAside(own) ?? this.#maybeRestart(own)
+    return this.#maybeSetAside(own) ?? this.#maybeStartEnsemble(own)
   }
 
   /**
@@ -127,29 +138,34 @@ export class Healing {
     const staying = discovered.introduced.filter(
       ({ isLeaving, atMs }) => !isLeaving && state.nowMs - atMs < leaderlessMs,
     )
-    // Survivors that are stopped together must not rely on each other, nor on a corrupt store.
+    // Another replica keeps the data if it has a leader, or an intact store. In the second case it must have answered
+    // well after this shutdown began: replicas that are stopped together must not rely on each other.
     const keepsData = ({ hasData, leader, atMs, healing }: Heard): boolean =>
       leader !== 0 || (hasData && atMs > closingMs + fullStopMs && healing?.isDamaged !== true)
     if (staying.some(keepsData)) return false
     return this.#hold.isRunning || staying.some(({ hasData }) => !hasData)
   }
 
-  /** Replaces the general obstacle with a more specific one if automatic recovery explains the wait. */
+  /**
+   * Replaces `obstacle`, the reason why the peer is not ready, if recovery explains the wait better. In order of
+   * priority: a successor has a leader; a recovery is counting down; a recovery is needed but blocked; the peer
+   * abstains.
+   */
   amend(obstacle: Obstacle | null): Obstacle | null {
     const { pending } = this
-    const restart = this.#restart
+    const holdResult = this.#holdResult
     const blocker = this.#abstention?.blocker ?? null
-    const isLost = obstacle?.type === 'leaderless' || obstacle?.type === 'seen-data'
+    const isEnsembleLost = obstacle?.type === 'leaderless' || obstacle?.type === 'data-seen-earlier'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
     // Report no countdown for a first bootstrap, which does not wait for the hold.
-    if (pending !== null && (isLost || pending.type === 'recover')) {
+    if (pending !== null && (isEnsembleLost || pending.type === 'recover')) {
       const { type: how, actor, inMs } = pending
-      return { type: 'restarting', how, address: actor.address, inMs }
+      return { type: 'recovery-pending', how, address: actor.address, inMs }
     }
     const hasQuorum = obstacle?.type === 'leaderless' && obstacle.hasQuorum
-    if (isLost && !hasQuorum && restart !== null && !('actor' in restart)) {
+    if (isEnsembleLost && !hasQuorum && holdResult !== null && !('actor' in holdResult)) {
       const missing = obstacle.type === 'leaderless' ? obstacle.missing : []
-      return { type: 'restart-blocked', missing, block: restart }
+      return { type: 'recovery-blocked', missing, blocker: holdResult }
     }
     if (blocker !== null && (hasQuorum || obstacle?.type === 'joining')) {
       return { type: 'abstaining', blocker }
@@ -172,6 +188,7 @@ export class Healing {
     if (loserHasReachedEpoch && own.leader !== 0) zab.endEpoch()
   }
 
+  /** Notes whether the peer last had a leader (`ledAtMs`) so recently that it cannot have missed a whole hold. */
   #measureDowntime(): void {
     this.#isFirstStep = false
     const stoppedMs = this.#wallMs - (this.#parts.options.ledAtMs ?? -Infinity)
@@ -182,23 +199,24 @@ export class Healing {
   /** Periodically persists the time while there is a leader, so that the next start can measure its downtime. */
   #maybePersistLeaderTime(own: Announcement): void {
     const { nowMs, outbox, checksSilence } = this.#parts.state
-    // In the first step after a process pause, `own.leader` may be stale.
+    // `checksSilence` is false in the first step after a process pause, when `own.leader` may be stale.
     if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextPersistMs) return
-    this.#nextPersistMs = nowMs + noteLedMs
-    outbox.add({ type: 'note-led', wallMs: this.#wallMs })
+    this.#nextPersistMs = nowMs + persistLeaderTimeMs
+    outbox.add({ type: 'persist-leader-time', wallMs: this.#wallMs })
   }
 
   /**
-   * Stops voting if the ensemble is superseded, or the hold has elapsed. Otherwise resumes voting once clearance.ts
-   * allows it.
+   * Stops voting if the ensemble is superseded, or the hold has elapsed. Otherwise resumes voting once
+   * vote-clearance.ts allows it.
    */
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
     const { nowMs } = state
-    // A successor that starts at the same time may have seen this peer abstain, and begun to vote itself (F16).
+    // `#successor` covers only introduced peers. Without a leader, also yield to a winning ensemble whose peer has only
+    // just made contact: that peer may have seen this one abstain, and begun to vote (F16).
     const isBeaten =
       this.#successor !== undefined ||
-      (own.leader === 0 && possibleRivals(discovered, nowMs).some((one) => beats(one, own)))
+      (own.leader === 0 && possibleServicePeers(discovered, nowMs).some((one) => beats(one, own)))
     if (isBeaten || this.pending?.inMs === 0 || options.isSuperseded) {
       this.#abstention = { sinceMs: nowMs, followsBriefStop: false, blocker: null }
       zab.resign()
@@ -213,13 +231,15 @@ export class Healing {
   }
 
   /**
-   * Sets this peer's files aside once the successor has a leader in a higher epoch (F17). A successor without
-   * `volumes=false` never raises its epoch for this purpose, so its epoch is not checked.
+   * Sets this peer's files aside, so that it can join the successor, once the successor has a leader. A successor with
+   * `volumes=false` raises its epoch above this peer's (`#raiseEpochs`), so in that case wait for the higher epoch too
+   * (F17).
    */
   #maybeSetAside(own: Announcement): RecoveryAction | null {
     const successor = this.#successor
     if (successor === undefined || !this.#hasLiveLeader(successor)) return null
-    if (successor.healing !== undefined && successor.epoch <= own.epoch) return null
+    const raisesItsEpoch = successor.healing !== undefined
+    if (raisesItsEpoch && successor.epoch <= own.epoch) return null
     return { type: 'set-aside', successorId: successor.ensembleId }
   }
 
@@ -235,21 +255,21 @@ export class Healing {
   }
 
   /** Starts the new ensemble if the hold has elapsed on all replicas, and they have chosen this peer (the actor). */
-  #maybeRestart(own: Announcement): RecoveryAction | null {
+  #maybeStartEnsemble(own: Announcement): RecoveryAction | null {
     const { state, random, discovered, voterCount } = this.#parts
     const { pending } = this
     if (pending?.inMs !== 0 || !pending.isConfirmed || pending.actor.boot !== own.boot) return null
     if (pending.type === 'recover') {
       const ensembleId = recoveredIdOf(this.#wallMs, random.uint32())
-      return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRestart }
+      return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRecovery }
     }
     if (awaitsIntroduction(discovered, state.nowMs)) return null
-    // Some replicas may still name an ensemble whose data is lost. Empty replicas join the lowest id, so the new id
-    // must be below those.
-    const entered = [own, ...discovered.heard].map((one) => one.ensembleId || Infinity)
-    const ensembleId = Math.max(1, random.identifier() % Math.min(...entered))
+    // Some replicas may still announce the id of an ensemble whose data is lost. Empty replicas join the lowest id, so
+    // the new id must be below all announced ids.
+    const announcedIds = [own, ...discovered.heard].map((one) => one.ensembleId || Infinity)
+    const ensembleId = Math.max(1, random.identifier() % Math.min(...announcedIds))
     const members = foundersAmong(pending.listed, voterCount)
-    const configuration = { ensembleId, version: 1, members, cause: renewalCause, supersedes: [] }
-    return { type: 'found', configuration }
+    const configuration = { ensembleId, version: 1, members, cause: dataLostCause, supersedes: [] }
+    return { type: 'bootstrap', configuration }
   }
 }

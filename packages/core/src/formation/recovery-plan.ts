@@ -1,6 +1,6 @@
 /**
  * Decides whether replicas without volumes may recover or bootstrap their lost ensemble, and which replica does so.
- * `restart-hold.ts` enforces the waiting period.
+ * `recovery-hold.ts` enforces the waiting period.
  *
  * Invariants:
  * - F14: enough replicas answer, all have `volumes=false`, and they have neither a leader nor a quorum.
@@ -10,20 +10,20 @@ import { isBound, memberWith } from '../ensemble/configuration.ts'
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { Answer } from './bootstrap.ts'
-import type { RestartBlock } from './obstacle.ts'
+import type { RecoveryBlocker } from './obstacle.ts'
 import { compareLineages } from './lineage.ts'
 
-export interface RestartPlan {
+export interface RecoveryPlan {
   readonly type: 'recover' | 'bootstrap'
   /** The replica that performs the recovery or bootstrap. */
   readonly actor: Announcement
 }
 
-export interface RestartCandidates {
+export interface RecoveryCandidates {
   readonly own: Announcement
   /** All participating replicas, including `own`. */
   readonly replicas: readonly Announcement[]
-  /** The number of listed empty replicas that are restarting. */
+  /** The number of listed replicas without data whose process is restarting. They count as present. */
   readonly restartingCount: number
   /** Those of `replicas` that discovery lists. */
   readonly listed: readonly Answer[]
@@ -33,61 +33,66 @@ export interface RestartCandidates {
 }
 
 /** Plans a recovery if any replica has data, otherwise a bootstrap. Returns the reason if neither is allowed. */
-export function planRestart(candidates: RestartCandidates): RestartPlan | RestartBlock {
+export function planRecovery(candidates: RecoveryCandidates): RecoveryPlan | RecoveryBlocker {
   const { replicas, listed } = candidates
   const withLeader = replicas.find(({ leader }) => leader !== 0)
-  if (withLeader !== undefined) return { type: 'led', address: withLeader.address }
+  if (withLeader !== undefined) return { type: 'replica-has-leader', address: withLeader.address }
   // Only replicas with `volumes=false` announce `healing`.
-  const other = replicas.find(({ healing }) => healing === undefined)
-  if (other !== undefined) return { type: 'has-volumes', address: other.address }
+  const withVolumes = replicas.find(({ healing }) => healing === undefined)
+  if (withVolumes !== undefined)
+    return { type: 'replica-has-volumes', address: withVolumes.address }
   if (listed.length === 0) return { type: 'none-listed' }
-  const holders = replicas.filter(({ hasData }) => hasData)
-  return holders.length > 0 ? planRecovery(candidates, holders) : planBootstrap(candidates)
+  const withData = replicas.filter(({ hasData }) => hasData)
+  return withData.length > 0 ? planFromData(candidates, withData) : planBootstrap(candidates)
 }
 
 /**
  * Chooses the intact replica with the newest log. Refuses if the replicas belong to unrelated ensembles, still use a
- * static member list (`not-bound`), could elect a leader normally, or are too few.
+ * static member list, could elect a leader normally, or are too few.
  */
-function planRecovery(
-  { own, replicas, restartingCount, quorum, voterCount }: RestartCandidates,
-  holders: readonly Announcement[],
-): RestartPlan | RestartBlock {
-  const survivors = holders.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
+function planFromData(
+  { own, replicas, restartingCount, quorum, voterCount }: RecoveryCandidates,
+  withData: readonly Announcement[],
+): RecoveryPlan | RecoveryBlocker {
+  const survivors = withData.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
   const [actor] = survivors
-  if (actor === undefined) return { type: 'damaged' }
+  if (actor === undefined) return { type: 'all-stores-corrupt' }
   const unrelated = survivors.find((one) => compareLineages(one, actor) === null)
   if (unrelated !== undefined) {
     return { type: 'several-ensembles', ensembleIds: [actor.ensembleId, unrelated.ensembleId] }
   }
   const { configuration } = actor
-  if (configuration === null || !isBound(configuration)) return { type: 'not-bound' }
-  // Only the newest log knows every configuration that an election would need.
+  if (configuration === null || !isBound(configuration)) return { type: 'static-member-list' }
+  // Only the actor checks for a quorum: its log is the newest, so it has every configuration that an election needs.
   const voting = survivors
     .filter((one) => one.ensembleId === actor.ensembleId && one.healing?.isSuperseded === false)
     .flatMap(({ directoryId }) => memberWith(configuration, directoryId)?.id ?? [])
-  if (actor === own && quorum.includes(voting)) return { type: 'quorum' }
+  if (actor === own && quorum.includes(voting)) return { type: 'quorum-running' }
   const stayed = configuration.members.filter(({ hasLeft }) => hasLeft === undefined)
   const needed = Math.min(own.founderCount || voterCount, stayed.length)
   const found = replicas.length + restartingCount
-  if (found < needed) return { type: 'too-few-to-restart', found, needed }
+  if (found < needed) return { type: 'too-few-to-recover', found, needed }
   return { type: 'recover', actor }
 }
 
 /**
  * Chooses the first listed replica, once `founderCount` replicas (the `bootstrap` option) answer and none is closing.
  */
-function planBootstrap({ own, replicas, listed }: RestartCandidates): RestartPlan | RestartBlock {
+function planBootstrap({
+  own,
+  replicas,
+  listed,
+}: RecoveryCandidates): RecoveryPlan | RecoveryBlocker {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
-  if (leaving !== undefined) return { type: 'closing', address: leaving.address }
+  if (leaving !== undefined) return { type: 'replica-closing', address: leaving.address }
   const { founderCount } = own
   const [actor] = listed
-  if (founderCount === 0) return { type: 'bootstrap-off', gap: null }
+  if (founderCount === 0) return { type: 'bootstrap-off', problem: null }
   if (actor === undefined || listed.length < founderCount) {
-    return { type: 'too-few', found: listed.length, needed: founderCount }
+    return { type: 'too-few-to-bootstrap', found: listed.length, needed: founderCount }
   }
   const mismatched = listed.find((one) => one.founderCount !== founderCount)
-  if (mismatched !== undefined) return { type: 'other-settings', address: mismatched.address }
+  if (mismatched !== undefined) return { type: 'settings-mismatch', address: mismatched.address }
   return { type: 'bootstrap', actor }
 }
 

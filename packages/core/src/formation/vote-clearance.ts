@@ -22,10 +22,10 @@ export interface Abstention {
 }
 
 /**
- * Returns the peers that may belong to this service: those that discovery links to this peer (`introduced`), and those
- * first heard so recently that the next lookup may still list them.
+ * Returns the peers that may belong to this service. A peer is `introduced` if our discovery lists it, or its discovery
+ * lists us. Other peers count only just after their first contact, because the next lookup may still list them.
  */
-export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
+export function possibleServicePeers(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
   const { heard, introduced } = discovered
   return heard.filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
 }
@@ -43,10 +43,11 @@ export function voteBlockerOf(
   { sinceMs, followsBriefStop }: Abstention,
   nowMs: number,
 ): VoteBlocker | null {
-  const rival = possibleRivals(discovered, nowMs).find(
+  // A peer with a server id votes. Only a peer without volumes (`healing`) is waited for until it resigns.
+  const rival = possibleServicePeers(discovered, nowMs).find(
     (one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing),
   )
-  if (rival !== undefined) return { type: 'rival', address: rival.address }
+  if (rival !== undefined) return { type: 'rival-ensemble', address: rival.address }
   const isVouchedFor = discovered.heard.some(
     ({ ensembleId, id, atMs }) => ensembleId === own.ensembleId && id !== 0 && atMs > sinceMs,
   )
@@ -56,12 +57,12 @@ export function voteBlockerOf(
   const { failure } = discovered
   if (failure !== null) return isManuallyRecovered ? null : { type: 'lookup-failed', failure }
   const members = own.configuration?.members ?? []
-  if (discovered.discoveredMs < sinceMs) return { type: 'no-lookup' }
+  if (discovered.listedAtMs < sinceMs) return { type: 'awaiting-lookup' }
   for (const address of discovered.recent) {
     const last = discovered.contactAt(address)?.last ?? null
-    if (last === null || last.askedMs < sinceMs) return { type: 'no-answer', address }
+    if (last === null || last.askedMs < sinceMs) return { type: 'awaiting-answer', address }
     const { result } = last
-    if (!('failure' in result) || result.isVacant || !discovered.isDiscovered(address)) continue
+    if (!('failure' in result) || result.isVacant || !discovered.isInLastLookup(address)) continue
     // An operator can run `conclave recover` on a member at any time, so even a brief stop may have missed that.
     const isMember = members.some((one) => sameAddress(one.address, address))
     const mayHideSuccessor = !isManuallyRecovered && (isMember || !followsBriefStop)

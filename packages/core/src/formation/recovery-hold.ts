@@ -3,7 +3,8 @@
  * lost ensemble.
  *
  * Each replica announces a hash of the replicas that it sees, and replicas agree if their hashes are equal. An "empty"
- * replica has no data. The "actor" is the replica that will start the new ensemble.
+ * replica has no data. The "actor" is the replica that will start the new ensemble. A replica announces its
+ * hashes and its countdown in the field `healing`.
  *
  * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
@@ -16,9 +17,9 @@ import type { ZabState } from '../zab/state.ts'
 import { Absences } from './absences.ts'
 import { collectAnswers, type Answer } from './bootstrap.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-import type { RestartBlock } from './obstacle.ts'
-import { closingHoldMs, freshProbeMs, restartHoldMs, sessionMarginMs } from './timing.ts'
-import { planRestart, type RestartPlan } from './restart-plan.ts'
+import type { RecoveryBlocker } from './obstacle.ts'
+import { closingHoldMs, freshProbeMs, recoveryHoldMs, sessionMarginMs } from './timing.ts'
+import { planRecovery, type RecoveryPlan } from './recovery-plan.ts'
 
 export interface HoldParts {
   readonly state: ZabState
@@ -28,7 +29,7 @@ export interface HoldParts {
 }
 
 /** An automatic recovery that all replicas agree on. */
-export interface Pending extends RestartPlan {
+export interface PendingRecovery extends RecoveryPlan {
   /** The time left until the hold ends. */
   readonly inMs: number
   readonly listed: readonly Answer[]
@@ -41,7 +42,7 @@ export class Hold {
   view = 0
   /** The hash of the replicas that must agree throughout the hold, or 0. */
   dataView = 0
-  holdMs = restartHoldMs
+  holdMs = recoveryHoldMs
   readonly #parts: HoldParts
   readonly #absences: Absences
   /** The other replicas of the last round. */
@@ -72,53 +73,56 @@ export class Hold {
 
   /**
    * Advances the hold, and returns the countdown or the reason why there is none. `own` is this peer's announcement.
-   * - The timer starts once a restart is possible, and all replicas agree. It runs for the longest `holdMs` of the
+   * - The timer starts once a recovery is possible, and all replicas agree. It runs for the longest `holdMs` of the
    *   required replicas.
-   * - The timer is reset if discovery fails, a restart is ruled out, or a required replica changes or disagrees.
-   * - The timer runs on, but the restart is blocked, while only empty replicas are missing or disagree.
+   * - The timer is reset if discovery fails, a recovery is ruled out, or a required replica changes or disagrees.
+   * - The timer runs on, but the recovery is blocked, while only empty replicas are missing or disagree.
    */
-  step(own: Announcement): Pending | RestartBlock {
+  step(own: Announcement): PendingRecovery | RecoveryBlocker {
     const { state, discovered, voterCount } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
-    const { trouble, answerCount } = discovered
-    if (trouble !== null) return this.#resetFor({ type: 'lookup-failed', failure: trouble })
-    if (answerCount === 0) return { type: 'no-lookup' }
-    const { answers: listed, gaps } = collectAnswers(own, discovered, nowMs)
-    const { restarting, delay, reset } = this.#absences.classify(gaps, isEmpty(own))
+    const { lookupProblem, lookupCount } = discovered
+    if (lookupProblem !== null)
+      return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
+    if (lookupCount === 0) return { type: 'awaiting-lookup' }
+    const { answers: listed, problems } = collectAnswers(own, discovered, nowMs)
+    const { restarting, delay, reset } = this.#absences.classify(problems, isEmpty(own))
     if (reset !== undefined) return this.#resetFor(reset)
-    const others = this.#gather(own, listed).filter(
+    const others = this.#collectOthers(own, listed).filter(
       (one) => !isEmpty(one) || !restarting.some((address) => sameAddress(address, one.address)),
     )
     const replicas = [own, ...others]
-    const isRecovery = replicas.some(({ hasData }) => hasData)
-    if (!isRecovery && gaps[0] !== undefined) return this.#resetFor(gaps[0].gap)
+    const someHaveData = replicas.some(({ hasData }) => hasData)
+    if (!someHaveData && problems[0] !== undefined) return this.#resetFor(problems[0].problem)
     const restartingCount = restarting.length
-    const plan = planRestart({ own, replicas, restartingCount, listed, quorum, voterCount })
-    if (!('actor' in plan) && plan.type !== 'too-few-to-restart') {
+    const plan = planRecovery({ own, replicas, restartingCount, listed, quorum, voterCount })
+    if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
       return this.#resetFor(delay ?? plan)
     }
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
-    const required = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
-    this.#setDataView(viewOf(required), own.isLeaving && isRecovery)
-    this.view = gaps.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
+    const required = someHaveData ? replicas.filter((one) => !isEmpty(one)) : replicas
+    this.#setDataView(viewOf(required), own.isLeaving && someHaveData)
+    this.view = problems.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
     const dissenting = others.filter((one) => !this.#agrees(one))
     if (dissenting.some((one) => required.includes(one))) this.#agreedSinceMs = Infinity
     if (delay !== undefined) return delay
     if (!('actor' in plan)) return plan
-    if (dissenting[0] !== undefined) return { type: 'disagrees', address: dissenting[0].address }
+    if (dissenting[0] !== undefined)
+      return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
     const endMs = this.#agreedSinceMs + Math.max(...holds)
     // An empty replica may have started in the middle of the hold, so it uses the actor's countdown.
     const announcedMs = required.includes(own) ? undefined : plan.actor.healing?.leftMs
     if (announcedMs === null)
-      return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
+      return problems[0]?.problem ?? { type: 'replica-disagrees', address: plan.actor.address }
     const inMs = announcedMs ?? Math.max(0, Math.ceil(endMs - nowMs))
-    // A member that returns during the hold relies on being found (F16), so require a lookup from after the hold.
-    const hasFreshLookup = !isRecovery || discovered.listedAsOfMs >= endMs
+    // A member that returns during the hold may resume voting, and relies on this peer to discover it (F16). So require
+    // a lookup that began after the hold ended.
+    const hasFreshLookup = !someHaveData || discovered.listedAsOfMs >= endMs
     if (inMs === 0 && plan.actor === own && !hasFreshLookup) discovered.lookUp(nowMs, 0)
     const isConfirmed = hasFreshLookup && others.every(({ healing }) => healing?.hasAgreed === true)
     return { ...plan, inMs, listed, isConfirmed }
@@ -131,18 +135,18 @@ export class Hold {
     this.#absences.clear()
   }
 
-  #resetFor(block: RestartBlock): RestartBlock {
+  #resetFor(blocker: RecoveryBlocker): RecoveryBlocker {
     this.#reset()
-    return block
+    return blocker
   }
 
   #setDataView(dataView: number, isClosing: boolean): void {
     if (dataView !== this.dataView) {
       this.#reset()
       this.dataView = dataView
-      this.#sessionExpiryMs = this.#sessionsEndMs()
+      this.#sessionExpiryMs = this.#longestSessionMs()
     }
-    this.holdMs = Math.max(isClosing ? closingHoldMs : restartHoldMs, this.#sessionExpiryMs)
+    this.holdMs = Math.max(isClosing ? closingHoldMs : recoveryHoldMs, this.#sessionExpiryMs)
     this.#absences.noteEmpty(dataView)
   }
 
@@ -151,22 +155,25 @@ export class Hold {
     return this.view !== 0 && healing?.view === this.view
   }
 
-  /** Returns the other replicas that answer and are listed, introduced, members, or already part of this hold. */
-  #gather(own: Announcement, listed: readonly Answer[]): readonly Announcement[] {
+  /**
+   * Returns the other replicas that have answered lately and belong to this service: discovery links them to this peer,
+   * a configuration names them, or they are already part of this hold.
+   */
+  #collectOthers(own: Announcement, listed: readonly Answer[]): readonly Announcement[] {
     const { state, discovered } = this.#parts
     const known = [own, ...listed, ...discovered.introduced, ...this.#others]
-    const counts = ({ directoryId }: Announcement): boolean =>
+    const belongsToService = ({ directoryId }: Announcement): boolean =>
       known.some(
         (one) => one.directoryId === directoryId || memberWith(one.configuration, directoryId),
       )
     this.#others = discovered.heard.filter(
-      (one) => state.nowMs - one.atMs <= freshProbeMs && counts(one),
+      (one) => state.nowMs - one.atMs <= freshProbeMs && belongsToService(one),
     )
     return this.#others
   }
 
   /** Returns the longest session timeout in the log, plus a margin. After that time, no process holds a lock. */
-  #sessionsEndMs(): number {
+  #longestSessionMs(): number {
     const { state, replica } = this.#parts
     let longestMs = 0
     for (const { timeoutMs } of replica().sessions.sessions()) {
