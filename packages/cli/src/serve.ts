@@ -184,8 +184,8 @@ function onTermination(peer: Peer, signalled: Promise<string>, step: string): ()
   let closing: Promise<void> | undefined
   void signalled.then((signal) => {
     log('info', `${signal}: ${step}, then ending`)
-    // With discovery, keep the default of `close`. It is equally long, except that the last voters may also wait for a
-    // replica to replace them.
+    // With discovery, keep the default timeout of `close`. It equals `shutdownTimeoutMs`, except that the last voters
+    // may also wait for a replica to replace them.
     const hasDiscovery = peer.status().directoryId !== undefined
     closing = peer.close({ timeoutMs: hasDiscovery ? undefined : shutdownTimeoutMs })
   })

@@ -62,10 +62,10 @@ export interface RefusalFacts {
   readonly ourVersions: VersionRange
   readonly theirVersions: VersionRange | null
   /**
-   * For `WRONG_PEER`: the peer that answers at the address that we dialled, or the peer that we are taken
-   * for.
+   * For `WRONG_PEER`: the peer that actually answered at the address that we dialled.
    */
   readonly answeredBy?: PeerId
+  /** For `WRONG_PEER`: the peer that the other side meant to reach when it dialled us. */
   readonly takenFor?: PeerId
   /** For `UNREACHABLE`: the system's error code, such as `ECONNREFUSED`. */
   readonly systemError?: string

@@ -82,7 +82,7 @@ export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<
   }
 }
 
-/** Returns the option `sasl` if `--jaas-file` is given. The section is that of the configuration file. */
+/** Returns the option `sasl` if `--jaas-file` is given. Keeps the JAAS section name from the configuration file. */
 function saslOf({ zookeeper }: ServeOptions, { jaasFile }: ServeFlags): object {
   const { section } = (zookeeper?.sasl ?? {}) as Partial<JaasFile>
   return jaasFile === undefined ? {} : { sasl: { jaasFile, section } }

@@ -55,6 +55,7 @@ export class Connection implements Ensemble {
 
   rootSession(): Promise<Session> {
     if (this.directory !== undefined) return this.session()
+    // Strip the chroot, such as `/app` in `zk://host:2181/app`.
     return this.#sessionOn(this.servers.replace(/([^:/])\/[^,]*$/, '$1'))
   }
 

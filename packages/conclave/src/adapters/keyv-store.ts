@@ -28,14 +28,14 @@ export interface KeyvOptions extends MapOptions {
 
 /**
  * A store for Keyv: `new Keyv({ store: new KeyvConclave(app, 'cache') })`. Each namespace is a map of its own, with its
- * own limits. Give each `Keyv` its own store: it writes its namespace into it.
+ * own limits. Give each `Keyv` its own store: Keyv sets the store's `namespace`.
  */
 export class KeyvConclave {
   /** The namespace, which Keyv sets. */
   namespace: string | undefined = undefined
   /**
-   * Keyv 4 and 5 offer `iterator()` only if `dialect` or `url` names a database on their list. The list of 4.5.0 lacks
-   * etcd.
+   * Keyv 4 and 5 offer `iterator()` only if `dialect` or `url` names a database on their list. So this store poses as
+   * etcd, and also as Redis for Keyv 4.5.0, whose list lacks etcd.
    */
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd', url: 'like-redis' }
   readonly #app: App

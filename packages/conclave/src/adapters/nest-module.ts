@@ -66,7 +66,10 @@ export class ConclaveJobs {
     this.#get = get
   }
 
-  /** Returns the job with this name in its `@Cron()`. Throws `BAD_ARGUMENT` if there is none, as before the start. */
+  /**
+   * Returns the job whose `@Cron()` has this name. Throws `BAD_ARGUMENT` if there is no such job, or if the application
+   * has not started yet.
+   */
   get(name: string): Job {
     return this.#get(name)
   }
@@ -79,7 +82,7 @@ const optionsToken = Symbol('options of ConclaveModule')
  * modules.
  *
  * Leaves in `onApplicationShutdown`, after all requests. Call `enableShutdownHooks()`, or signals end the process
- * without it.
+ * without running that hook.
  */
 // NestJS needs a class.
 // oxlint-disable-next-line typescript/no-extraneous-class

@@ -6,7 +6,7 @@ import { defaultLimits, type Limits } from '@conclave/core/internal'
 import { defaultTransportLimits, type TransportLimits } from '@conclave/net'
 import { defaultEndpointLimits, type EndpointLimits } from '@conclave/zookeeper'
 
-/** The largest write that peers send to each other. A snapshot takes records of up to 64 MiB. */
+/** The largest write that peers send to each other. It must fit into a snapshot record, of at most 64 MiB. */
 const maxSentBytes = 32 * 1024 * 1024
 
 /** Path, ACL and header of a request, besides its data. */

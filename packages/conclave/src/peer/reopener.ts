@@ -230,6 +230,7 @@ export class Reopener implements PeerLifecycle {
       throw error
     })
     this.#wasReady ||= health.isReady
+    // `hasRival` means that discovery has found a second ensemble with a leader.
     if (this.#isClosing() || health.hasFailed || health.hasRival === true) return health
     return { ...health, isReady: this.#wasReady }
   }

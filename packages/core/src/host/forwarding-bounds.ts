@@ -1,6 +1,6 @@
 /**
- * Limits of what a leader accepts in a forwarded request. A larger request would break the link, and
- * again after every reconnect, so the host refuses it first.
+ * Limits of what a leader accepts in a forwarded request. A larger request would break the link to the leader, and
+ * would be resent and break it again after every reconnect. So the peer that hosts the session refuses such a request.
  */
 import { unreachable } from '../assert.ts'
 import type { Operation, WriteRequest } from '../state/request.ts'

@@ -18,7 +18,7 @@ import { maxClockNoiseMs } from '../limits.ts'
 
 /** Leaves a tenth of the timeout for clocks that are up to 5 % too fast or too slow. */
 const leaseFraction = 0.9
-/** Maximum number of heartbeats per session and timeout. */
+/** Maximum number of heartbeats that a session sends within one session timeout. */
 const heartbeatsPerTimeout = 10
 /** Minimum time between two lists of session heartbeats, for any number of sessions. */
 const minListMs = 20
@@ -128,7 +128,7 @@ export class LocalDeadlines {
     if (lease !== undefined) lease.heardMs = this.#nowMs
   }
 
-  /** Returns when the session is suspended without a new heartbeat, on the monotonic clock. */
+  /** Returns the monotonic time at which the session will be suspended, unless a heartbeat renews its lease. */
   deadlineOf(id: SessionId): number | undefined {
     const lease = this.#leases.get(id)
     return lease === undefined ? undefined : lease.deadlineMs - this.#sleptMs

@@ -1,6 +1,6 @@
 /**
- * Requests for sessions that are not hosted here yet, new ones or ones that move here. Each request has
- * a unique key, so that it can be sent to every new leader until its txn is applied here (R2).
+ * Tracks pending requests to create a session on this peer, or to move an existing session to this peer. Each request
+ * has a unique key, so that it can be sent to every new leader until its txn is applied here (R2).
  */
 import type { CallId } from '../step/events.ts'
 
@@ -54,7 +54,7 @@ export class RequestedSessions<Key, Request> {
     return requested
   }
 
-  /** Removes a request whose caller has cancelled. If its session is still created, it expires. */
+  /** Removes a request whose caller has cancelled. If the leader creates the session anyway, the session expires. */
   remove(call: CallId): RequestedSession<Request> | undefined {
     for (const requested of this.#requested.values()) {
       if (requested.call === call) return this.take(this.#keyOf(requested.request))

@@ -7,7 +7,7 @@
  *
  * Invariants: D4 missing parents are created together with the znode, or not at all; Q1 the number of a
  * sequential name is the parent's count of creates, outstanding ones included; S3 an ephemeral is
- * refused if the end of its session would no longer fit into one txn (ZOOKEEPER-4306).
+ * refused if the deletions of all its session's ephemerals would no longer fit into one txn (ZOOKEEPER-4306).
  */
 import { normalizeAcl, type Acl } from '../access/acl.ts'
 import { noSession } from '../ids.ts'
@@ -65,7 +65,10 @@ export class CreatePreparation {
     return refusal ?? this.#recordCreate(session, operation, path, acl, parent)
   }
 
-  /** Creates missing ancestors first. If none is missing, this is a plain create. */
+  /**
+   * Creates missing ancestors first. If none is missing, this is a plain create. Unlike `create`, returns a complete
+   * txn: `Validator.answer` wraps a change or a refusal in one.
+   */
   createWithParents(session: PendingSession, operation: CreateOperation): Txn {
     const parent = operation.path.includes('/')
       ? this.#validator.changes.parentOf(operation.path)

@@ -177,7 +177,7 @@ export class PeerCore {
 
   /**
    * Returns the effects that fail all open calls, because the peer stops. Calls that were never sent to the
-   * leader are certainly not applied, all others are unknown. Call no other method afterwards.
+   * leader get the outcome `not-applied`, and all others `unknown`. Call no other method afterwards.
    */
   failAll(code: ErrorCode, detail: string): readonly Effect[] {
     this.#router.failAll(code, detail)

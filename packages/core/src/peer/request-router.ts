@@ -201,8 +201,8 @@ export class RequestRouter implements StateMachine {
   }
 
   /**
-   * Replaces the applied state by a snapshot. Sessions that it no longer contains have ended, and calls
-   * whose answers it skipped fail as unknown.
+   * Replaces the applied state by a snapshot. Sessions that it no longer contains have ended, and calls whose txns are
+   * already in the snapshot fail with the outcome `unknown`, because their results are lost.
    */
   replaceReplica(replica: Replica): void {
     assert(this.#upstream === null, 'Z13: a snapshot arrives before UPTODATE')
@@ -279,6 +279,7 @@ export class RequestRouter implements StateMachine {
     this.#processor?.receiveSessionHeartbeats(from, proofs)
   }
 
+  /** Leader: returns the number of the last list of session heartbeats (*proofs*) to acknowledge to `peer`. */
   proofsAcknowledged(peer: PeerId): number {
     return this.#processor?.proofsAcknowledged(peer) ?? 0
   }
@@ -302,7 +303,7 @@ export class RequestRouter implements StateMachine {
     return this.#hosting.deadlines.deadlineOf(session)
   }
 
-  /** Fails all open calls, because the peer stops. Calls that were sent to the leader are unknown. */
+  /** Fails all open calls, because the peer stops. Calls already sent to the leader get the outcome `unknown`. */
   failAll(code: ErrorCode, detail: string): void {
     this.#hosting.failAll(code, detail)
   }

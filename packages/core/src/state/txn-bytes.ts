@@ -1,7 +1,7 @@
 /**
- * Estimates the size of requests and txns before they are packed, to check limits and to close pages. A
- * path counts its UTF-16 units, which is exact for ASCII. Numbers and tags have a fixed size, which is
- * more than they need.
+ * Estimates the size of requests and txns before they are packed, to check limits and to decide when a page (a batch of
+ * txns) is full. A path counts as one byte per UTF-16 unit, which is exact for ASCII. Numbers and tags get a fixed,
+ * generous allowance. A *step* is one change within a txn.
  */
 import type { AclEntry } from '../access/acl.ts'
 import type { Member } from '../ensemble/configuration.ts'

@@ -22,7 +22,7 @@ export interface RecoveredState<T = Replica> {
   readonly configuration: Configuration | null
   /** The replicated state of the snapshot, or the empty state. */
   readonly replica: T
-  /** The pages of the log start after this page end. */
+  /** The position just before the log's first page (batch of txns). */
   readonly logStart: PageEnd
   /** The ends of all pages in the log, in order. */
   readonly pageEnds: readonly PageEnd[]
@@ -44,7 +44,10 @@ export interface PeerCoreOptions {
   readonly codec: PageCodec
   readonly limits: Limits
   readonly timing: Timing
-  /** How far `timing.silentPeerMs` backs off on a starved machine. Default: not at all. */
+  /**
+   * How far the failure detection timeout, `timing.silentPeerMs`, may grow on an overloaded machine. Default: not at
+   * all.
+   */
   readonly maxSilentPeerMs?: number | undefined
   /** The lowest epoch that this peer may lead or help to establish. Default: 0. */
   readonly minEpoch?: number
@@ -57,6 +60,7 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly directoryId: DirectoryId
   /** The directory's earlier server id in an ensemble with a static member list, or 0. */
   readonly listedId: PeerId
+  /** How many replicas should vote. */
   readonly voters: number | undefined
   /** The number of replicas needed to bootstrap an ensemble; 0 if this replica only joins. */
   readonly founderCount: number
@@ -68,11 +72,13 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly hasSetAside?: boolean | undefined
   /** With `volumes: false`: the last recorded time at which this peer had a leader, in ms since 1970. */
   readonly ledAtMs?: number | undefined
+  /** The name of the service. Replicas with different names never join each other. */
   readonly name: string | undefined
   /** True if discovery always returns the same addresses, whether replicas run there or not. */
   readonly isListFixed: boolean
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
+  /** How long a replica may be silent before it is removed. */
   readonly replaceAfterMs: number
   /** The highest server id that this peer assigns as leader. Simulations lower it to force the reuse of ids. */
   readonly maxId: PeerId

@@ -5,7 +5,8 @@
  *   FOLLOWERINFO from a quorum → choose the epoch, make it durable here, send LEADERINFO
  *   ACKEPOCH from a quorum     → the history is final for this epoch; write currentEpoch
  *
- * An ensemble's first election, its "founding", needs all voters instead of a quorum. New epochs are made only here.
+ * An ensemble's first election, its "founding", needs all voters instead of a quorum. A *learner* is a follower or
+ * observer. New epochs are made only here.
  *
  * Invariants: an epoch has one leader (Z1); a promise is durable before it is sent (Z2); the leader has all committed
  * txns (Z11); epochs never overflow (Z16); a peer that has lost its store does not count in a quorum (Z19).
@@ -136,7 +137,8 @@ export class Discovery {
 
   /**
    * Returns true if enough voters have reached this stage: a quorum, or all of them at a founding.
-   * Any of them may hold the ensemble's id, or pages that the others have forgotten (Z19).
+   * A founding needs all, because any one voter may hold an existing ensemble's id, or txns that the others have lost
+   * (Z19).
    */
   #haveEnoughReached(stage: 'met' | 'promised'): boolean {
     const { id, voters, quorum } = this.#state

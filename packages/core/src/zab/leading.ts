@@ -49,7 +49,7 @@ export class Leading {
   #epochSeq = Infinity
   #ownEpochDurable = false
   #ended: string | null = null
-  /** Cached, because every step asks for it. Reset with the phase and the set of learners. */
+  /** The status text, cached because every step asks for it. Cleared when the phase or the set of learners changes. */
   #reason: string | null = null
 
   constructor(state: ZabState, founds: FoundingId, infos: ReadonlyMap<PeerId, FollowerInfo>) {
@@ -237,6 +237,7 @@ export class Leading {
     this.#discovery.inform(learner)
   }
 
+  /** Handles a learner's message. Returns the reason to disconnect the learner, or `null`. */
   #onLearnerMessage(
     learner: Learner,
     message: Exclude<Message, { type: 'notification' | 'report' | 'follower-info' }>,
@@ -348,7 +349,10 @@ export class Leading {
     return null
   }
 
-  /** Commits the initial history once a quorum and this disk have it; leads once it is applied. */
+  /**
+   * Commits the initial history once it is durable at a quorum and at this peer. Starts broadcast once that history is
+   * applied.
+   */
   #maybeEstablish(): void {
     if (this.#phase !== 'synchronization' || !this.#ownEpochDurable) return
     const state = this.#state

@@ -57,7 +57,8 @@ export function hasFoundingPage(
 ): boolean {
   if (history.isEmpty) return false
   if (machine.configuration !== null) return true
-  // While a received snapshot is not in use yet, its content is not known here.
+  // While a received snapshot is not in use yet, its content is unknown (`waiting` is `undefined`), so assume that it
+  // has the founding page.
   const waiting = history.pagesAfter(machine.end.last)
   return waiting === undefined || waiting.some((page) => page.reconfigures)
 }

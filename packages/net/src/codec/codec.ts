@@ -9,8 +9,8 @@
  * Every frame of the liveness lane also says how many bytes its sender has sent and received on the data
  * connection, so that each side can detect lost bytes.
  *
- * Invalid input throws a `ProtocolError`. Decoded messages share no memory with a frame, except the long data
- * of requests, and a page or chunk that fills most of its memory.
+ * Invalid input throws a `ProtocolError`. Decoded messages share no memory with a frame, with two exceptions: large
+ * request payloads, and a page or chunk that fills most of the underlying buffer.
  */
 import { laneOf, messageOf, type Message, type Page } from '@conclave/core/internal'
 import { Packr } from 'msgpackr/index-no-eval'

@@ -209,7 +209,7 @@ export class MemoryTransport implements Transport {
     this.#ends.get(this.#peersAt.get(place) ?? 0)?.break(reason)
   }
 
-  /** Delivers data that a silence has delayed. */
+  /** Delivers the data that was held back while the link to `place` was stalled (`isSilent`). */
   resume(place: number): void {
     this.#ends.get(this.#peersAt.get(place) ?? 0)?.resume()
   }

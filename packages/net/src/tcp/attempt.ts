@@ -40,17 +40,22 @@ export interface AttemptOptions {
   ) => DiallerHandshake
   /** Returns an increasing number for each attempt, shared by all diallers of a transport. */
   readonly nextCounter: () => number
+  /** Returns the details from which the message for a refused connection is built. */
   readonly factsOf: (code: RefusalCode, peer: PeerId) => RefusalFacts
   /** Called for every new connection, so that the transport can close them all. */
   readonly onConnection: (connection: Connection) => void
 }
 
 export interface AttemptOwner {
+  /** A TCP connection has opened. Its handshake is still to come. */
   onReached(): void
   /** No connection could be opened. `systemError` is the reason, if there is one. */
   onUnreachable(systemError: string | undefined): void
+  /** All connections are authenticated, and now belong to the owner. */
   onProved(proved: ReadonlyMap<Purpose, ProvedConnection>): void
+  /** The attempt has failed, for whatever reason, and its connections are closed. */
   onFailed(): void
+  /** Either side has rejected a handshake. */
   onRefused(facts: RefusalFacts, address: string): void
 }
 

@@ -96,7 +96,7 @@ export interface AppHealth {
 /** The peer of an app. */
 export interface AppPeer<Peer> {
   readonly peer: Peer
-  /** Set if `join` has opened it. */
+  /** Set if `join` opened the peer, in which case `close()` closes it too. */
   readonly owned?: OwnedPeer | undefined
 }
 
@@ -314,7 +314,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#locks.run(this.#locks.permit(name, size), fn, checkHoldCall(call), 'try')
   }
 
-  /** Reads who has the lock `name`: of several readers, the first. Returns `undefined` if it is free. */
+  /** Returns the holder of the lock `name`, or the first one if readers share it; `undefined` if the lock is free. */
   holder(name: string, options?: ReadOptions): Promise<Contender | undefined> {
     return this.#locks.holder(name, options)
   }
@@ -478,7 +478,7 @@ export class App<Peer = any> implements AsyncDisposable {
         await found.addGroup(this.path)
         return found.read()
       })
-      // A read would report the end of `timeoutMs` as `ABORTED`.
+      // Reject with the signal's reason, so that a timeout is reported as `TIMEOUT`. The read would say `ABORTED`.
       return orAborted(reading, signal)
     })
   }
@@ -504,9 +504,9 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *', fn)`. `when` is a
-   * cron expression, in UTC unless `options` has a time zone, an interval or a date. All members need the same
-   * schedule.
+   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *', fn)`. `when` is an
+   * interval, a date or a cron expression. Cron expressions use UTC unless `options` has a time zone. All members need
+   * the same schedule.
    *
    * Without `retry`, a scheduled time never runs twice, even if its process dies. Errors of `fn` go to `onError` of
    * `join` and to `health().works`, and so does a time that is overdue or skipped. A member runs nothing if its clock
@@ -526,8 +526,8 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Runs `fn` for schedules that are stored in the ensemble, and that any member can set and delete:
-   * `await app.schedules('report', fn).set('acme', '0 6 * * 1')`. The members divide them. Without `fn`, this member
-   * runs none.
+   * `await app.schedules('report', fn).set('acme', '0 6 * * 1')`. The schedules are distributed among the members.
+   * Without `fn`, this member runs none.
    */
   schedules<Data = unknown>(
     name: string,

@@ -20,7 +20,10 @@ export interface AppOptions extends Call {
    * id and a random part.
    */
   readonly id?: string | undefined
-  /** What the other members see of this process: `app.members()`. `name` is `id`. Default: nothing else. */
+  /**
+   * Details of this process, which others read with `app.members()`. Its `name` is the option `id`, unless you set one.
+   * Default: nothing else.
+   */
   readonly member?: MemberDetails | undefined
   /** Time without a heartbeat until a session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
@@ -30,8 +33,9 @@ export interface AppOptions extends Call {
    */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
   /**
-   * Receives a sentence that says why there is no session, the first one or a later one: after 5 s, and then once for
-   * each new reason. Default: the `onWait` of the peer, or a warning of the process with the code `CONCLAVE_WAITING`.
+   * Receives the reason why the app is waiting for a session, at startup or later. Called after 5 s of waiting, and
+   * then once for each new reason. Default: the `onWait` of the peer, or a warning of the process with the code
+   * `CONCLAVE_WAITING`.
    */
   readonly onWait?: ((message: string) => void) | undefined
   /**

@@ -57,6 +57,7 @@ export interface ReconnectingOptions {
 }
 
 export class ReconnectingSession {
+  /** Tracks the work that may finish during the `graceMs` of `close()`. */
   readonly grace: Grace
   /** Supervises the callbacks of locks and `once`. Each long-running task has its own supervisor. */
   readonly calls: Supervisor
@@ -69,7 +70,9 @@ export class ReconnectingSession {
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
-  /** Aborts at the flush deadline, which cancels the writes that began before `closing`. */
+  /**
+   * Writes that began before `closing` get `flushMs` to finish. This aborts at that *flush deadline*, and cancels them.
+   */
   readonly #flushed = link()
   /** The current session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>

@@ -55,7 +55,7 @@ export class Cache implements AsyncDisposable {
 
   /**
    * The znodes by their full paths, in no fixed order. Read this property again after each `await`, and do not write to
-   * the bytes. A stat is that of the znode's last change: it does not count later children.
+   * the bytes. Each `stat` dates from the znode's own last change, so it ignores children created or deleted since.
    */
   get znodes(): ReadonlyMap<string, ReadResult> {
     return this.#znodes
@@ -81,7 +81,8 @@ export class Cache implements AsyncDisposable {
 
   /**
    * Yields a `created` for each znode, and then each change. A slow consumer skips stale states, but always gets the
-   * latest. Ends when the cache is closed. For a standalone cache, rejects when the session ends.
+   * latest. Ends when the cache is closed. If the cache was created on a session instead of an app, rejects when that
+   * session ends.
    */
   changes(
     options: { readonly signal?: AbortSignal | undefined } = {},

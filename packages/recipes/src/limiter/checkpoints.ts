@@ -1,7 +1,7 @@
 /**
  * Keeps the counts of a limiter with `exact: false` beyond the retention of its topic. After each 2 MiB of messages,
  * one process stores all counts in a map. A new process loads them, and skips the messages that they include. ADR 0054
- * has the reasons.
+ * has the reasons. The map has these keys:
  *
  *     claim   the number of the last checkpoint that a process has begun
  *     head    the last complete checkpoint
@@ -12,11 +12,11 @@ import type { SharedMap } from '../map/shared-map.ts'
 import { znodeBytes } from '../topic/limits.ts'
 import { bytesOf, type Delta, type Message } from './messages.ts'
 
-/** The size of the topic. It holds four intervals, so a checkpoint can fail without a loss. */
+/** The size of the topic. It spans four checkpoint intervals, so no counts are lost if one checkpoint fails. */
 export const retainedBytes = 8 * 1024 * 1024
 const intervalBytes = retainedBytes / 4
 const parts = { bytes: 256 * 1024, maxCount: 64 }
-/** The topic cannot hold messages of more senders. */
+/** Bounds the senders to remember: the topic retains at most this many messages. */
 const maxSenders = retainedBytes / znodeBytes
 
 /** The counts of all keys, as deltas that were sent at `sentMs` of the leader's clock. */
@@ -80,7 +80,8 @@ export class Checkpoints {
 
   /**
    * Stores a checkpoint, unless another process has begun one during this interval. `capture` returns the counts, the
-   * most important first, and the last message of this process: the counts include it even if it is still in flight.
+   * most important first, and `own`, the sender id and number of this process's last message. The counts include that
+   * message even if it is still in flight.
    */
   async maybeSave(
     capture: () => Checkpoint & { readonly own: Head['included'][number] },

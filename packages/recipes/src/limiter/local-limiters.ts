@@ -22,7 +22,10 @@ export class LocalLimiters {
     this.#topic = topic
   }
 
-  /** Returns the counts of a limiter. `maxKeys` of the first call for a name applies. */
+  /**
+   * Returns the counts of a limiter. Only the first call for a name sets `maxKeys`. `digests` is for the option
+   * `hashKeys`, and tells whether all processes support hashed keys.
+   */
   use(
     tables: Tables,
     name: string,

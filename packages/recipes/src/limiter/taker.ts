@@ -1,6 +1,6 @@
 /**
- * The sliding-window algorithm of an exact rate limiter: decides whether to allow a take, given the key's stored
- * grants.
+ * The sliding-window algorithm of an exact rate limiter: decides whether to allow a *take* (a request for quota), given
+ * the key's stored *grants* (the takes that were allowed).
  *
  * Invariant: a take is allowed only on the basis of a timestamp that the leader has issued, and is stamped with a later
  * one. So no window on the leader's clock exceeds the limit, even if the local clock is wrong.
@@ -70,11 +70,11 @@ export class Taker {
       }
       return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
     }
-    // If neither holds, the quota is free by the local estimate, but the leader's clock has not confirmed it. That does
-    // not count as a refusal: the batch fetches the leader's time, and calls `take` again.
+    // If the condition below is false, the quota is free by the local estimate, but the leader's clock has not
+    // confirmed it. That does not count as a refusal: the batch fetches the leader's time, and calls `take` again.
     if (nowMs < freeMs || wasJustRefused) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
-    // If the cost would fit, report the free quota as `sharedRoom` instead of `remaining`.
+    // If the cost would fit, report the free quota as `sharedRoom` (left to other processes) instead of `remaining`.
     const left = remaining < cost ? remaining : 0
     const sharedRoom = remaining - left
     return {

@@ -16,7 +16,7 @@ const maxRemembered = 1_024
 /** The queues of one session, by layout and path. */
 interface SessionQueues {
   readonly used: TransientMap<string, LocalQueue>
-  /** The least recently used first. */
+  /** The idle queues whose znode is believed to exist, least recently used first. */
   readonly remembered: Set<string>
 }
 
@@ -36,7 +36,7 @@ export class LocalQueue {
   hasZnode: boolean
   /** The latest list of the contenders. */
   listing: Listing | undefined
-  /** Set while the contenders are being listed. Never rejects. */
+  /** Resolves when the `list` in progress ends; `undefined` if there is none. Never rejects. */
   listed: Promise<void> | undefined
   readonly #queues: SessionQueues
   readonly #key: string

@@ -17,8 +17,8 @@ import { ContenderQueue, type Contender } from './queue.ts'
 /** Options of `Lock`. */
 export interface LockOptions extends HolderOptions {
   /**
-   * Whose znodes the lock uses. All processes that use the lock need the same. `curator`: those of `InterProcessMutex`
-   * in Java. `kazoo`: those of `Lock` in Python. Default: `native`.
+   * The naming scheme of the lock's znodes, which must be the same in all processes. `curator` is compatible with
+   * `InterProcessMutex` in Java, and `kazoo` with `Lock` in Python. Default: `native`.
    */
   readonly layout?: Layout | undefined
 }
@@ -35,7 +35,7 @@ export function lockRequest(queue: ContenderQueue, what: string): LockRequest {
 }
 
 /**
- * A lock at a path. The members get it in the order in which they asked.
+ * A lock at a path. Callers get it in the order in which they asked.
  *
  * It is not reentrant: a function that holds the lock and asks for it again waits for itself. It ends with its session.
  */
@@ -53,8 +53,8 @@ export class Lock {
   }
 
   /**
-   * Waits for the lock. Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. It has left the
-   * queue then, unless the outcome is `unknown`.
+   * Waits for the lock. Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. The caller is then no longer queued,
+   * unless the error's `outcome` is `unknown`.
    */
   acquire(call?: Call): Promise<HeldLock> {
     return this.#side.acquire(call)

@@ -2,11 +2,11 @@
 import { decodeName } from '../support/encoding/names.ts'
 import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 
-/** A process that takes part. */
+/** A process to which partitions can be assigned. */
 export interface PartitionMember {
   /** The name of the process: the `id` that it gave to `join`, or the number of its session. */
   readonly name: string
-  /** The session that its ownerships end with. */
+  /** The process's session. When the session ends, the process loses its partitions. */
   readonly session: string
   /** Its share, relative to the others. */
   readonly weight: number
@@ -22,7 +22,7 @@ export interface PartitionsState extends Place {
   readonly free: readonly string[]
 }
 
-/** A member's znode. Those of partitions and those of groups look the same. */
+/** A process's membership znode. Partition sets and groups use the same format. */
 export interface FoundMember {
   readonly id: string
   readonly session: string

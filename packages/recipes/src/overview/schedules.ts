@@ -39,8 +39,8 @@ export interface SchedulesState extends Place {
   /** The number of plans that are paused. */
   readonly pausedCount: number
   /**
-   * When the first plan is due, in ms since 1970. It is in the past while no process runs that; `undefined` if none is
-   * due.
+   * The earliest next run time of any plan, in ms since 1970; `undefined` if there is none. A time in the past means
+   * that no process has started that run yet.
    */
   readonly nextMs: number | undefined
 }

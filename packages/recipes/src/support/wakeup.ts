@@ -21,7 +21,7 @@ export class Wakeup {
     this.#wake()
   }
 
-  /** Resolves after the next `wake()`, or at a time of the clock. */
+  /** Resolves after the next `wake()`, or when the clock reaches `untilMs`. */
   async wait(untilMs: number): Promise<void> {
     const timer = link()
     if (!this.#isDue) {

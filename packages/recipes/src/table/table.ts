@@ -20,7 +20,10 @@ import { Sweeper } from './sweeper.ts'
 import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
-/** Limits of the key-to-path cache. Building a path string and first looking it up would cost a fifth of a read. */
+/**
+ * Limits of the key-to-path cache. Without it, a fifth of each read's time would go to building a new path string and
+ * to the first lookup of that string.
+ */
 const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
 
 /** The size limits of a map or a limiter. Every peer holds all its data in memory. */
@@ -109,6 +112,7 @@ export class Table {
     const { layout, clock } = this.reader
     const { session, ledger } = await this.#timedRead(what, call, async (current, signal) => {
       await current.sync({ signal })
+      // The ledger is the set of znodes that count the table's keys, including how many can expire.
       const read = await readLedger(current, layout)
       if (read.size.expiringCount > 0 && !clock.isKnown(current)) await clock.learn(current)
       return { session: current, ledger: read }
@@ -202,7 +206,10 @@ export class Tables {
     return table
   }
 
-  /** Returns the app's `DigestGate`, which is created on first use. `path` can be that of any table. */
+  /**
+   * Returns the app's `DigestGate`, which tells whether all processes support hashed keys. It is created on first use.
+   * `path` can be that of any table.
+   */
   digestGate(path: string): DigestGate {
     const { sessions, timeouts } = this.context
     return (this.#digestGate ??= new DigestGate(sessions, timeouts, path))

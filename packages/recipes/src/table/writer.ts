@@ -8,7 +8,10 @@ import type { Mutation, PendingMutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
 const maxBatchKeys = 256
-/** Yield to the event loop after this many calls without I/O. Otherwise a loop of refused takes would starve it. */
+/**
+ * Yield to the event loop after this many calls without I/O. Otherwise a caller that keeps retrying a refused
+ * `Limiter.take` would starve it.
+ */
 const maxAnswersPerTurn = 500
 
 /** A change of the entry at `path`. */

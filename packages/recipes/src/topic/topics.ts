@@ -44,8 +44,9 @@ export class Topics {
   readonly #writes = new Gate(maxSentBytes)
   readonly #sweeper: Sweeper
   readonly #queue: WriteQueue<Uint8Array, string, Publisher>
-  /** One for each topic that has a subscriber here. */
+  /** The shared watch of each topic that has a subscriber in this app, by path. */
   readonly #tails = new Map<string, Tail>()
+  /** True if the sweeper needs no start: it was already started, or `isGuest` is set. */
   #hasBegun: boolean
 
   /** `path` is the parent of the topics. Does nothing until one is used. */
@@ -112,6 +113,7 @@ export class Topics {
       await retry(dependencies, () => session.sync({ signal: limits }))
       return this.#writes.pass(minWeight, () => {
         limits.throwIfAborted()
+        // `isTouching` keeps an empty topic from being deleted as unused.
         return openTopic(dependencies, path, { retention, isTouching: !this.#tails.has(path) })
       })
     }

@@ -40,7 +40,10 @@ class Follower {
   readonly #listeners = new Set<WeakRef<Listener>>()
   readonly #work: Following
   readonly #onStopped: () => void
-  /** Keeps one listener alive, so that invalid text is still reported after the application drops all its `Value`s. */
+  /**
+   * Keeps one listener alive, so that an unparsable value is still reported to `onInvalid` after the application drops
+   * all its `Value`s.
+   */
   #kept: Listener | undefined
   /** The number of listeners at which dead references are next pruned. */
   #pruneAt = 0

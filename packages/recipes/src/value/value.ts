@@ -29,8 +29,8 @@ export interface ValueOptions<T> extends ValueFormat<T> {
   /** The value as long as nobody has set one. It is not written. */
   readonly initial: T
   /**
-   * Receives an error when somebody has written a text that is no valid value, or a large one changes faster than
-   * this process can read it. `current` then stays as it was. Default: a warning of the process.
+   * Receives an error when somebody has written text that is not a valid value, or when a `large` value changes faster
+   * than this process can read it. `current` then stays as it was. Default: a warning of the process.
    */
   readonly onInvalid?: ((error: CoordinationError) => void) | undefined
   /**
@@ -60,7 +60,7 @@ export const valueKeys = [
 
 const defaultChunkBytes = 256 * 1_024
 
-/** The value in one znode, as text; a large one in chunks below it. */
+/** A shared value, stored as text in one znode. A large value is split into chunks below that znode. */
 export class Value<T> implements AsyncDisposable {
   readonly #path: string
   readonly #owner: Session | Sessions
@@ -132,7 +132,8 @@ export class Value<T> implements AsyncDisposable {
    * again with the new value. Each update takes effect once, even if a reply is lost.
    *
    * If the stored text is not valid, `change` gets the last valid value. Rejects with `BAD_ARGUMENT` if `parse` would
-   * not accept the new one, and with the error of `change`. Rejects with `LIMIT_EXCEEDED` if it is too large.
+   * not accept the new value, and with `LIMIT_EXCEEDED` if that value is too large. If `change` throws, rejects with
+   * its error.
    */
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
     checkFunction(change, `update of value ${this.#path}`)
@@ -149,7 +150,7 @@ export class Value<T> implements AsyncDisposable {
 
   /**
    * Yields the current value, and then each new one. A slow consumer skips stale values, but always gets the latest.
-   * For a standalone value, rejects when the session ends.
+   * If the value was created on a session instead of an app, rejects when that session ends.
    */
   changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
     checkCallOptions(options, ['signal'])

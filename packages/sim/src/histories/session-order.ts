@@ -29,6 +29,7 @@ export function walkLocalReads(
   own: readonly CallEntry[],
   visit: (read: CallEntry, earlier: readonly CallEntry[]) => void,
 ): void {
+  // Only answers that reveal the tree's state matter. Sort them by the time of the answer.
   const answered = own.filter(tellsOfTree).sort((a, b) => returnOf(a) - returnOf(b) || a.id - b.id)
   let next = 0
   for (const read of own) {

@@ -83,12 +83,12 @@ export class TreeModel implements Znodes {
     }
   }
 
-  /** Returns every path that had a znode after `zxid`. */
+  /** Returns the paths of all znodes as of `zxid`. */
   pathsAt(zxid: number): string[] {
     return [...this.#versions.keys()].filter((path) => this.at(path, zxid) !== null)
   }
 
-  /** Returns the paths of the direct children after `zxid`, in any order. */
+  /** Returns the paths of the direct children as of `zxid`, in any order. */
   childrenAt(path: string, zxid: number): string[] {
     return [...(this.#everChildren.get(path) ?? [])].filter((one) => this.at(one, zxid) !== null)
   }

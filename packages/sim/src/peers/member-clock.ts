@@ -55,7 +55,7 @@ export class MemberClock {
     this.#wallJumpedMs += byMs
   }
 
-  /** Returns the event that begins each batch. */
+  /** Returns the clock reading with which each batch of the peer's input events begins. */
   tick(): Event & { readonly type: 'tick' } {
     const { nowMs, wallMs } = this
     return { type: 'tick', nowMs, wallMs, appAliveMs: this.#appAliveMs }

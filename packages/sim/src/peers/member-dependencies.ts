@@ -31,17 +31,20 @@ export interface MemberListener {
   onStarted(member: Member): void
   /** Called when the peer has stopped after a disk error. */
   onFailed(member: Member): void
+  /** Counts a rare situation for the run's coverage report. */
   reached(mark: Mark): void
 }
 
 export interface MemberDependencies {
   readonly seed: number
   readonly options: Omit<PeerCoreOptions, 'seed'>
+  /** The code under test: the real core, or a copy with a planted bug. */
   readonly machine: Machine
   readonly scheduler: Scheduler
   readonly network: () => Network
   readonly oracle: () => Oracle
   readonly trace: Trace
+  /** Maps the placeholder bytes in messages to the snapshot chunks that they stand for. */
   readonly chunks: ChunkRegistry
   readonly disk: DiskProfile
   /** The log that the peer begins with. Empty unless the ensemble was restored from a backup. */

@@ -21,6 +21,7 @@ import { Violation } from '../kernel/violation.ts'
 import { Workload } from '../workload/workload.ts'
 
 export interface SimulationOptions {
+  /** The code under test: the real core, or a copy with a planted bug. */
   readonly machine: Machine
   /** Called for every line of the trace. */
   readonly print?: (line: string) => void
@@ -40,6 +41,7 @@ export interface Outcome {
   /** The virtual time at the end of the run. */
   readonly simulatedUs: Microseconds
   readonly committedTxns: number
+  /** Coverage counters: how often the run reached each rare situation. */
   readonly marks: Marks
   /** The linearizability check (C11): how many groups of znodes it examined, and on how many it hit its work limit. */
   readonly judged: { readonly groups: number; readonly undecided: number }

@@ -15,7 +15,7 @@ import { listOf, type ListName } from './access.ts'
 import type { ReconfigurationKind } from './reconfigurations.ts'
 import type { Microseconds } from '../kernel/scheduler.ts'
 
-/** The ACL for `open`, where a request needs one. */
+/** The ACL entry that allows everything to everyone, for requests that need an explicit ACL. */
 const open = { permissions: 31, scheme: 'world', id: 'anyone' }
 
 /** The version that a write expects: any, the one that its session sees, or the next higher one. */
@@ -28,6 +28,7 @@ export interface PlannedCreate {
   readonly data: string | null
   readonly mode: CreateMode
   readonly sequential: boolean
+  /** The name of the znode's ACL (access control list). */
   readonly list: ListName
 }
 
@@ -55,7 +56,7 @@ export type PlannedWrite =
       readonly recursive: boolean
     }
   | { readonly type: 'transaction'; readonly operations: readonly PlannedOperation[] }
-  /** `version` is the expected version of the ACL. */
+  /** Sets a znode's ACL. `version` is the expected version of the ACL. */
   | {
       readonly type: 'set-list'
       readonly path: string
@@ -89,7 +90,7 @@ export type Activity = {
       readonly isStale: boolean
     }
 )
-/** The activities that each client draws, by weight. */
+/** The activity types from which each client makes a weighted random choice. */
 export type ActivityType = Exclude<Activity['type'], 'reconfigure' | 'set-list' | 'move'>
 
 /** Returns the version of a znode that a session sees now, or 0 if there is no znode. */

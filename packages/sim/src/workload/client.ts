@@ -54,13 +54,13 @@ export class Application {
     } else this.ask(member)
   }
 
-  /** Requests a session from this member, unless the client has one or waits for one. */
+  /** Requests a session from this simulated peer (`Member`), unless the client has one or waits for one. */
   ask(member: Member): void {
     if (this.#session !== null || this.#pendingSessionRequests > 0) return
     this.#workload.requestSession(this, member, this.#profile.sessionTimeoutMs)
   }
 
-  /** Takes the new session. Returns false if it has already moved to another peer. */
+  /** Takes the new session. Returns false, and ignores it, if the client knows of a later move of that session. */
   onSessionOpened(session: SessionHistory): boolean {
     const known = this.#session ?? this.#former
     if (known?.id === session.id && known.hostedSince > session.hostedSince) return false
@@ -80,6 +80,7 @@ export class Application {
     this.#pendingSessionRequests -= 1
   }
 
+  /** Called when the client loses its session at a peer. With `livesOn`, the ensemble may still have the session. */
   onSessionEnded(livesOn: boolean): void {
     const mayRoam = livesOn && this.#profile.roaming && this.#session?.isReadOnly === false
     this.#former = mayRoam ? this.#session : null

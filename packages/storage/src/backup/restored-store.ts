@@ -58,14 +58,15 @@ import { openStore } from '../store/store.ts'
 import type { BackupReader } from './backup-reader.ts'
 
 /**
- * The old ensemble, or an earlier restore attempt, would need this many elections to reach the new ensemble's zxids.
+ * How far a restore advances the epoch, per attempt. The old ensemble, or an earlier restore attempt, would need this
+ * many elections to reach the new ensemble's zxids.
  */
 export const epochsSkipped = 10_000
 
 /** Caps the epochs reserved for earlier attempts, so that the last attempt still fits. Reached at attempt 15. */
 const maxEarlierEpoch = 1_000_000
 
-/** The highest attempt. It uses up most epochs. */
+/** The highest attempt number. Its first epoch is already close to `maxEpoch`. */
 export const maxRestoreAttempt = 100
 
 /** Limits of one page of session expiries: the number of txns, and the total length of the ephemerals' paths. */

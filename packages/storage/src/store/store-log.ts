@@ -25,10 +25,12 @@ export interface NamingLog extends Log {
 
 /** The snapshot, as the log uses it. */
 export interface SwitchedSnapshot {
+  /** Prepares the received snapshot for the switch. Returns the fields to add to its `snapshot-installed` record. */
   sealInstalled(at: PageEnd): {
     readonly directory: string
     readonly configuration: Configuration | null
   }
+  /** Makes the received snapshot the current one. Called once that record is durable. */
   switchToInstalled(): void
 }
 

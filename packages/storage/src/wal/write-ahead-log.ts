@@ -50,8 +50,8 @@ export interface LogLimits {
    */
   readonly segmentBytes: number
   /**
-   * Maximum size of one write, which limits how long it takes. A write has whole appends, and at least
-   * one.
+   * Maximum size of one write, which limits how long it takes. Appends are never split, so a single large append can
+   * exceed this size.
    */
   readonly maxWriteBytes: number
   /**
@@ -83,7 +83,7 @@ export interface WriteAheadLogOptions {
   readonly snapshotDirectory?: string
   /** Treats a log without any record as corruption, not as a new log. */
   readonly mustExist?: boolean
-  /** The reason of the corruption, if a log that is created here must begin with `damage-found`. */
+  /** Describes the corruption, if a new log replaces a corrupt one. Stored in its first record, `damage-found`. */
   readonly damaged?: string
 }
 
@@ -99,7 +99,7 @@ interface Append {
   readonly seq: number | null
   readonly records: readonly AppendedRecord[]
   readonly bytes: number
-  /** The state before it, for the header of a new segment. */
+  /** The log's state before this append, for the header of a new segment. */
   readonly before: LogState
 }
 

@@ -55,11 +55,13 @@ export interface ConnectionListener {
   /** The server has applied this zxid. */
   onZxid(zxid: Zxid): void
   onEvent(event: WatcherEvent, zxid: Zxid | undefined): void
+  /** The server has answered `authenticate`. `error` is 0 on success. */
   onAuthenticated(error: number): void
   /** SASL has failed. The listener must close the connection. */
   onSaslRefused(connection: ServerConnection, why: string): void
   /** The server serves only authenticated clients, and is about to close the connection. */
   onAuthRequired(): void
+  /** The server has answered `restoreWatches`. `error` is 0 on success. */
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live. */
   onPong(leaseMs: number | undefined): void

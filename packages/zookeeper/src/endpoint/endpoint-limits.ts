@@ -19,8 +19,8 @@ export interface EndpointLimits {
   readonly maxOutstanding: number
   /**
    * The same for all connections together, as ZooKeeper's globalOutstandingLimit. At the limit, each
-   * connection may have one request. ZooKeeper's default of 1,000 would slow down ten clients with a
-   * hundred requests each.
+   * connection may have one request. ZooKeeper's default of 1,000 is too low: it would already throttle ten clients
+   * with a hundred requests each.
    */
   readonly maxAllOutstanding: number
   /**

@@ -13,7 +13,7 @@ export type MalformedReason =
 export class MalformedError extends Error {
   override readonly name = 'MalformedError'
   readonly reason: MalformedReason
-  /** For `FRAME_LENGTH`: the four bytes read as a length. They may be a four-letter word. */
+  /** For `FRAME_LENGTH`: the four bytes read as a length. They may instead be an admin command, such as `ruok`. */
   readonly prefix: number
 
   constructor(reason: MalformedReason, message: string, prefix = 0) {

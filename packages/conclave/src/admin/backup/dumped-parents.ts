@@ -1,6 +1,6 @@
 /**
  * Compares the children that a dump has found with the metadata of their parents. A scan skips what its session may
- * not read, and only `numChildren` shows that.
+ * not read, so a parent's `numChildren` is the only sign that children are missing.
  */
 import { parentOf } from '@conclave/core/internal'
 import type { ScannedZnode } from '@conclave/core'
@@ -54,7 +54,7 @@ export class DumpedParents {
     if (parent !== undefined) parent.unseenCount += change
   }
 
-  /** Yields the parents of which the scan has left out children. */
+  /** Yields each parent with children that the scan has skipped. */
   *unreadable(): Generator<Unreadable> {
     for (const [path, { unseenCount }] of this.#parents) {
       if (unseenCount > 0) yield { path, count: unseenCount }

@@ -25,9 +25,9 @@ export interface RestoreOptions {
   /** All peers of the new ensemble, the same list at every peer; or `'standalone'`. */
   readonly ensemble: 'standalone' | readonly EnsembleMember[]
   /**
-   * If an ensemble has already run with restored data, and you restore this file or another one in its place, give a
-   * higher number than before, the same for every peer. Then no peer of that ensemble can join the new one, and up to
-   * attempt 15 fencing tokens rise without `minToken`. From 1 to 100. Default: 1.
+   * Numbers successive restores. To replace an ensemble that was itself restored, from any backup, pass a higher number
+   * than last time, the same at every peer. This keeps the replaced ensemble's peers out of the new one. For attempts
+   * up to 15, it also keeps fencing tokens increasing without `minToken`. From 1 to 100. Default: 1.
    */
   readonly attempt?: number | undefined
   /**
@@ -55,7 +55,7 @@ const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'signal']
  * sessions and their ephemeral znodes are gone.
  *
  * The new ensemble has an id of its own, so its peers and those of the old one refuse each other. Its zxids are above
- * all of the old ensemble. If it rejects, the directory has no data:
+ * all zxids of the old ensemble. A failed restore leaves no restored data behind, and rejects with:
  *
  * - `BAD_BACKUP`: the file is corrupt, cut short, or no backup.
  * - `DIR_FOREIGN`: the directory is not empty. Nothing is ever overwritten.

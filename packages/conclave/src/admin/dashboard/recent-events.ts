@@ -28,7 +28,10 @@ type RoleMessage = Pick<Status, 'id' | 'role' | 'phase' | 'leader' | 'epoch' | '
 const maxEvents = 20
 /** If a leader appears within this time after the last one was lost, its observed start time counts as exact. */
 const electionMs = 10_000
-/** Time between two polls of a shared peer, which publishes its elections only in its own process. */
+/**
+ * Time between two polls of a peer that several processes share. It must be polled, because its election events reach
+ * only the process that runs it.
+ */
 const pollMs = 2_000
 /** How many process names are remembered, to label lost sessions. */
 const maxNames = 10_000

@@ -32,7 +32,7 @@ export class ThreadBackend implements PeerBackend {
   readonly #host: ThreadHost
   #backupCount = 0
   readonly #clock: Clock
-  /** The last known status. After the end it no longer changes. */
+  /** The last known status. It is final once the peer has closed or failed. */
   #status: Status
   /** The diagnostics channels that the peer's thread relays. */
   #channels = wantedChannels().join()
@@ -69,6 +69,7 @@ export class ThreadBackend implements PeerBackend {
   }
 
   get lastApplied(): Zxid {
+    // The zxid that the application sees in this turn of the event loop. The peer's thread may be ahead.
     return this.#thread.see()
   }
 

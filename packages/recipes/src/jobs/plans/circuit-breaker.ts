@@ -1,7 +1,7 @@
 /**
  * A circuit breaker for stored schedules (*plans*): detects a process in which the callback fails for every plan. Such
  * a process fails fast and always has free slots, so without a breaker it would take the backlog of the healthy ones
- * and use up its attempts.
+ * and use up the retry attempts of those plans.
  */
 
 /**
@@ -33,7 +33,7 @@ export class CircuitBreaker {
     this.#failedMs = nowMs
   }
 
-  /** Records the start of a trial run, which keeps a tripped breaker open for further runs. */
+  /** Records the start of a trial run. A tripped breaker opens again, so that no second trial starts meanwhile. */
   onTrial(path: string, startedMs: number): void {
     this.#trial = { path, startedMs }
   }

@@ -4,9 +4,9 @@ import type { Plan } from '../times/next-run.ts'
 import { recordOf, type RunRecord, type StoredRun } from './run-record.ts'
 import type { Runner } from './run-znode.ts'
 
-/** An attempt of a job, as other members see it, or scheduled times that have not run. */
+/** An entry of a job's history: either one attempt, or a range of scheduled times that were skipped. */
 export interface JobRecord extends RunRecord {
-  /** The scheduled time that it ran for, or that of the call of `runNow()`. */
+  /** The scheduled time of the run. For a manual run, the time at which `runNow()` was called. */
   readonly plannedAt: Date
   /** The number of the attempt, from 1. It is 0 for times that have not run. */
   readonly attempt: number
@@ -26,13 +26,16 @@ export interface JobRecord extends RunRecord {
     | undefined
 }
 
-/** Scheduled times that will not run. Without `lateMs` and `lastRunMs`, the reason is that a later time runs. */
+/**
+ * Scheduled times that will not run. If neither `lateMs` nor `lastRunMs` is set, a later scheduled time has superseded
+ * them.
+ */
 export interface MissedTimes {
   readonly firstMs: number
   readonly lastMs: number
   /** By how much the last of these times is late, if that is why it is skipped. */
   readonly lateMs: number | undefined
-  /** The scheduled time of the last run, if they are before it. */
+  /** The scheduled time of the last run, if these times are skipped because they precede it. */
   readonly lastRunMs?: number
 }
 

@@ -8,11 +8,11 @@ import { describeFailure, endedRecord, isLost, type StoredRun } from './run-reco
 import { uncounted, type RunRules } from './run-rules.ts'
 import type { Run, RunZnode } from './run-znode.ts'
 
-/** What the function of a job gets: the proof that it owns this run, and the time that it runs for. */
+/** What the function of a job gets: the proof that it owns this run, and the run's scheduled time. */
 export interface JobRun extends Owner {
   /**
-   * The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. The function begins after
-   * it, and its member's clock can differ.
+   * The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. The function starts after
+   * this time, although the local clock may disagree.
    */
   readonly plannedAt: Date
   /** The number of this attempt, from 1. */
@@ -31,8 +31,8 @@ export type JobFunction = (run: JobRun) => unknown
 const maxClockErrorMs = 30 * 60_000
 
 /**
- * Returns an error if this machine's clock is too far ahead, or behind if `aheadMs` is negative. `subject` is
- * `the job at /a`.
+ * Returns an error if this machine's clock is too far ahead, or behind if `aheadMs` is negative. `subject` names the
+ * job in the message, such as `the job at /a`.
  */
 export function clockErrorOf(
   subject: string,
@@ -110,6 +110,7 @@ export async function performRun(
     () => fn(given),
   )
   let ended = endedRecord(stored, ending, supervisor.clock.now())
+  // An attempt that `close()` or `stop()` has interrupted does not count toward `retry.attempts`.
   if (ending.state === 'interrupted' && ending.abort === 'stopped') ended = uncounted(ended)
   if (ending.state === 'interrupted' && ending.hasReturned) {
     // The callback returned after its signal aborted. That counts as success if the cause was the deletion of its

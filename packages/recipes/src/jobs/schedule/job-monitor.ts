@@ -89,7 +89,7 @@ export class JobMonitor {
       // Retries and manual runs do not consume a scheduled time.
       const isNewScheduledTime = stored.plannedMs !== seen?.plannedMs
       if (isNewScheduledTime || (stored.attempt ?? 1) === 1) this.#overdue = undefined
-      // Counted from now, not from the start of the run: the clock of its member can differ.
+      // Counted from now, not from the start of the run: the process that runs it may have a different clock.
       if (isNewScheduledTime && stored.state === 'running') this.#expectNext()
     } else if (stored.state === seen?.state) return
     if (stored.state === 'done') this.#failing = undefined
@@ -134,7 +134,8 @@ export class JobMonitor {
   onWaiting(nowMs: number): void {
     const { times } = this.#job.plan
     const lastMs = this.#seen?.plannedMs ?? -Infinity
-    // Without a next time, check the latest past one: a single date may have passed before this member started.
+    // Without a next time, check the latest past one: the date of a one-off job may have passed before this member
+    // started.
     const dueMs = this.#dueMs ?? times.upTo(nowMs) ?? Infinity
     this.#dueMs = times.after(nowMs)
     if (lastMs - nowMs > overdueMs && (this.#dueMs ?? Infinity) < lastMs) {

@@ -13,7 +13,7 @@ const timeOfDay = /T?\d{1,2}:\d\d.*?(?= \d{4}$|$)/i
 const zoneName = /\b(GMT|UTC?|[ECMP][SD]T)\b/i
 const advice = "write it as ISO 8601 text, such as '2030-02-01T09:00:00'"
 
-/** Each kind of warning is given once: a service can set thousands of plans. */
+/** Each kind of warning is given once: a service can set thousands of schedules. */
 const warned = new Set<string>()
 
 /** Returns true if the text is a single date rather than a cron expression. */
@@ -26,7 +26,10 @@ export function isDate(when: unknown): when is Date {
   return Object.prototype.toString.call(when) === '[object Date]'
 }
 
-/** Returns a `Date` as text, rounded up to a whole second, and any other plan as it is. Throws `BAD_ARGUMENT`. */
+/**
+ * Returns a `Date` as text, rounded up to a whole second, and any other kind of schedule unchanged. Throws
+ * `BAD_ARGUMENT`.
+ */
 export function withoutDate<When>(when: When | Date): When | string {
   if (!isDate(when)) return when
   return new Date(Math.ceil(timeOf(when) / 1_000) * 1_000).toISOString()

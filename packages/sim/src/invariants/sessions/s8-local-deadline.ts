@@ -25,7 +25,10 @@ export class LocalDeadline implements Invariant {
     }
   }
 
-  /** Checks one host. A former host that has not applied the move yet must also have stopped. */
+  /**
+   * Checks one host. A session that has moved can have several: a former host that has not yet applied the move must
+   * also consider the session dead.
+   */
   #check({ id, peer }: SessionHistory, page: Page): void {
     const host = this.#observed.peers.get(peer)
     if (host?.isRunning !== true) return

@@ -1,7 +1,7 @@
 /**
- * D6: the ensemble itself deletes only emptied containers, and znodes whose TTL has passed since
- * their last set, by the time in the txns. Neither may have children. All other changes need a
- * request. progress.ts checks that znodes that are due are really deleted.
+ * D6: without a client's request, the ensemble deletes only emptied containers and expired TTL znodes. A TTL counts
+ * from the znode's last set, and is measured with the txns' timestamps. Neither may have children. All other changes
+ * need a request. progress.ts checks that znodes that are due are really deleted.
  */
 import { formatZxid, type Txn, type Zxid } from '@conclave/core/internal'
 import { isDue } from '../../model/znode.ts'

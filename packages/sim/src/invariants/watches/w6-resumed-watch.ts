@@ -47,8 +47,9 @@ export class ResumedWatch implements Invariant {
   }
 
   /**
-   * Compares the peer's buffer with the log. The buffer reaches back to the zxid `horizon`. It must return `null`
-   * exactly if `since` is older, and must have every change after the later of the two.
+   * Compares the peer's buffer with the log. The buffer reaches back to the zxid `horizon`. `recent.after(since)` must
+   * return `null` if and only if `since` is before `horizon`. The buffer must have every change that follows both
+   * zxids.
    */
   #check(peer: ObservedPeer, since: Zxid, upTo: Zxid): void {
     const { recent } = peer
