@@ -5,7 +5,7 @@ import type { Zxid } from './zxid.ts'
 export type PeerId = number
 
 /**
- * A random number from the founding leader. 0 means that the peer has not joined yet; it matches any
+ * A random number that the ensemble's first leader chooses. 0 means that the peer has not joined yet; it matches any
  * ensemble.
  */
 export type EnsembleId = number
@@ -19,7 +19,7 @@ export type DirectoryId = string
 declare const sessionIdBrand: unique symbol
 /**
  * A session's id: the zxid of the txn that created it, so it is never used again (S1). 0 means no
- * session. A read-only session has no txn; its id is below 0, and only its host knows it.
+ * session. A read-only session has no txn; its id is below 0, and only its host (the peer that it uses) knows it.
  */
 export type SessionId = number & { readonly [sessionIdBrand]: true }
 

@@ -6,7 +6,7 @@
  * operators are not used, because they cut to 32 bits. 64-bit forms exist only for ZooKeeper clients
  * and in fencing tokens.
  *
- * Deviation: the epoch has 21 bits, not 32, so that a zxid is a safe integer (ADR 0002). Invariant Z16:
+ * Unlike in ZooKeeper, the epoch has 21 bits, not 32, so that a zxid is a safe integer (ADR 0002). Invariant Z16:
  * neither the epoch nor the counter ever overflows; both are checked here.
  */
 import { assert } from './assert.ts'
@@ -75,7 +75,7 @@ export function formatZxid(zxid: Zxid): string {
 }
 
 /**
- * The end of a page, as a position in a history. Equal zxids with different CRCs belong to different
+ * The end of a page (a batch of txns), as a position in a history. Equal zxids with different CRCs belong to different
  * histories.
  */
 export interface PageEnd {

@@ -1,7 +1,7 @@
 /**
- * The `Transport` interface: links to the other peers of the ensemble. A link has two lanes, each of them FIFO. It
- * breaks instead of losing, repeating or reordering messages. `tcp-transport.ts` uses sockets, `memory-transport.ts`
- * works within one process; `test/suite.ts` tests both.
+ * The `Transport` interface: links to the other peers of the ensemble. A link has two FIFO lanes, one for liveness
+ * messages such as pings, and one for data. A link breaks instead of losing, repeating or reordering messages.
+ * `tcp-transport.ts` uses sockets, `memory-transport.ts` works within one process; `test/suite.ts` tests both.
  */
 import type {
   Announcement,
@@ -24,7 +24,7 @@ export interface TransportListener {
   onLinkUp(peer: PeerId, remote: RemotePeer): void
   onLinkDown(peer: PeerId, reason: string): void
   /**
-   * All messages of one read, in the order of their lane. A long `requests` may arrive as several
+   * All messages of one read, in the order of their lane. A long message of type `requests` may arrive as several
    * messages.
    */
   onMessages(from: PeerId, messages: readonly Message[]): void
@@ -96,7 +96,7 @@ export interface Transport {
   /**
    * Changes the addresses of the other peers. A peer that is listed with several addresses is dialled at
    * one after the other, in this order, until a link is made. A peer that is no longer listed is not
-   * dialled. Its link stays, and it may make another one, as any guest may that knows the secret.
+   * dialled. Its link stays, and it may connect again, like any unlisted peer that knows the secret.
    */
   setPeers(peers: readonly PeerAddress[]): void
   /** Exchanges announcements with the peer at an address, which may be this one. Only with discovery. Never rejects. */

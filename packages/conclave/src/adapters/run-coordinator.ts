@@ -14,8 +14,8 @@ export interface RunCoordinatorOptions {
   /** The parent of the fires' znodes. Default: `fires` below the path of the app, or `/fires` for a session. */
   readonly path?: string | undefined
   /**
-   * The longest time for the answer to node-cron, which would wait forever. Without an answer, this process
-   * skips the fire. From 1 to 10,000 ms. Default: 4,000.
+   * How long to wait for the ensemble to decide who runs a fire; node-cron has no timeout of its own. After that time,
+   * this process skips the fire. From 1 to 10,000 ms. Default: 4,000.
    */
   readonly timeoutMs?: number | undefined
 }

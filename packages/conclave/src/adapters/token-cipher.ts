@@ -26,8 +26,8 @@ export function decrypt(bytes: Uint8Array, token: string): Buffer {
 }
 
 /**
- * Derives the key. The token is HMAC's message: as HMAC's key, a long token would be reduced to its digest, which is
- * stored.
+ * Derives the key. The token must be the HMAC's message, not its key: HMAC replaces a long key with its SHA-256 digest,
+ * so anyone who reads the stored digest could decrypt the data.
  */
 function keyOf(token: string): Buffer {
   return createHmac('sha256', 'conclave token').update(token).digest()

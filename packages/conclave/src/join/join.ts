@@ -46,7 +46,7 @@ import { onStopSignal } from './stop-signals.ts'
 export interface JoinOptions extends AppOptions {
   /**
    * The ACL of every znode that the app creates, including missing parents of its path. Znodes that exist keep theirs.
-   * It must allow all processes of the service everything. Default: every session may do everything.
+   * It must grant all permissions to every process of the service. Default: every session may do everything.
    */
   readonly acl?: readonly AclLine[] | undefined
   /** Identities of each session, as for `connect`. They work with every source, also with a peer. Default: none. */
@@ -57,8 +57,8 @@ export interface JoinOptions extends AppOptions {
   readonly tls?: ConnectOptions['tls']
   /**
    * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application
-   * listens for that signal too. A second signal ends it at once. An object has the options of `close()`. Default:
-   * false.
+   * listens for that signal too. A second signal ends the process at once. Pass an object to set the options of
+   * `close()`. Default: false.
    */
   readonly closeOnSignals?: boolean | Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }

@@ -37,8 +37,8 @@ export interface EnsembleDiscovery {
   /**
    * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to
    * wait for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and
-   * the last writes can be lost. Default: neither; the votes follow the replicas, and a lost quorum needs `conclave
-   * recover`.
+   * the last writes can be lost. Default: neither; votes move to new replicas as they replace old ones, and a lost
+   * quorum needs `conclave recover`.
    */
   readonly volumes?: boolean | undefined
   /**
@@ -58,8 +58,9 @@ export interface EnsembleDiscovery {
    */
   readonly bootstrap?: boolean | number | undefined
   /**
-   * Whether the replicas that stay take over all votes when too many voters close. Without that, any majority can
-   * start again after a staggered stop. `volumes` sets it. Default: true, unless `volumes` is true.
+   * Whether the set of voters shrinks to the remaining replicas when too many voters close. If it does not, any
+   * majority can restart the ensemble after the replicas were stopped one by one. Must be the opposite of `volumes`, if
+   * both are set. Default: true, unless `volumes` is true.
    */
   readonly shrink?: boolean | undefined
   /**
@@ -69,7 +70,7 @@ export interface EnsembleDiscovery {
   /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
   readonly zone?: string | undefined
   /**
-   * Time until a silent replica is removed and its vote goes to an observer, in ms; from 1,000.
+   * Time until a silent replica is removed and its vote goes to an observer, in ms; at least 1,000.
    * Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined

@@ -42,7 +42,7 @@ export interface LinkTlsOptions extends TlsCredentials {
   readonly hostnameVerification?: boolean | undefined
   /**
    * With discovery: the name that the certificate of every replica must be for. Default: the name in `discover`,
-   * without the `_service._tcp` of an SRV name; for a list, any of its hosts. A function requires it.
+   * without the `_service._tcp` of an SRV name; for a list, any of its hosts. Required if `discover` is a function.
    */
   readonly servername?: string | undefined
 }
@@ -129,7 +129,10 @@ function linkCredentials(bag: Bag): Credentials {
   return credentialsOption(bag, 'tls')
 }
 
-/** Checks all new certificates, then uses them. Throws `BAD_OPTION`. */
+/**
+ * Checks all new certificates, then installs them in `shown`: the peer's client port and its links. Throws
+ * `BAD_OPTION`.
+ */
 export function renewCertificates(
   given: unknown,
   shown: {

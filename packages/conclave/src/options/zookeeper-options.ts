@@ -38,9 +38,9 @@ export interface ZooKeeperOptions {
   /** Opens another port, for clients with TLS. Default: no such port. */
   readonly secure?: SecurePortOptions | undefined
   /**
-   * Admits only clients that authenticate: as a user of `sasl`, or with a certificate that `secure.ca` has signed. A
-   * list allows only some of these ways. `digest` never counts, because it accepts any password. Processes that use the
-   * peer's socket files need no credentials. `false` also silences the warning about a port that other machines can
+   * Admits only clients that authenticate: as a user of `sasl`, or with a certificate that `secure.ca` has signed. Pass
+   * a list to accept only the named schemes. `digest` never counts, because it accepts any password. Processes that use
+   * the peer's socket files need no credentials. `false` also silences the warning about a port that other machines can
    * reach. Default: every client is admitted.
    */
   readonly requireAuth?: boolean | readonly ('sasl' | 'x509')[] | undefined
@@ -108,7 +108,7 @@ export interface ZooKeeperPort {
   readonly minSessionTimeoutMs: number
   readonly maxSessionTimeoutMs: number
   readonly access: ClientAccess
-  /** See `ZooKeeperPorts`. */
+  /** A warning, if other machines can use a port without authentication. */
   readonly exposure: string | undefined
   readonly reconfigEnabled: boolean
   readonly readOnlyMode: boolean
@@ -260,6 +260,6 @@ export interface ZooKeeperPorts {
   readonly port: number | undefined
   /** The port with TLS, if there is one. */
   readonly securePort: number | undefined
-  /** A sentence, if other machines can use a port without authentication: see the option `requireAuth`. */
+  /** A warning, if other machines can use a port without authentication: see the option `requireAuth`. */
   readonly exposure?: string | undefined
 }

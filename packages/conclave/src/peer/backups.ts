@@ -88,7 +88,7 @@ export class Backups {
     })
   }
 
-  /** Continues the backups whose checkpoint is written. */
+  /** Called after each batch of events that the peer processes. Resumes the backups whose checkpoint is written. */
   onStepped(): void {
     for (const { core, zxid, settle } of this.#waits) if (core.snapshotUpTo >= zxid) settle()
   }

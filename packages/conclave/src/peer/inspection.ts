@@ -71,7 +71,7 @@ export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
 
 /**
  * Reads a peer's metrics from the application's thread. A closed or failed peer reports only `conclave.peer.ready` = 0.
- * A shared peer that runs in a process of an older version reports no metrics, and sets `failure`.
+ * If a process with an older Conclave hosts the shared peer, the result has `failure` and no metrics.
  */
 export async function readingsOf(
   peer: MonitoredPeer,

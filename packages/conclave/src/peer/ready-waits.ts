@@ -1,4 +1,4 @@
-/** The calls that wait until the peer is ready. If one times out, its error says what is missing. */
+/** Tracks the calls that wait until the peer is ready. If one times out, its error says why the peer is not ready. */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'

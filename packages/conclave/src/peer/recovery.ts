@@ -41,11 +41,13 @@ export interface Recovered {
 
 /** The options of `seedFrom`. */
 export interface Seeding {
+  /** The lowest epoch that the new ensemble may begin with. */
   readonly minEpoch: number
   /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */
   readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
   /** The new ensemble's id and first epoch. Only an automatic recovery sets them. */
   readonly chosen?: { readonly ensembleId: number; readonly epoch: number }
+  /** A notice for the operator about an automatic recovery. */
   readonly restart?: RestartNote
 }
 

@@ -5,7 +5,7 @@
  *   clients.address   the protocol of ZooKeeper's clients, for `connect('unix:DIR')`
  *   admin.address     HTTP, for the operator's tools
  *
- * A peer also opens if it can have no socket. `status().socketFailure` then has the reason.
+ * The peer opens even if the sockets cannot be created. `status().socketFailure` then has the reason.
  */
 import { createServer, type RequestListener } from 'node:http'
 import type { Socket } from 'node:net'
@@ -31,6 +31,7 @@ export async function openSocketFiles(
     connections.add(socket)
     socket.once('close', () => {
       connections.delete(socket)
+      // A connection that never sent anything belongs to a process that stands by to take over the peer.
       if (socket.bytesRead === 0) clients.onStandbyGone()
     })
   })

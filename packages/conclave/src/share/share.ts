@@ -218,6 +218,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     assert(session instanceof ApplicationSession, 'connect() returns a session of this package')
     // A granted session proves that the peer is ready, except with discovery, where it serves sessions earlier.
     if (this.#options.discovery === null) this.#inspection.wasReady = true
+    // Record this process as the session's owner, so that the peer can close the session if the process is killed.
     const noted = noteSession(this.#options.dir, session.id)
     session.alive.addEventListener('abort', () => void noted.then((remove) => remove()))
     await noted
@@ -299,6 +300,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
       return session.backend.life.closeWithPeer(close, budget.stepMs)
     })
     await Promise.allSettled(closing)
+    // The last process to close must host the peer, in order to take it out of the ensemble.
     if (this.#options.discovery !== null) await this.#keeper.inherit(budget.stepMs, signal)
     await this.#keeper.close(budget)
   }

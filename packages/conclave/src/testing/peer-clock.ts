@@ -1,6 +1,6 @@
 /**
- * The clock of one run of a test peer. While the peer is paused, time continues, but callbacks wait, as if the
- * event loop were blocked. After a crash there are no more callbacks.
+ * The clock of a test peer, from one start until it stops. While the peer is paused, time continues, but callbacks
+ * wait, as if the event loop were blocked. After a crash there are no more callbacks.
  */
 import type { Random } from '@conclave/sim'
 import type { Clock } from '@conclave/runtime'
@@ -29,6 +29,7 @@ export class PeerClock implements Clock {
     return this.#time.wallMs - this.skippedMs
   }
 
+  /** The total of all jumps in virtual time. The peer's clocks do not include them. */
   get skippedMs(): number {
     return this.#time.skippedMs
   }

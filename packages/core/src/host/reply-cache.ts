@@ -59,7 +59,7 @@ export class ReplyCache {
     if (answers === undefined || first === undefined || requestId < first.requestId)
       return undefined
     const found = answers.at(requestId - first.requestId)
-    // A snapshot can skip some requests. Then the later ones are not found here, and count as lost.
+    // Catching up by snapshot leaves a gap in the cached ids. The index then misses later replies, which count as lost.
     return found?.requestId === requestId ? found.answer : undefined
   }
 

@@ -1,12 +1,12 @@
 /**
  * The watches of ZooKeeper clients. Two tables, data and child, list the watching sessions of each
- * path and their modes. They exist only at the host, are not replicated, and end with their
- * session.
+ * path and their modes. They exist only on the peer that hosts the session, and are not replicated. A watch ends with
+ * its session.
  *
- * A change triggers a table once or twice. Each trigger sends a session at most one event, even if
- * it watches in several modes or watches several ancestors. Standard watches are removed once they
- * have fired. Events are sent in the order in which they are returned here (W4, W5). A session that
- * sets its watches again is notified of what has changed since (W6).
+ * A change triggers the watches on its path; a create or delete also triggers the parent's child watches. Each trigger
+ * sends a session at most one event, even if it watches in several modes or watches several ancestors. Standard
+ * (one-shot) watches are removed once they have fired. Events are sent in the order in which they are returned here
+ * (W4, W5). A session that sets its watches again is notified of what has changed since (W6).
  *
  * Source: ZooKeeper 3.9, DataTree and WatchManager; zookeeper.md, "Watches".
  */

@@ -80,7 +80,7 @@ export class Replica {
     return this.#end.last
   }
 
-  /** The last applied configuration; `null` before founding. */
+  /** The last applied configuration; `null` until the ensemble's first one is applied. */
   get configuration(): Configuration | null {
     return this.#configuration
   }
@@ -96,8 +96,8 @@ export class Replica {
   }
 
   /**
-   * Applies the next page, and keeps the data in `txns`. If this throws, the page is applied in part:
-   * do not use the replica again.
+   * Applies the next page, and takes ownership of the data buffers in `txns`. If this throws, the page is applied in
+   * part: do not use the replica again.
    */
   apply(page: Page, txns: readonly Txn[], observer: ApplyObserver): void {
     assert(

@@ -1,8 +1,9 @@
 /**
  * Requests of sessions, and their results.
  *
- * Only writes go to the leader. It checks each one against the tree with all outstanding changes, and
- * turns it into exactly one txn: the change or a refusal. For reads see read.ts.
+ * Only writes go to the leader. A session's *host*, the peer that it uses, forwards them. The leader checks each one
+ * against the tree as it will be after all proposed txns, and turns it into exactly one txn: the change or a refusal.
+ * For reads see read.ts.
  */
 import type { Configuration, Member } from '../ensemble/configuration.ts'
 import type { AclEntry, Identity } from '../access/acl.ts'
@@ -97,7 +98,10 @@ export interface Refusal {
   readonly path: string
   /** In a transaction, the index of the failing operation; otherwise 0. */
   readonly operation: number
-  /** The exceeded limit, if the code is `LIMIT_EXCEEDED`. `null` then means the leader's memory. */
+  /**
+   * The exceeded limit, if the code is `LIMIT_EXCEEDED`. With that code, `null` means that the leader is short of
+   * memory.
+   */
   readonly limit: keyof Limits | null
 }
 

@@ -5,8 +5,8 @@
  * Each change also updates the digest (a checksum that peers compare), and marks the znode as dirty for the next
  * checkpoint (an incremental snapshot). Txns are applied in batches, called pages.
  *
- * Every txn here was checked by the leader and committed. If one does not fit, it is never refused:
- * this replica differs from the others, and an `InvariantError` stops the peer.
+ * Every txn here was checked by the leader and committed. So a txn that cannot be applied means that this replica has
+ * diverged from the others, and an `InvariantError` stops the peer.
  *
  * Invariants: D3, a set adds one to the version, and creating or deleting a child changes the
  * parent's counts and pzxid; D5, every txn has the result that the leader has determined; Q1, the
@@ -150,7 +150,7 @@ export class Tree {
     znode.mtime = timeMs
   }
 
-  /** Updates a stats znode. This is not a set, so version and times stay. */
+  /** Updates the znode that shows a quota's usage. Unlike a set, this leaves its version and times unchanged. */
   #writeStats(path: string, data: Uint8Array): void {
     const znode = this.#znodes.get(path)
     assert(znode !== undefined, 'D5: a quota that counts has its stats znode')
@@ -295,7 +295,7 @@ export class Tree {
     if (parent.reap !== neverReaped && parent.numChildren === 1) this.reapables.note(parent)
   }
 
-  /** Call this before the stat of a znode changes, or the znode is deleted. */
+  /** Call this before the stat of a znode changes, or the znode is deleted. `stale` says which, for the digest. */
   #touch(znode: Znode, stale: number): void {
     this.#beforeChange(znode)
     this.#digest.remove(znode, stale)

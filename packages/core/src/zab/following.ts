@@ -320,6 +320,7 @@ export class Following {
     return true
   }
 
+  /** Handles the leader's choice of how to synchronize. Returns why the conversation must end, or `null`. */
   #onPlan(plan: Received<'diff' | 'trunc' | 'snap'>): string | null {
     if (this.#phase !== 'synchronization') return `Z14: ${plan.type} outside synchronization`
     this.#noteProgress()
@@ -386,7 +387,10 @@ export class Following {
     this.#commitEarly()
   }
 
-  /** Commits what is durable both here and at the leader (Z9). */
+  /**
+   * Commits what is durable on both this peer and the leader, without waiting for COMMIT. That is safe because the
+   * leader sends LEADER-ACK only if the two form a quorum (Z9).
+   */
   #commitEarly(): void {
     const upTo = Math.min(this.#leaderAckedUpTo, this.#state.history.durable.last) as Zxid
     if (upTo > this.#state.lastCommitted && this.#ended === null) this.#commit(upTo, '')

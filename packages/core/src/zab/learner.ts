@@ -11,7 +11,10 @@ export type FollowerInfo = Received<'follower-info'>
 export interface Learner {
   readonly peer: PeerId
   readonly info: FollowerInfo
-  /** The first quorum round after FOLLOWERINFO. A peer that has lost its store gets UPTODATE only after this round. */
+  /**
+   * The first heartbeat round after FOLLOWERINFO. A peer that has lost its store may have forgotten a promise to
+   * another leader, so it gets UPTODATE only once a quorum has confirmed this leader in that round or a later one.
+   */
   readonly joinRound: number
   /**
    * met: FOLLOWERINFO received. informed: LEADERINFO sent. promised: ACKEPOCH received. syncing:
@@ -54,7 +57,7 @@ export function newLearner(
   }
 }
 
-/** Returns the learners in one of the stages whose promises and acks count. */
+/** Returns the learners that count in quorums and are in one of the given stages. */
 export function countedIn(
   learners: Iterable<Learner>,
   ...stages: readonly Learner['stage'][]

@@ -1,7 +1,7 @@
 /**
  * TLS for the connections between peers: both sides must show a certificate. OpenSSL checks it, but an
- * invalid certificate does not end the connection. Instead, `handshake.ts` calls `faultOf` before
- * anything is proved, and sends a refusal that the other side can read.
+ * invalid certificate does not end the connection. Instead, `handshake.ts` calls `faultOf` before either side proves
+ * that it knows the secret, and sends a refusal that the other side can read.
  */
 import type { Socket } from 'node:net'
 import { constants } from 'node:crypto'

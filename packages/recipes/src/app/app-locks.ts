@@ -243,7 +243,10 @@ export class AppLocks {
     )
   }
 
-  /** Takes one lock. If the session ends, the wait continues in the next one, at the end of the queue. */
+  /**
+   * Takes one lock. `lost` cancels the wait if the call loses a lock that it already holds. If the session ends, the
+   * wait continues in the next one, at the end of the queue.
+   */
   async #take(
     target: LockTarget,
     deadline: Deadline,
@@ -336,7 +339,10 @@ export class AppLocks {
     return first && { key: names.at(-1)?.path ?? '', id: first.id }
   }
 
-  /** Runs the callback. Its signal also aborts at shutdown, and when an `Owner` that was passed as the options ends. */
+  /**
+   * Runs the callback. Its signal also aborts at shutdown, and, if the caller passed an `Owner` as the options, when
+   * that ownership ends.
+   */
   #attempt<T>(
     name: string,
     kind: Invocation['kind'],

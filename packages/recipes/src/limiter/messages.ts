@@ -10,8 +10,9 @@ export type Delta = [
   perMs: number,
   /** Refunds of takes that were already published. `Infinity` is a reset. */
   returned: number,
-  /** Pairs: the time until a take leaves the window, and its cost. */
+  /** Two numbers for each take (use of quota): the time until it leaves the window, and its cost. */
   takes: number[],
+  /** True if the sender has recently refused requests for this key, and so competes for its quota. */
   isRefusing: boolean,
   /** Only for a fixed window: 0, or the sender's count if the sender has extended the window. */
   windowHits?: number,

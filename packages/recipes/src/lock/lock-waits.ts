@@ -1,11 +1,11 @@
 /**
- * Publishes how long members wait for locks, as `conclave:lock` on `node:diagnostics_channel`, and waits that time out
+ * Publishes how long callers wait for locks, as `conclave:lock` on `node:diagnostics_channel`, and waits that time out
  * as `conclave:lock-timeout`. `conclave/http` and `conclave/metrics` make metrics of them. Without subscribers it costs
  * nothing.
  */
 import { channel } from 'node:diagnostics_channel'
 
-/** A message of the channel: a member has got a lock, or a place in a semaphore. */
+/** A message of the channel: a caller has acquired a lock, or a permit of a semaphore. */
 export interface LockAcquired {
   readonly type: 'acquired'
   readonly path: string

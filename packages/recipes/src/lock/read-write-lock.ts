@@ -18,11 +18,11 @@ export function readRequest(queue: ContenderQueue, what: string): LockRequest {
 }
 
 /**
- * A lock that many readers can hold at the same time, or one writer. Members get it in the order in which they asked,
+ * A lock that many readers can hold at the same time, or one writer. Callers get it in the order in which they asked,
  * so no writer waits forever.
  *
- * A `Lock` at the same path is one more writer. A reader cannot become a writer: release the one lock before you ask
- * for the other.
+ * A `Lock` at the same path counts as a writer. A read lock cannot be upgraded: release it before you ask for the write
+ * lock.
  */
 export class ReadWriteLock {
   /** The lock for readers. */

@@ -41,7 +41,7 @@ export interface MapOptions extends SizeLimits {
 export interface MapWriteOptions extends Call {
   /**
    * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. Default: that of the map;
-   * `update` keeps the time of an existing key.
+   * `update` keeps the expiry of an existing key.
    */
   readonly ttlMs?: number | undefined
 }
@@ -220,8 +220,9 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * @internal An `update` that can leave the key as it is. `decide` also gets a value that has expired and is not swept
-   * yet, and the leader's time. A result without a write can come from a stale value, unless `read` is `linearizable`.
+   * @internal An `update` that can leave the key as it is. `decide` gets the leader's time and the old value, even one
+   * that has expired but is not deleted yet. A result without a write can come from a stale value, unless `read` is
+   * `linearizable`.
    */
   async revise<Result>(
     key: string,
@@ -242,7 +243,7 @@ export class SharedMap<T = unknown> {
     return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
   }
 
-  /** @internal Returns the gate that says whether all members support hashed keys. */
+  /** @internal Returns the gate that says whether all processes of the app support hashed keys. */
   digestGate(): DigestGate {
     return this.#tables.digestGate(this.#path)
   }
@@ -257,6 +258,7 @@ export class SharedMap<T = unknown> {
     return this.#table.find(`a read of ${this.#name}`, key, options)
   }
 
+  /** Applies a mutation to one key. With `isStrict`, the result is linearizable even if nothing is written. */
   #write<Result>(
     verb: string,
     key: string,

@@ -34,7 +34,7 @@ export interface OverviewOptions extends ReadOptions {
 export interface GroupState {
   /** The path that they have joined. */
   readonly path: string
-  /** The path of the znode above those of the members. */
+  /** The parent path of the members' znodes. */
   readonly folder: string
   /** The processes, the oldest first. */
   readonly members: readonly Member[]
@@ -43,8 +43,8 @@ export interface GroupState {
 /** The state of all recipes. All lists are sorted by path. */
 export interface Overview {
   /**
-   * The zxid that it shows; 0 if there was nothing to read, or if the tree was read in parts: it exceeded a scan, or
-   * has large `stores`.
+   * The zxid at which the tree was read; 0 if there was nothing to read, or if the tree was read in parts: it was too
+   * large for one scan, or has large `stores`.
    */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
@@ -61,11 +61,11 @@ export interface Overview {
     /** The number of its children that are left out. */
     readonly count: number
   }[]
-  /** Locks, read/write locks, semaphores and leaderships that somebody has. */
+  /** Locks, read/write locks, semaphores and leaderships that are currently held. */
   readonly locks: readonly LockState[]
   /** Jobs of `schedule` and `once`. */
   readonly jobs: readonly JobState[]
-  /** The functions of `schedules` that have plans. */
+  /** The callbacks of `app.schedules` that have at least one stored schedule (plan). */
   readonly schedules: readonly SchedulesState[]
   /** The partition sets, with their owners. */
   readonly partitions: readonly PartitionsState[]
@@ -76,7 +76,7 @@ export interface Overview {
 }
 
 const znodeBounds = { min: 1, max: 10_000_000, what: 'a number of znodes' }
-/** Stores with more znodes than this together are left out of the scan. */
+/** The scan skips the stores (topics, maps and limiters) if they have more znodes than this in total. */
 const maxStoreZnodes = 1_000
 const maxTextLength = 1_000
 const memberId = /^[0-9a-f]{32}$/
@@ -87,7 +87,7 @@ const semaphoreSize = /^[1-9]\d{0,6}$/
 /**
  * Reads who has which lock, which jobs have run, who has which partitions, and which members are present. It costs one
  * scan of the znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if
- * that does not exist.
+ * `path` does not exist.
  */
 export async function overview(
   session: ZnodeSource,

@@ -1,4 +1,4 @@
-/** Distributes partitions of work, such as the shards of a queue, among the live members. */
+/** Distributes partitions of work, such as the shards of a queue, among the live processes (members). */
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -41,7 +41,7 @@ export interface PartitionOptions<Partition extends number | string = number> {
 export interface PartitionerOptions<
   Partition extends number | string = number,
 > extends PartitionOptions<Partition> {
-  /** Receives the errors of functions. Default: a warning of the process. */
+  /** Receives the errors that `work` throws. Default: a warning of the process. */
   readonly onError?: ((error: unknown, partition: Partition) => void) | undefined
   /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
@@ -81,21 +81,22 @@ export class Partitioner<Partition extends number | string = number> {
     this.#entropy = options.entropy ?? systemEntropy
   }
 
-  /** The partitions whose functions run here now. */
+  /** The partitions for which `work` is running in this process. */
   get owned(): readonly Partition[] {
     return (this.#member?.running ?? []).map((name) => this.#partitionOf(name))
   }
 
-  /** @internal The error of functions that fail here, for `health()`. */
+  /** @internal Set while `work` is failing in this process, for `health()`. */
   get problem(): Problem | undefined {
     return this.#member?.problem
   }
 
   /**
    * Takes part until the signal aborts. Calls `work` for each partition that this member gets. The function should work
-   * until its own signal aborts, and then end soon: the next owner waits for that. If it ends before, or throws, the
-   * partition is free for a while, from a second to a minute, and then taken again. If all functions of this member
-   * keep throwing, the other members take its partitions, and it tries again after 30 s to 5 minutes.
+   * until its own signal aborts, and then end soon: the next owner waits for that. If the function returns early or
+   * throws, the partition is free for a while, from a second to a minute, and then taken again. If all functions of
+   * this member keep throwing, the other members take its partitions, and this member tries again after 30 s to 5
+   * minutes.
    *
    * Resolves once all functions have ended, and their partitions are released. If the session ends, waits for the
    * functions too, and then rejects.

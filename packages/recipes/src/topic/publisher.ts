@@ -37,8 +37,8 @@ import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from '.
 /** Each write counts as at least this many bytes against `maxSentBytes`, so at most 64 writes are in flight. */
 export const minWeight = maxSentBytes / 64
 /**
- * Sealing a segment fails other publishers' batches in flight. With fewer batches per segment, a slow publisher could
- * starve.
+ * Sealing a segment fails other publishers' batches in flight. So a segment takes at least this many batches, however
+ * large; with more frequent seals, a slow publisher could starve.
  */
 const minSegmentBatches = 8
 
@@ -184,6 +184,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
   async #trim(dependencies: Dependencies): Promise<void> {
     try {
       const topic = await measureTopic(dependencies.session, this.#path)
+      // The newest segment was just created, so its ctime is the current time on the ensemble's clock.
       const nowMs = topic?.segments.at(-1)?.stat.ctime
       if (topic === undefined || nowMs === undefined) return
       await trimTopic(dependencies, topic, nowMs).catch(unlessRepeatable)

@@ -61,6 +61,7 @@ export interface DiskDependencies {
   onDurable(records: readonly LogRecord[]): void
   /** Called on an I/O error. Returns true if the peer stops, as a correct peer must. */
   onFailed(reason: string): boolean
+  /** Records that the run has covered a rare situation, such as a torn append. */
   reached(mark: Mark): void
 }
 
@@ -191,7 +192,10 @@ export class Disk {
     }
   }
 
-  /** Stops the peer without a sync. Keeps a random number of the oldest pending appends. */
+  /**
+   * Stops the peer without a sync. Keeps a random prefix of the pending appends, or none if the disk lies about its
+   * syncs.
+   */
   crash(): void {
     this.#noteIdle()
     this.#beginGeneration()
@@ -318,6 +322,7 @@ export class Disk {
     return this.failures.takeWriteFailure(use, this.#dependencies.scheduler.now)
   }
 
+  /** Simulates the end mark that an idle log writes. Pages before the mark become eligible for bit rot. */
   #noteIdle(): void {
     const { now } = this.#dependencies.scheduler
     if (this.#pending.length === 0) this.#rot.mark(this.#durable.end.last, now, false)

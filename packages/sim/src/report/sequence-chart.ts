@@ -1,7 +1,7 @@
 /**
  * Draws the last messages of a trace as a chart, with a column for each peer and time downwards. A
- * message is in the sender's column when it is sent, and in the receiver's when it arrives. Without
- * the second one, it was lost. Pings and pongs are left out.
+ * message is in the sender's column when it is sent, and in the receiver's when it arrives. A message that appears only
+ * in the sender's column was lost. Pings and pongs are left out.
  */
 import type { Message, PeerId } from '@conclave/core/internal'
 import { formatTime } from './plan-text.ts'
@@ -34,6 +34,7 @@ export function drawChart(
   return [head, ...body].map((row) => row.trimEnd())
 }
 
+/** Returns the chart entries for a trace line: a simulator action (`!`), or a peer's input (`>`) or output (`<`). */
 function marksOf({ at, peer, entry }: TraceLine): readonly Mark[] {
   switch (entry.mark) {
     case '!':

@@ -222,7 +222,7 @@ function restoredAgain(scenario: Scenario): Scenario {
       faults.push({ at: lostAt, type: 'lose-store', target: { peer }, how: 'restore', downUs })
     }
   }
-  // After a change of members, fewer peers could be a quorum.
+  // Expect a halt only if the members never change: otherwise the one intact peer could be a quorum by itself.
   const isSteady = scenario.activities.every(({ type }) => type !== 'reconfigure')
   const damage = isSteady && random.chance(0.3) ? 'beyond' : 'recoverable'
   if (damage === 'beyond') {

@@ -63,12 +63,14 @@ const target: Shape<Target> = (value, where) =>
         choice: integerFrom(0),
       })(value, where)
 
+/** One direction of a link: the sender and the receiver. */
 const way: Shape<readonly [number, number]> = (value, where) => {
   const [from, to, ...more] = listOf(peer)(value, where)
   if (from !== undefined && to !== undefined && more.length === 0) return [from, to]
   throw new ShapeError(`${where}: wants a sender and a receiver`)
 }
 
+/** How the other peers see a crash: their connections are reset, or fall silent. */
 const parting = oneOf(['reset', 'silence'])
 
 /** The fields of one type of a union. */
@@ -77,6 +79,7 @@ type Case<T extends { readonly type: string }, K extends T['type']> = Extract<
   { readonly type: K }
 >
 
+/** How a disk behaves after an I/O error (disk-failures.ts). */
 const after = oneOf(['poisoned', 'lying'])
 
 const rot: Shape<Rot> = (value, where) =>

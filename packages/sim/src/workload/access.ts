@@ -1,15 +1,15 @@
 /**
- * The identities of the applications in a run, and their ACLs. ACLs have names, so that a plan is
- * readable, and the effect of each is known without the core.
+ * The identities of the applications in a run, and their ACLs. ACLs have names, so that a scenario is readable, and the
+ * simulator knows what each ACL allows without asking the code under test.
  */
 import type { AclEntry, Identity } from '@conclave/core/internal'
 
 /**
  * The ACLs by name:
  * - `open`: no ACL.
- * - `mine`: only the client that set it.
- * - `shared`: that client, and others may read.
- * - `drop`: that client, and others may write and create, but not read.
+ * - `mine`: only the client that set the ACL has access.
+ * - `shared`: that client has full access; others may read.
+ * - `drop`: that client has full access; others may write and create, but not read.
  * - `sealed`: everybody may read, and nobody may change anything.
  */
 export const listNames = ['open', 'mine', 'shared', 'drop', 'sealed'] as const

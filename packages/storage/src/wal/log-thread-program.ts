@@ -15,10 +15,11 @@ export const operations = ['open', 'write', 'sync', 'truncate', 'close', 'sync-d
 
 /** Memory that the thread shares with its owner. It holds one request at a time. */
 export interface LogThreadData {
-  /** 1 from when a request is complete until the thread takes it, otherwise 0. */
+  /** The owner sets this to 1 once it has written a request. The thread resets it to 0 when it takes the request. */
   readonly signal: Int32Array
   /**
-   * The operation, the file descriptor, the flags or position or length, and the number of valid `bytes`.
+   * Four numbers: the operation, the file descriptor, an argument (flags for `open`, a position for `write`, a length
+   * for `truncate`), and the number of valid `bytes`.
    */
   readonly request: Float64Array
   /** The bytes to write, or a path. */

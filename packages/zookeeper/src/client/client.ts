@@ -35,8 +35,8 @@ import { UnsentCalls } from './unsent-calls.ts'
 /** A connection is closed after two thirds of the timeout without any bytes. */
 const silentShare = 2 / 3
 /**
- * A silent session has expired after 1.5 timeouts: servers are up to one tick late, and a tick is at most half a
- * timeout.
+ * A silent session has expired after 1.5 timeouts: servers expire it up to one `tickTime` late, and that is at most
+ * half a timeout.
  */
 const expiryShare = 3 / 2
 const ticksPerTimeout = 30

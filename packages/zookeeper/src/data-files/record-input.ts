@@ -5,7 +5,10 @@ import { JuteReader } from '../jute/reader.ts'
 /** The bytes of a file. */
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
-/** A backup holds values of up to 64 MiB. ZooKeeper's own limit, `jute.maxbuffer`, is 1 MiB by default. */
+/**
+ * Stays below 64 MiB, the largest value that a Conclave backup can hold. ZooKeeper's own limit, `jute.maxbuffer`, is 1
+ * MiB by default.
+ */
 export const maxRecordBytes = 60 * 1024 * 1024
 
 const formatVersion = 2

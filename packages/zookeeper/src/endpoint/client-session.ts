@@ -31,7 +31,9 @@ export interface SessionListener {
 
 /** State shared by all sessions of an endpoint. */
 export interface SharedBySessions {
+  /** Tracks the unanswered requests, for backpressure. */
   readonly outstanding: Outstanding
+  /** A cache of encoded child lists. */
   readonly lists: WrittenLists
 }
 

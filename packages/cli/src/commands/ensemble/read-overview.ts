@@ -9,7 +9,10 @@ import { whileResponsive } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 
-/** The highest limit that `overview` accepts. It retains only the znodes of locks, jobs and other recipes. */
+/**
+ * The highest limit that `overview` accepts. That is affordable, because the scan keeps only the recipes' znodes in
+ * memory.
+ */
 const maxZnodes = 10_000_000
 const maxNotes = 5
 

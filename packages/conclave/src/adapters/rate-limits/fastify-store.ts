@@ -26,9 +26,9 @@ export interface FastifyRateLimitStore {
   child(options: object): FastifyRateLimitStore
 }
 
-/** A store that also satisfies the types of versions 8 to 10. */
+/** A store that also satisfies the types of `@fastify/rate-limit` 8 to 10. */
 export interface AnyFastifyRateLimitStore extends FastifyRateLimitStore {
-  /** Counts a request. The meaning of the numbers depends on the version. */
+  /** Counts a request. The meaning of the `rate` arguments depends on the plugin's version. */
   readonly incr: (
     key: string,
     callback: Parameters<FastifyRateLimitCall>[1],

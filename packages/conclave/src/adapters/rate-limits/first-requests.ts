@@ -33,7 +33,7 @@ export class FirstRequests {
     const over = new AbortController()
     const { signal } = over
     const peer = app.peer as Partial<Pick<Peer, 'ready'>> | undefined
-    // The peer is ready a moment before the app has a session. The app reports why it waits.
+    // The peer is ready a moment before the app has a session. Silence `onWait`: the app already reports a long wait.
     const ready = peer?.ready?.({ signal, onWait: () => undefined })
     await Promise.race([app.session({ signal }), ...(ready ? [ready] : [])]).then(
       () => this.#delayRequests(maxDelayMs.onceReachable),

@@ -14,7 +14,10 @@ import { requireApp } from '../require-app.ts'
 import { FirstRequests } from './first-requests.ts'
 
 const maxRefusedKeys = 10_000
-/** express-rate-limit refunds a hit only before its reset time. A refusal is remembered for this much longer. */
+/**
+ * express-rate-limit refunds a hit only before its reset time. A refusal is remembered this long past that time, so
+ * that a last-moment refund still finds it.
+ */
 const spareMs = 100
 /** The maximum number of cached limiters, one for each combination of limit and window. */
 const maxRates = 1_000
@@ -29,7 +32,7 @@ export interface RateLimitStoreOptions {
    */
   readonly exact?: boolean | undefined
   /**
-   * Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older.
+   * Stores the SHA-256 digest of each key instead of the key, once no process of the app runs Conclave 0.4.0 or older.
    * Default: false.
    */
   readonly hashKeys?: boolean | undefined

@@ -4,7 +4,8 @@ import { CoordinationError, showType } from '@conclave/core/internal'
 import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
 
 /**
- * `originalMaxAge` jitters, because express-session recomputes it from two clock readings. Cookies count whole seconds.
+ * `originalMaxAge` jitters, because express-session recomputes it from two clock readings. A cookie's lifetime is in
+ * whole seconds, so a difference below half a second is jitter, not a new setting.
  */
 const maxAgeToleranceMs = 500
 

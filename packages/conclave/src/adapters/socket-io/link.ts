@@ -41,7 +41,10 @@ export const maxWaitMs = 3_000
 export const recoveryAddress = 'recovery'
 const mark = encode({ type: 'mark' }, false)
 
-/** The server that gets an answer, and its public key. A server of 0.3.0 has no key, and gets unencrypted answers. */
+/**
+ * The server that gets an answer, and its public key. A server on Conclave 0.3.0 has no key, and gets unencrypted
+ * answers.
+ */
 export interface Address {
   readonly server: string
   readonly key?: string | undefined
@@ -138,7 +141,7 @@ export class Link {
 
   /** Makes the other servers wait for the answers of this one from now on. */
   serve(): Promise<unknown> {
-    // If the session has ended, the next one joins with the right weight.
+    // Ignore a failure: if the session has ended, the next one joins the group as a server that answers (weight 1).
     return (this.#serving ??= withMaxWait(
       Promise.resolve(this.#announceServing?.().catch(() => undefined)),
     ))

@@ -37,7 +37,7 @@ const maxBatchBytes = 1024 * 1024
 /**
  * Yields a znode and all znodes below it, as they are at one zxid, with a line of JSON for each: `path`, the data as
  * `text` or as `base64`, the `acl` unless it is open, and `ephemeralOwner`. Sequence numbers and quotas follow at the
- * end. Over the wire, a tree above 32 MiB is read znode by znode, with a warning, and so is not of one zxid.
+ * end. A remote session reads a tree above 32 MiB znode by znode, and warns that the dump is not a consistent snapshot.
  *
  * Leaves out the znodes below `/zookeeper`, and those that are deleted meanwhile. Rejects with `NO_NODE`, and with
  * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Then the lines so far are incomplete.

@@ -1,5 +1,6 @@
 /**
- * The interface through which `load` writes, and its implementation on a session. dry-run-target.ts has the other one.
+ * The interface through which `load` writes, and its implementation on a session. dry-run-target.ts implements it for
+ * dry runs.
  */
 import type { AclLine, Call, QuotaLimits, Session, Transaction } from '@conclave/core'
 import { createCountOf, type SequenceTarget } from './sequence-numbers.ts'
@@ -34,6 +35,7 @@ export function sessionTarget(session: Session, call: Call): LoadTarget {
     },
     async skipSequences(path, count) {
       const fitting = Math.min(maxBatchCount, maxBatchBytes / (Buffer.byteLength(path) + 64))
+      // Each skipped number takes two operations: a create and a delete.
       const most = Math.ceil(fitting / 2)
       for (let left = count; left > 0; left -= most) {
         await withSkips(session.txn(), path, Math.min(left, most)).commit(call)

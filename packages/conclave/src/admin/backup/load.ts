@@ -23,7 +23,8 @@ import { NextSequences } from './sequence-numbers.ts'
 export interface LoadOptions extends Call {
   /**
    * What happens to a znode that exists already. `fail`: `load` rejects with `NODE_EXISTS`. `keep`: it stays as it is.
-   * `replace`: it gets the data and the ACL of the dump. `/` is never a reason to fail. Default: `fail`.
+   * `replace`: it gets the data and the ACL of the dump. The root always exists, so `fail` does not apply to it.
+   * Default: `fail`.
    */
   readonly existing?: 'fail' | 'keep' | 'replace' | undefined
   /** Lets the ensemble check every write, and changes no data. Rejects as the load would. Default: false. */
@@ -51,8 +52,9 @@ const openAcl = [{ permissions: 'all', scheme: 'world', id: 'anyone' }]
 const keys = ['existing', 'dryRun', 'onProgress', 'signal', 'timeoutMs']
 
 /**
- * Creates the znodes of a `dump` at the same paths. Missing znodes above the first one are created too. Ephemeral
- * znodes are left out. New sequential znodes get higher numbers than the loaded ones, or a warning says why not.
+ * Creates the znodes of a `dump` at the same paths. Missing ancestors of the dump's first znode are created too.
+ * Ephemeral znodes are left out. Sequential znodes that are created later get higher numbers than the loaded ones;
+ * `load` warns if it cannot ensure that.
  *
  * If it rejects, a part may be loaded: correct the cause, and load again with `existing: 'replace'` or `'keep'`.
  * Rejects with `BAD_BACKUP` and the number of an invalid line.

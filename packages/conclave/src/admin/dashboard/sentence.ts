@@ -41,7 +41,8 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   const isSince = term !== undefined && term.leader === leader
   const since = isSince ? [' since ', term.sinceMs, term.isExact ? '' : ' or earlier'] : []
   const leads = [`peer ${leader} leads`, ...since]
-  // With discovery a voter can be linked and not synced yet, for example after its restart.
+  // With discovery, prefer the peer's own count: `present` includes voters that are connected but not synced yet, for
+  // example after a restart.
   const tolerated = status.directoryId === undefined ? undefined : status.failuresTolerated
   const spare = tolerated ?? mayFail(quorum, present)
   if (silent.length === 0) {

@@ -1,7 +1,7 @@
 /**
  * Reads the tree for the dashboard. All viewers share one read-only session, which works even without a quorum, and one
- * cached overview, which is reread only after a change. A shared peer offers neither read-only sessions nor its last
- * zxid, so it gets a normal session, and its overview expires by age.
+ * cached overview, which is reread only after a change. A peer from `share()` offers neither read-only sessions nor its
+ * last zxid, so it gets a normal session, and its overview expires by age.
  */
 import type { Session } from '@conclave/core'
 import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
@@ -19,6 +19,7 @@ const maxFollowed = 20
 /** Receives the changes of a group. Resolves or rejects when they end. */
 export type FollowGroup = (path: string, changes: AsyncIterable<MemberChange>) => Promise<void>
 
+/** The credentials with which the dashboard's sessions authenticate. */
 export type Proofs = NonNullable<ConnectOptions['auth']>
 
 /** An overview, and when it was read. */

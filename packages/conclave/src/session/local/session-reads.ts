@@ -1,6 +1,6 @@
 /**
- * The reads of one session, `sync` and `reached`. Local reads are the hot path: they copy only the data and
- * create only the caller's promise.
+ * Implements a session's reads, and its methods `sync()` and `reached()`. Local reads are the hot path: they copy only
+ * the data and create only the caller's promise.
  *
  * A *quorum round* is the leader's check with a majority that it still leads. `sync` and linearizable reads wait for
  * one.
@@ -65,6 +65,7 @@ export class SessionReads {
     )
   }
 
+  /** Reads a znode synchronously. Unlike `known`, ignores pending writes, and asks the peer on a cache miss. */
   peek(path: string): ReadResult | undefined {
     const known = this.#host.state.known(path, this.#identities.list)
     if (known !== undefined) return known

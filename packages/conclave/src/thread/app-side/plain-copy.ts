@@ -1,10 +1,13 @@
 /**
  * Copies options for another thread. `postMessage` refuses proxies and functions, and drops inherited fields.
- * Inline peers can read all of these, so options must work the same for both.
+ * A peer in the application's thread can read such options, so a peer in a worker must accept them too.
  */
 import { isBytes } from '@conclave/core/internal'
 
-/** Valid options have fewer levels; the deepest are the passwords of a SASL user. Deeper or circular values become text, which the other thread refuses. */
+/**
+ * The nesting limit. Valid options have fewer levels; the deepest are the passwords of a SASL user. Deeper or circular
+ * values become text, which the other thread refuses.
+ */
 const maxDepth = 5
 
 /** Copies options, except for `signal`, which stays in this thread. */

@@ -1,6 +1,6 @@
 /**
  * Hosts the application's sessions if the peer runs in another thread. Sends their events to the peer's
- * thread, and hands its messages to the sessions.
+ * thread, and hands that thread's messages to the sessions.
  */
 import type { CallId, Limits, SessionEvent, SessionId, Zxid } from '@conclave/core/internal'
 import type { Call, CoordinationError } from '@conclave/core'
@@ -41,6 +41,7 @@ export class ThreadHost implements SessionHost {
     this.#onBeat = onBeat
     this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))
     this.#pulse = new LoopPulse(clock.nowMs())
+    // Read-only sessions get odd ids in this thread, and even ones in the peer's thread.
     this.#sessions = new SessionRegistry(this, undefined, 'odd')
     this.#beat()
   }
@@ -62,6 +63,7 @@ export class ThreadHost implements SessionHost {
     const { sharedState } = this.#thread
     const deadlineMs =
       this.#sharedStates.get(session)?.deadlineMs ?? (session < 0 ? Infinity : -Infinity)
+    // The monotonic clock stops while the machine is suspended, but the lease keeps running out.
     return deadlineMs - sleptMs(this.clock, sharedState.wallAheadMs)
   }
 
@@ -121,7 +123,10 @@ export class ThreadHost implements SessionHost {
     this.#callbacks.release()
   }
 
-  /** Ends all sessions, because the peer gives no more answers. `unsent` calls never left it. */
+  /**
+   * Ends all sessions, because the peer gives no more answers. `unsent` calls never left the peer, so they were not
+   * applied.
+   */
   end(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -131,6 +136,7 @@ export class ThreadHost implements SessionHost {
   }
 
   #deliver({ to, items }: PeerMessage & { readonly type: 'deliver' }): void {
+    // Report the size of the received watch events: the peer's thread limits the unread bytes.
     let cost = 0
     for (const item of items) if (item.type === 'watch-event') cost += costOf(item.event)
     if (cost > 0) this.#thread.sharedState.noteTaken(cost)

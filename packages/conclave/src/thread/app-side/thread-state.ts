@@ -32,7 +32,9 @@ export interface StateSource {
   /** Returns the zxid that the application sees in this turn of the event loop. Must be called before each read. */
   see(): Zxid
   ask(request: WorkerRequest): Promise<unknown>
+  /** Like `ask`, but blocks this thread until the answer arrives. */
   askNow(request: UrgentRequest): unknown
+  /** Starts a series whose parts the caller awaits one by one. */
   begin(request: SeriesRequest): SeriesReader
   /** Starts a series, and calls `reading` with each part in the turn in which it arrives. */
   follow(request: SeriesRequest, reading: Reading): FollowedSeries
@@ -61,8 +63,8 @@ export class ThreadState implements AppliedState {
   readonly #source: StateSource
   readonly #cache: ReadCache
   /**
-   * A separate cache for `peek`. Its entries can be newer than the watch events delivered so far, and other reads must
-   * not show a change before its watch event (W4).
+   * A separate cache for the synchronous reads of `Session.peek` (`answerNow`). Its entries can be newer than the watch
+   * events delivered so far, and other reads must not show a change before its watch event (W4).
    */
   readonly #peeked: ReadCache
   /**

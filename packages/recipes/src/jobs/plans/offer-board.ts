@@ -1,6 +1,6 @@
 /**
- * Work sharing for stored schedules (*plans*). Each member publishes a *posting*, an ephemeral znode below `offers`,
- * with the due plans that it offers to other members. It also watches their postings.
+ * Work sharing for stored schedules (*plans*). Each process (*member*) publishes a *posting*, an ephemeral znode below
+ * `offers`, with the due plans that it offers to other members. It also watches their postings.
  *
  * An offer is only a hint: the taker must still claim the run with a version check. So stale or lost offers are
  * harmless, and so are members of version 0.4, which post nothing.
@@ -21,7 +21,7 @@ const refusedMs = 5_000
 export interface Posting {
   /** The id of its `PlanWorker`. */
   readonly worker: string
-  /** True if due plans of its own wait for a slot. */
+  /** True if some of its own plans are due, but held back by its concurrency limit. */
   readonly hasBacklog: boolean
   /** True while its circuit breaker is open. It takes no offers then. */
   readonly isFailing: boolean

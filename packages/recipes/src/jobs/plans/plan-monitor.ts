@@ -1,6 +1,7 @@
 /**
- * Reports stored schedules that fail or do not run. One cause can affect thousands of plans, so each kind of report is
- * made at most once a minute, with the number of cases. Only the errors of the function are reported one by one.
+ * Reports stored schedules (plans) that fail or do not run. One cause can affect thousands of plans, so each kind of
+ * report is made at most once a minute, with the number of cases. Only the errors that the application's callback
+ * throws are reported one by one.
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -27,7 +28,7 @@ export class PlanMonitor {
   readonly #throttled: ThrottledReports<Kind>
   readonly #counts = new RunCounts()
   #lastDoneMs: number | undefined
-  /** The plans of this member whose last attempt has failed, or was lost. */
+  /** The plans of this process whose last attempt has failed, or was lost. */
   readonly #failing = new Set<string>()
   #failure: unknown
   /** The next scheduled time of each plan that is running in this process. */
@@ -63,7 +64,7 @@ export class PlanMonitor {
     this.forget(path)
   }
 
-  /** Reports a run of any member that was interrupted, and is not repeated. */
+  /** Reports a run that was interrupted, in any process, and will not be retried. */
   onLost(path: string, stored: StoredRun): void {
     const error = lossError(`the plan at ${path}`, stored)
     this.#counts.see(stored)
@@ -72,7 +73,7 @@ export class PlanMonitor {
     this.#throttled.note('interrupted', error)
   }
 
-  /** Notes how an attempt of this member's plan has ended in another process, which has reported any error. */
+  /** Notes how an attempt of this process's plan has ended in another process, which has reported any error. */
   onEndedElsewhere(path: string, stored: StoredRun): void {
     if (stored.state === 'done') this.forget(path)
     if (stored.state !== 'failed' && !isLost(stored)) return
@@ -87,7 +88,7 @@ export class PlanMonitor {
     this.#onError(error, keyAt(path))
   }
 
-  /** Forgets the failure of a plan that is deleted, or belongs to another member now. */
+  /** Forgets the failure of a plan that is deleted, or belongs to another process now. */
   forget(path: string): void {
     this.#failing.delete(path)
   }

@@ -6,8 +6,8 @@ import type { StoredRun } from './run-record.ts'
 /** How a run is repeated after its function has thrown, or was interrupted. */
 export interface RetryOptions {
   /**
-   * The number of attempts in all, from 1 to 1,000. With more than one, those that `close()` or `stop()` interrupts do
-   * not count.
+   * The total number of attempts, from 1 to 1,000. If it is above 1, an attempt that is interrupted by `close()` or
+   * `stop()` does not count.
    */
   readonly attempts: number
   /** The time between the first attempt and the second, in ms. It doubles after each attempt. Default: 1,000. */
@@ -19,8 +19,8 @@ export interface RetryOptions {
 /** Options of the runs of a job. */
 export interface RunOptions extends TimeLimits {
   /**
-   * Repeats a run that has failed or was interrupted, in any member. The function must be safe to repeat. Default: one
-   * attempt.
+   * Repeats a run that has failed or was interrupted. Any process may run the retry. The function must be safe to
+   * repeat. Default: one attempt.
    */
   readonly retry?: RetryOptions | undefined
   /** The number of earlier attempts that the history keeps, from 0 to 100. Default: 20. */

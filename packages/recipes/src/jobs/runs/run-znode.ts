@@ -1,10 +1,10 @@
 /**
  * Mutual exclusion and state for the runs of a job or a `once` key. The znode's data is the record of the last run.
- * While a run is in progress, it has an ephemeral child, whose name is in the record.
+ * While a run is in progress, the znode has an ephemeral child, whose name is in the record.
  *
  * - A run starts with one transaction that replaces the record (with a version check) and creates the child. So only
- *   one of two competing members succeeds, and none starts from stale data. A first run can create both znodes.
- * - The child's name is unique, so a member can find its run after a lost reply.
+ *   one of two competing processes succeeds, and none starts from stale data. A first run can create both znodes.
+ * - The child's name is unique, so a process can find its run after a lost reply.
  * - If the record names a missing child, the run's session has ended, or the child was deleted. The run's signal then
  *   aborts.
  */
@@ -39,7 +39,7 @@ export interface RunReading {
   readonly writtenMs: number
 }
 
-/** A run of this member. */
+/** A run in this process. */
 export interface Run {
   readonly ownership: Ownership
   /** The name of the child. */
@@ -154,7 +154,7 @@ export class RunZnode {
 
   /**
    * Ends a run and stores how it ended. Retries until the outcome is known, and can be called again in a later session.
-   * Returns false if another member has begun meanwhile, because the session of the run had ended.
+   * Returns false if the run's session had ended, and another process has since begun a new run.
    *
    * Rejects if the ensemble refuses the record, for example because of a quota. The run has ended then, too.
    */
@@ -165,7 +165,7 @@ export class RunZnode {
       return await this.#store(run, stored)
     } catch (error) {
       if (!isTooLarge(error)) throw error
-      // Fall back to a minimal record. Otherwise the run would block all members until this session ends.
+      // Fall back to a minimal record. Otherwise the run would block all processes until this session ends.
       const brief: StoredRun = { ...run.stored, state: stored.state }
       const unstored = `${this.path} has finished, but the ensemble refused its result`
       const kept = stored.result === undefined ? brief : { ...brief, unstored }

@@ -2,7 +2,7 @@
 import type { ScheduledTimes } from './scheduled-times.ts'
 
 /**
- * What happens to scheduled times at which no member was there, or the last run had not ended.
+ * What happens to scheduled times at which no process was running, or the last run had not ended.
  * `skip`: they do not run. `once`: the last one of them runs. `all`: each of them runs, one after
  * the other.
  */
@@ -12,16 +12,16 @@ export type Missed = 'skip' | 'once' | 'all'
 export interface Plan {
   readonly times: ScheduledTimes
   readonly missed: Missed
-  /** With `skip`, a scheduled time still runs up to this much later. */
+  /** With `skip`, a scheduled time still runs if it is at most this late. */
   readonly maxLateMs: number
 }
 
-/** What a member does next: run the job for a scheduled time, or look again at a later time. */
+/** What a process does next: run the job for a scheduled time, or look again at a later time. */
 export type NextRun =
   | { readonly type: 'run'; readonly plannedMs: number }
   | { readonly type: 'wait'; readonly untilMs: number }
 
-/** Decides what to do now. `lastMs` is the last scheduled time that has run, in any member. */
+/** Decides what to do now. `lastMs` is the last scheduled time that has run, in any process. */
 export function nextRun(
   { times, missed, maxLateMs }: Plan,
   lastMs: number,
@@ -34,6 +34,6 @@ export function nextRun(
       return { type: 'run', plannedMs: latestMs }
     }
   }
-  // Another member, whose clock is ahead, may have run a time that is still to come here.
+  // `lastMs` can be in the future, if a process whose clock is ahead has run the job.
   return { type: 'wait', untilMs: times.after(Math.max(lastMs, nowMs)) ?? Infinity }
 }

@@ -1,6 +1,7 @@
 /**
- * Implements `Owner`. The signal is linked to the session's lease (`session.certain()`), so it aborts before the
- * ensemble can grant the ownership to another member.
+ * Implements `Owner`: the abort signal and fencing token of a lock, a leadership or a job run. The signal is linked to
+ * the session's lease (`session.certain()`), so it aborts before the ensemble can grant the ownership to another
+ * process.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
 import { link, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
@@ -38,7 +39,7 @@ export class Ownership implements Owner {
     return this.#linked
   }
 
-  /** The same as `signal.aborted`, without making the signal. */
+  /** The same as `signal.aborted`, but avoids the cost of creating the lazy `AbortSignal`. */
   get hasEnded(): boolean {
     return this.#linked.aborted
   }
@@ -56,9 +57,9 @@ export class Ownership implements Owner {
   }
 
   /**
-   * Ends the ownership if its znode is deleted, since another member can then take over. `of` names the resource in the
-   * error. `watch` must predate the last read of the znode, so that no deletion is missed; the default replays from the
-   * znode's creation. The watch is closed when the ownership ends.
+   * Ends the ownership if its znode is deleted, since another process can then take over. `of` names the resource in
+   * the error. `watch` must predate the last read of the znode, so that no deletion is missed; the default replays from
+   * the znode's creation. The watch is closed when the ownership ends.
    */
   async endWhenDeleted(
     session: Session,
@@ -81,7 +82,7 @@ export class Ownership implements Owner {
     }
   }
 
-  /** Aborts the owner's signal. Call this before deleting the znode, so that no other member has taken over yet. */
+  /** Aborts the owner's signal. Call this before deleting the znode, so that no other process has taken over yet. */
   end(reason: unknown): void {
     this.#linked.abort(reason)
   }

@@ -76,7 +76,7 @@ export class Supervisor {
     return this.invocations.some((invocation) => invocation.name === name)
   }
 
-  /** Returns true if one of the functions is known to call or await the caller. */
+  /** Returns true if the async stack trace shows that a running callback calls or awaits the current code. */
   isOnStack(): boolean {
     return this.#frameName !== undefined && this.#running.size > 0 && isOnStack(this.#frameName)
   }
@@ -110,7 +110,7 @@ export class Supervisor {
     })
   }
 
-  /** Resolves when the functions that run now have ended. */
+  /** Resolves when the callbacks that are running now have ended. */
   async ended(): Promise<void> {
     await Promise.all(Array.from(this.#running, ({ over }) => whenAborted(over)))
   }
