@@ -1,4 +1,9 @@
-/** All limits of a transport, each with its reason. An error names the limit that was reached. */
+/**
+ * All limits of a transport, each with its reason. An error names the limit that was reached.
+ *
+ * A link between two peers has two connections (*lanes*): `liveness` for heartbeats, and `data` for the rest, such as
+ * pages (batches of txns).
+ */
 
 export interface TransportLimits {
   /**
@@ -8,10 +13,7 @@ export interface TransportLimits {
   readonly maxLivenessBytes: number
   /** Maximum size of a frame of data messages. The largest request can have a frame of its own. */
   readonly maxControlBytes: number
-  /**
-   * Maximum size of a page. It is above that of a normal page, because one large txn has a page of its
-   * own.
-   */
+  /** Maximum size of a page. Larger than a normal page, because an oversized txn is sent as a page of its own. */
   readonly maxPageBytes: number
   /** Maximum size of a snapshot chunk. This version sends chunks of about 256 KiB. */
   readonly maxSnapshotChunkBytes: number

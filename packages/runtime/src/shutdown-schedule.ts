@@ -29,7 +29,7 @@ export interface ShutdownFacts {
   readonly leaveMs?: number
   readonly sessionTimeoutMs?: number | undefined
   /**
-   * Set if a peer closes too. `workMs` is the longest wait for callbacks. The value `'timeoutMs'` means that this
+   * Set if a peer closes too. `workMs` is the longest wait for callbacks. With `'timeoutMs'`, the `timeoutMs`
    * option limits the callbacks only, instead of the whole shutdown.
    */
   readonly peer?: { readonly workMs: number | 'timeoutMs' | undefined } | undefined

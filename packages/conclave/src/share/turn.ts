@@ -21,6 +21,7 @@ const tickMs = 10
 export async function takeTurn(dir: string): Promise<boolean> {
   if (await tryCreateTurn(dir)) return true
   const holder = await readTurn(dir)
+  // `isElsewhere`: the holder is another process that still runs on this machine.
   if (holder === undefined || isElsewhere(holder)) return false
   if (isOwn(holder)) return true
   // The holder has exited.
@@ -33,7 +34,10 @@ export async function isStandbyOld(dir: string, youngerMs = muchYoungerMs): Prom
   return holder !== undefined && ageBeforeMs(holder) > youngerMs
 }
 
-/** Takes the turn from another process. Only for use while there is a peer. */
+/**
+ * Takes the turn from another process. Displace a live standby only while the peer has a host; otherwise that standby
+ * may be opening the peer.
+ */
 export async function replaceTurn(dir: string): Promise<boolean> {
   await removeTurn(dir)
   return tryCreateTurn(dir)

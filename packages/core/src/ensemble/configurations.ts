@@ -13,7 +13,7 @@ import type { Zxid } from '../zxid.ts'
 import type { Configuration, Member, Membership } from './configuration.ts'
 import { JointQuorum, quorumOf, type Quorum } from './quorum.ts'
 
-/** A logged configuration that is not known to be committed, and the end of its page. */
+/** A logged configuration that is not known to be committed. `at` is the last zxid of its page (batch of txns). */
 interface Uncommitted {
   readonly configuration: Configuration
   readonly at: Zxid
@@ -101,7 +101,7 @@ export class Configurations {
     this.#quorum = this.#computeQuorum()
   }
 
-  /** Returns the newest uncommitted configuration at or before `upTo`, or `null` if there is none. */
+  /** Returns the newest configuration that a commit up to `upTo` newly commits, or `null` if there is none. */
   committedBy(upTo: Zxid): Configuration | null {
     return this.#uncommitted.findLast(({ at }) => at <= upTo)?.configuration ?? null
   }

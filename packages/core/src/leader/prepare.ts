@@ -55,6 +55,7 @@ export class Preparation {
     this.#creates = new CreatePreparation(this.#validator)
   }
 
+  /** The number of znodes that fit into this peer's heap. */
   set memoryZnodes(count: number) {
     this.#validator.memoryZnodes = count
   }

@@ -8,6 +8,7 @@ import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
 export type LogRecord =
+  /** A batch of consecutive txns. */
   | { readonly type: 'page'; readonly page: Page }
   /** Promises `epoch` to `leader`: this peer follows no lower epoch, and no other leader of this one. */
   | { readonly type: 'accepted-epoch'; readonly epoch: number; readonly leader: PeerId }
@@ -20,8 +21,8 @@ export type LogRecord =
   /** A received snapshot replaces the previous one, and every page before this record. */
   | { readonly type: 'snapshot-installed'; readonly at: PageEnd }
   /**
-   * This store replaces a corrupt one, or was empty when it joined an ensemble. Its promises do not
-   * count until `damage-healed` (Z19).
+   * This store replaces a corrupt one, or was empty when it joined an ensemble. The peer may have forgotten earlier
+   * promises, so its new ones do not count until `damage-healed` (Z19).
    */
   | { readonly type: 'damage-found'; readonly reason: string }
   /** An established leader has synced this store. */

@@ -1,9 +1,9 @@
-/** The changes of the tree that txns make. */
+/** The types of the changes that a txn (an entry of the replicated log) can make to the tree. */
 import type { SessionId } from '../ids.ts'
 import type { Acl } from '../access/acl.ts'
 import type { Reap } from './reapables.ts'
 
-/** A change of the tree, as the leader has resolved it. `Tree.apply` takes it. */
+/** The input of `Tree.apply`: a change that the leader has validated, with its final path and version. */
 export type TreeTxn =
   | {
       readonly type: 'create'

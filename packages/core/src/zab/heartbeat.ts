@@ -5,10 +5,10 @@
  * A round is a numbered ping. Once a quorum has echoed the number, the leader knows that it still led when the round
  * began. Pongs also carry `proofs`: the heartbeats of the client sessions that the learner hosts.
  *
- * An established leader must hear from a quorum of synced learners. Before that, it may continue as
- * long as a quorum makes progress. Its pings carry a counter that rises only while it may continue.
+ * An established leader must hear from a quorum of synced learners. Until it is established, it stays leader as
+ * long as a quorum makes progress. Its pings carry a `progress` counter that rises only while this check passes.
  * A learner that is not synced yet keeps waiting while the counter rises, so a slow disk, its own or
- * the leader's, does not end the conversation.
+ * the leader's, does not abort the synchronization.
  */
 import type { PeerId } from '../ids.ts'
 import { countedIn, type Learner, type Received } from './learner.ts'
@@ -39,7 +39,7 @@ export class Heartbeat {
     return this.#confirmedRound
   }
 
-  /** The time of the next heartbeat, as long as a quorum is heard. */
+  /** The next deadline: the next heartbeat, or the time at which the quorum is overdue, whichever comes first. */
   get restsUntilMs(): number {
     return Math.min(this.#nextBeatMs, this.#state.overdueAtMs(this.#quorumAliveMs))
   }

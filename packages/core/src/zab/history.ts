@@ -84,8 +84,8 @@ export class History {
   }
 
   /**
-   * Returns why `page` cannot be appended, or `null`. It comes from a remote peer, so it is
-   * refused, not asserted.
+   * Returns why `page` cannot be appended, or `null`. A page is input from a remote peer, so a mismatch must not fail
+   * an assertion.
    */
   refuses(page: Page): string | null {
     const { last, crc } = this.end
@@ -193,8 +193,8 @@ export class History {
   }
 
   /**
-   * Drops the oldest applied pages from memory, down to `maxBytes`. Waits until there is enough to
-   * drop.
+   * Drops the oldest applied pages from memory, down to `maxBytes`. To drop in bulk, does nothing until the window
+   * exceeds that size by an eighth.
    */
   trimWindow(applied: Zxid, maxBytes: number): void {
     if (this.#windowBytes <= maxBytes + maxBytes / 8) return

@@ -27,7 +27,7 @@ export interface StateMachine {
 
   /** This peer is now an established leader, and has applied its history. */
   lead(epoch: number): void
-  /** This peer is now synced with an established leader, and has applied what UPTODATE named. */
+  /** This peer is now synced with an established leader, and has applied the log up to the zxid in UPTODATE. */
   follow(leader: PeerId, epoch: number): void
   /** There is no leader now. */
   dropLeader(): void
@@ -54,6 +54,7 @@ export interface StateMachine {
   onRequests(from: PeerId, requests: readonly ForwardedRequest[]): string | null
   onSessionRequests(from: PeerId, requests: readonly SessionRequest[]): void
   onSessionMoves(from: PeerId, requests: readonly SessionMove[]): void
+  /** Leader: a learner asks up to which zxid it must apply for a linearizable read. `sync` is the request's id. */
   onSyncRequest(from: PeerId, sync: number): void
   onSyncReply(sync: number, upTo: Zxid): void
   /**
@@ -64,12 +65,12 @@ export interface StateMachine {
   /** Leader: a quorum has confirmed this round, and so every earlier one. */
   onRoundConfirmed(round: number): void
 
-  /** Returns the session heartbeats of the sessions hosted here, for the leader. */
+  /** Returns the next numbered list of heartbeats (`proofs`) of the sessions that this peer hosts, for the leader. */
   takeSessionHeartbeats(): SessionHeartbeats | null
   onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats): void
   /**
-   * Leader: returns the number of this peer's last list of session heartbeats that a later round
-   * confirmed, or 0.
+   * Leader: returns the number of the last heartbeat list from `peer` that may be acknowledged, or 0. A list qualifies
+   * once a quorum has confirmed a round that began after the list arrived.
    */
   proofsAcknowledged(peer: PeerId): number
   /**

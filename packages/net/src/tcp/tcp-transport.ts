@@ -71,7 +71,7 @@ export interface TcpTransportOptions {
   readonly secret?: SecretOption
   /** Parses a page. Throws if the bytes are invalid. */
   readonly parsePage: (bytes: Uint8Array) => Page
-  /** The link breaks if sent bytes do not arrive within this time, and no others do. */
+  /** The link breaks if bytes are in flight and none arrive for this long. */
   readonly silentPeerMs: number
   readonly limits?: Partial<TransportLimits>
   readonly clock?: Clock
@@ -187,7 +187,7 @@ class TcpTransport implements ListeningTransport {
 
   send(to: PeerId, messages: readonly Message[]): void {
     const link = this.#neighbours.get(to)?.link
-    // Messages that were made before the listener knew this link belong to an earlier one.
+    // Drop the messages until `onLinkUp` has announced this link: they were meant for the previous one.
     if (link?.announced === true) link.send(messages)
   }
 

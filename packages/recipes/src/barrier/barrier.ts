@@ -19,7 +19,8 @@ const withdrawalMs = 1_000
 /** Options of a barrier. */
 export interface BarrierOptions {
   /**
-   * The name of this process. With it, a call replaces those that the process has made before a crash. Default: none.
+   * The name of this process. If set, a `wait` replaces those that the process left behind when it crashed, so that it
+   * is not counted twice. Default: none.
    */
   readonly id?: string | undefined
   /** The clock, for tests in virtual time. Default: the machine's. */

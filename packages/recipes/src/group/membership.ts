@@ -40,7 +40,7 @@ export class Membership implements AsyncDisposable {
       try {
         await session.create(this.path, data, { mode: 'ephemeral', parents: true })
       } catch (error) {
-        // The id is ours alone: an earlier attempt has created it.
+        // No other member has this id, so an existing znode comes from an earlier attempt.
         if (codeOf(error) !== 'NODE_EXISTS') throw error
       }
     })
@@ -68,9 +68,7 @@ export class Membership implements AsyncDisposable {
     if (!signal.aborted) throw removed.signal.reason
   }
 
-  /**
-   * Leaves the group. Repeats that until the znode is gone or the session has ended. Calling it again has no effect.
-   */
+  /** Leaves the group. Retries the deletion until the znode is gone or the session has ended. Idempotent. */
   leave(): Promise<void> {
     this.#leaving ??= this.#leave()
     return this.#leaving

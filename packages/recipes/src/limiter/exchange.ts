@@ -35,7 +35,8 @@ const limits = { flushMs: 1_000, readyMs: 4_000 }
 const retention = { minAgeMs: 600_000, maxBytes: retainedBytes }
 
 /**
- * A process announces its contention for this much longer than necessary, so that not every refusal needs a message.
+ * A process that refuses requests announces for how long it competes for quota. It adds this margin, so that not every
+ * refusal needs a message.
  */
 const spareMs = 5_000
 
@@ -46,7 +47,7 @@ export interface ExchangeListener {
   readonly prepare: (call: Call) => Promise<void> | undefined
   /** Returns all published counts, the heaviest keys first. */
   readonly capture: () => Delta[]
-  /** Makes all unpublished takes due, for the last message. */
+  /** Marks all unpublished usage for sending, so that the final message includes it. */
   readonly onClosing: () => void
   /** Returns the deltas for the message with this number. */
   readonly takeDeltas: (number: number) => Delta[]

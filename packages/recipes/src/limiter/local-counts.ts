@@ -8,6 +8,8 @@
  * Under overload, all processes see quota become free at once, and each would take all of it. So while a key is being
  * refused (*contention*), a process takes only a share of the free quota until its takes are published, and processes
  * take turns for the last units.
+ *
+ * A *take* is one request's use of quota. A *tally* holds the takes of one key, from all processes.
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import type { TableSessions } from '../table/table-context.ts'
@@ -154,6 +156,7 @@ export class LocalCounts implements Counts {
     this.#exchange.competeUntil(contention.ownUntilMs)
     this.#maybePublish(tally)
     const { remaining, resetMs } = usageOf(tally, cost, rate, nowMs)
+    // Quota that would suffice, but is left to other processes, is reported as `sharedRoom` instead of `remaining`.
     const sharedRoom = remaining < cost ? 0 : remaining
     return {
       isAllowed: false,
@@ -178,6 +181,7 @@ export class LocalCounts implements Counts {
     this.#exchange.send()
   }
 
+  /** With `hashKeys`, replaces the keys by their digests, unless a process is known not to support them. */
   #maybeHash(): void {
     if (this.digests !== undefined && this.digests.isOpen !== false) this.#tallies.hashNames()
   }

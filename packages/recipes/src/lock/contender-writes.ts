@@ -5,8 +5,8 @@
  * ahead. If it is still alone at its release, it deletes both in one transaction too. All others create and delete only
  * their own znode.
  *
- * Deviation: the queue's znode is a container, so that the ensemble deletes it after the last of several contenders. In
- * kazoo's layout it stays, because a lock of kazoo creates it only once.
+ * Unlike in ZooKeeper's recipe, the queue's znode is a container, which the ensemble deletes once it is empty. In
+ * kazoo's layout it is persistent, because a kazoo lock creates it only once.
  */
 import type { CreatedZnode } from '@conclave/core'
 import { assert, childPath, parentOf } from '@conclave/core/internal'
@@ -62,7 +62,7 @@ export async function enter(
 
 /**
  * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` if the
- * contender had created the queue, and somebody else has deleted its znode.
+ * contender had created the queue, and somebody else has deleted the contender's znode.
  */
 export async function leave(
   queue: ContenderQueue,

@@ -25,7 +25,7 @@ import { LocalQueue } from './local-queue.ts'
 import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
 /**
- * How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting.
+ * How long a cancelled call waits for the deletion of its znode. After that, the deletion goes on in the background.
  */
 const leavingMs = 1_000
 /** Replaces `leavingMs` if the create is still unanswered, or if the cause of the timeout is already known. */
@@ -108,6 +108,7 @@ export class LockNode {
       if (place === undefined)
         return await this.#waitUntilUnblocked(entered, acquisition, signal, () => undefined)
       await orAborted(place.reached, signal)
+      // If another waiter of this session is listing the queue, wait and reuse its result.
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
       return await this.#waitUntilUnblocked(entered, acquisition, signal, place.pass)
     } finally {

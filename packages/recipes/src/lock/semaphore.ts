@@ -30,7 +30,7 @@ function upTo(size: number, path: string): FindBlocker {
 }
 
 /**
- * A number of permits at a path. Members get them in the order in which they asked.
+ * A number of permits at a path. Members (the processes that use it) get them in the order in which they asked.
  *
  * The number is stored in the znode, and all members must give the same. To change it, stop all members that use the
  * old number.
@@ -118,7 +118,8 @@ async function dropOtherSize({ path, session }: ContenderQueue, size: number): P
 }
 
 /**
- * Rejects if the semaphore has another size. Call it after entering the queue: a znode with a child cannot be replaced.
+ * Rejects if the semaphore has another size. Call it after entering the queue: the semaphore's znode then has a child,
+ * so nobody can recreate it with another size after the check.
  */
 async function refuseOtherSize({ path, session }: ContenderQueue, size: number): Promise<void> {
   const { data } = await session.get(path)

@@ -1,5 +1,5 @@
 /**
- * The control loop of one member of a partitioner, in one session. It runs the partitions that are assigned to it. The
+ * The control loop of one member (process) of a partitioner, in one session. It runs its assigned partitions. The
  * oldest member also computes the assignment.
  *
  * Invariant: no partition has two owners whose signals have not aborted. A member runs a callback only after writing
@@ -30,15 +30,15 @@ import { Backoffs } from './backoffs.ts'
 
 /** Debounces changes, so that related changes are handled in one step. */
 const gatherMs = 5
-/** A new member gets its partitions after this time: members that start together cause one new assignment. */
+/** Delays the reassignment for a new member, so that members that start together cause only one. */
 const joinPauseMs = 200
 /** A member waits this long per older member before it writes the assignment itself. */
 const standInMs = 1_000
 /** The backoff after a conflict, if no change arrives before. */
 const retryMs = 100
-/** For how long a partition is left alone after its function has ended by itself. */
+/** The backoff before a callback is restarted, if it has ended without being aborted. */
 const partitionBackoff = { fromMs: 1_000, upToMs: 60_000 }
-/** For how long a member withdraws. Each return takes partitions from healthy members, so it is rare. */
+/** How long a withdrawal lasts. Kept long, because a member that returns takes partitions away from healthy ones. */
 const withdrawalBackoff = { fromMs: 60_000, upToMs: 300_000 }
 
 /** What a member works with. */
@@ -94,7 +94,7 @@ export class PartitionMember {
     return [...this.#runs.keys()]
   }
 
-  /** The error of functions that fail here. */
+  /** The problem to report while this member's callbacks fail, or while it has withdrawn. */
   get problem(): Problem | undefined {
     return this.#withdrawal ?? this.#failures.problem
   }
@@ -245,7 +245,7 @@ export class PartitionMember {
 
   #startCallbacks(certain: AbortSignal, taken: readonly WrittenPartition[]): void {
     this.#applyToView(taken)
-    // The next step releases these partitions, or takes them again.
+    // Start nothing. The next `#step` frees these partitions, or takes them again once the lease is valid.
     if (this.#isLeaving || certain.aborted) return
     const { session, work, supervisor, nameOf, clock } = this.#options
     for (const { partition, path, znode } of taken) {

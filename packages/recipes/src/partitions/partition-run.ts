@@ -16,8 +16,8 @@ export interface PartitionOwner<
   /** The last checkpoint that an owner has committed before this function began; `undefined` if there is none. */
   readonly checkpoint: Checkpoint | undefined
   /**
-   * Stores how far the work has come, as JSON of at most 65,536 bytes. The next owner begins with it. It still works
-   * after the signal has aborted because the partition moves, until the function ends.
+   * Stores the progress, as JSON of at most 65,536 bytes, for the next owner to resume from. If the signal aborts
+   * because the partition is moving, `commit` keeps working until the function ends.
    *
    * Rejects with `BAD_VERSION` once the partition is given back or has another owner, and with the error of the
    * session if that has ended.
@@ -82,6 +82,7 @@ export class PartitionRun {
     work: (owner: Owner) => Promise<void>,
   ): Promise<RunResult> {
     const { signal, token, proof, ending } = this.#ownership
+    // Let local values and caches catch up with the previous owner's writes.
     await caughtUp(session, ending)
     if (ending.aborted) return { isEarly: false, failure: undefined }
     const invocation = { name, kind: 'lasting', session, signal: ending } as const

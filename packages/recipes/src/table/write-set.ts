@@ -17,7 +17,7 @@ import {
 } from './layout.ts'
 import { noSize, sumOf, type Size } from './size.ts'
 
-/** A batch ends after this many bytes, so with one more entry it fits into ZooKeeper's frame of 1 MiB. */
+/** A batch ends once it reaches this size. Even if its last entry overshoots, it fits into ZooKeeper's 1 MiB frame. */
 const maxBatchBytes = 256 * 1024
 
 /** The leader's time, as a mutation sees it. */

@@ -11,13 +11,13 @@ export const maxMessageBytes = 1_000_000
 export const maxBatchBytes = 128 * kib
 /** A peer's memory overhead per batch. Retention counts it, and so also bounds the number of znodes. */
 export const znodeBytes = 512
-/** A segment is deleted in one transaction, which must fit in a frame. */
+/** A segment is deleted in one transaction, which must fit in one frame of ZooKeeper's protocol. */
 export const maxSegmentBatches = 512
 /** A segment of large batches is sealed at about this size. */
 export const maxSegmentBytes = 2 * mib
 
 /**
- * The maximum number of topics in an app, and the longest encoded name. Together they let the list fit into one frame.
+ * The maximum number of topics in an app, and the longest encoded name. Together they keep the topic list in one frame.
  */
 export const maxTopics = 4_096
 export const maxNameBytes = 200

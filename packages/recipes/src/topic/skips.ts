@@ -7,7 +7,10 @@ import type { Session, Stat } from '@conclave/core'
 import { epochOf, epochsSkippedByRecovery } from '@conclave/core/internal'
 import { retry, type Dependencies } from '../support/writes/retry.ts'
 
-/** A jump spans one to nine times this many numbers. The ensemble runs out of epochs before 12 digits overflow. */
+/**
+ * The shortest jump; the longest is nine times this. Segment numbers cannot overflow their 12 digits: each recovery
+ * also skips many epochs, and those run out first.
+ */
 const minSkip = 1_000_000
 
 /** Caches the ensemble's epoch per session. One read is enough, because no session survives a recovery. */

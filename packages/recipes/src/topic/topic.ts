@@ -13,11 +13,11 @@ import type { Topics } from './topics.ts'
  * all processes.
  */
 export interface TopicOptions {
-  /** Older messages are deleted, in ms. From 1,000. Default: what the topic has, at first 600,000. */
+  /** The age in ms after which messages are deleted; at least 1,000. Default: what the topic has, at first 600,000. */
   readonly maxAgeMs?: number | undefined
   /**
-   * The oldest messages are deleted when the topic is larger, in bytes. From 16,384 to 268,435,456. Default: what the
-   * topic has, at first 33,554,432.
+   * The size in bytes above which the oldest messages are deleted, from 16,384 to 268,435,456. Default: what the topic
+   * has, at first 33,554,432.
    */
   readonly maxBytes?: number | undefined
 }
@@ -83,8 +83,9 @@ export class Topic<T = unknown> {
   }
 
   /**
-   * Subscribes: `for await (const event of await topic.subscribe())`. Each message that is published after this has
-   * resolved arrives once, or a `gap` does. Continues in each new session, until the loop is left or the app closes.
+   * Subscribes: `for await (const event of await topic.subscribe())`. Each message published after the promise resolves
+   * is delivered once; a `gap` event reports any that were missed. The subscription continues across sessions, until
+   * the loop is left or the app closes.
    */
   async subscribe(options: SubscribeOptions = {}): Promise<Subscription<T>> {
     checkCallOptions(options, subscribeKeys)

@@ -26,6 +26,7 @@ export interface LargeParts {
 export class LargeChange {
   readonly #parts: LargeParts
   readonly #compute: (content: Content) => Promise<string>
+  /** A write whose outcome is unknown. Kept across sessions, so that the change is not applied twice. */
   #inDoubt: TextChange['inDoubt']
   /** The new text, and the text of the znode that it is based on. */
   #computed: { readonly base: string; readonly text: string } | undefined
@@ -38,7 +39,9 @@ export class LargeChange {
     this.#compute = compute
   }
 
-  /** Makes the change, and returns the new text. If it rejects because the session has ended, call it with the next. */
+  /**
+   * Makes the change, and returns the new text. If the session ends meanwhile, rejects: call again with a new session.
+   */
   async write(value: ValueZnode): Promise<string> {
     const { reader } = this.#parts
     try {

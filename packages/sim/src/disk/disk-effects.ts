@@ -1,4 +1,6 @@
-/** The effects that a disk performs, in the order in which it receives them. */
+/**
+ * Selects the effects (I/O requests of a peer's state machine) for the simulated disk, which performs them in order.
+ */
 import type { Effect } from '@conclave/core/internal'
 
 const diskEffects = [

@@ -23,11 +23,14 @@ export type Fault = { readonly at: Microseconds } & (
   | {
       readonly type: 'crash'
       readonly target: Target
+      /** What the other peers see: a connection reset, or silence. */
       readonly parting: Parting
       readonly downUs: Microseconds
     }
+  /** `crash-at` and `pause-at` strike when the peer reaches a given point in the protocol, such as sending an ACK. */
   | ({ readonly type: 'crash-at'; readonly target: Target } & ArmedCrash)
   | ({ readonly type: 'pause-at'; readonly target: Target } & ArmedPause)
+  /** A crash loop: the peer crashes again soon after each restart. */
   | ({ readonly type: 'crash-boots'; readonly target: Target } & BootCrashes)
   | { readonly type: 'power-loss'; readonly downUs: Microseconds }
   | { readonly type: 'close'; readonly target: Target; readonly downUs: Microseconds }

@@ -69,9 +69,11 @@ export function drawScenario(seed: number, seconds: number): Scenario {
       batchUs: random.pick([0, 50, 200, 2_000]),
     },
     clocks: drawClocks(random, members.length),
+    // `beyond` allows more corruption than the ensemble can recover from.
     damage: random.chance(0.04) ? 'beyond' : 'recoverable',
     isRestored: false,
   }
+  // Optional features of the workload: read-only sessions, ACLs (`lists`), and sessions that move (`roaming`).
   const readOnly = new Random(seed, 'read-only').chance(0.3)
   const lists = new Random(seed, 'lists').chance(0.25)
   const roaming = new Random(seed, 'roaming').chance(0.3)

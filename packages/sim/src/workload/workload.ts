@@ -223,6 +223,7 @@ export class Workload implements ApplicationListener {
     const leader = ensemble.leader?.id ?? 0
     const request = reconfigurationOf(activity, { current, peers, leader })
     if (request === null) return null
+    // Skip a configuration in which the members with intact data would not be a quorum.
     return ensemble.atlas.tryRegister(request.version + 1, request.members) ? request : null
   }
 

@@ -102,8 +102,8 @@ export class StoppedStore {
 
   /**
    * Reads and verifies the whole log. Throws `CorruptionError` if the log is corrupt or missing, or if it replaces a
-   * corrupt log and no leader has refilled it yet. Otherwise a stale or empty tree would pass for the peer's complete
-   * data.
+   * corrupt log and no leader has refilled it yet. These checks keep a stale or empty tree from passing for the peer's
+   * complete data.
    */
   async readLog(): Promise<RecoveredSegments> {
     const { settingAside, switchingFrom, ensembleId } = this.identity

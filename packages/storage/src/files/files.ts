@@ -156,9 +156,9 @@ export async function syncDirectory(directory: string): Promise<void> {
 }
 
 /**
- * Creates the directory and its missing parents. Returns the topmost one that was missing, or `undefined`
- * if all existed. Another peer may create the same parents meanwhile. Node's recursive `mkdir` never ends
- * if the system reports a missing parent but creates none (/proc).
+ * Creates the directory and its missing parents. Returns the topmost one that was missing, or `undefined` if all
+ * existed. Another peer may create the same parents meanwhile. Avoids Node's recursive `mkdir`, which loops forever if
+ * the system keeps reporting ENOENT although the parent exists, as in /proc.
  */
 async function makeMissing(directory: string): Promise<string | undefined> {
   const parent = dirname(directory)
@@ -167,7 +167,7 @@ async function makeMissing(directory: string): Promise<string | undefined> {
   } catch (error) {
     if (!isMissing(error) || parent === directory) throw error
     const first = await makeMissing(parent)
-    // The parent exists now. If the directory still cannot be created, the error is about itself.
+    // The parent exists now. If the directory still cannot be created, a missing parent is not the cause.
     await makeOne(directory)
     return first ?? directory
   }

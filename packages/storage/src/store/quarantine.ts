@@ -35,9 +35,9 @@ export async function quarantine(
 }
 
 /**
- * Returns true if this store replaces a quarantined store that still exists, and no leader has refilled it yet. It then
- * has less data than the quarantined store, and is deleted instead of displacing it. Returns false if a user has moved
- * the quarantined store back.
+ * Returns true if the current store replaces one that is still in quarantine, and no leader has refilled the
+ * replacement yet. The quarantined store then has more data, so it is kept and the current one is deleted. Returns
+ * false if a user has moved the quarantined store back.
  */
 async function hasEarlierQuarantine(
   directory: Directory,

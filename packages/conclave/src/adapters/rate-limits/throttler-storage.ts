@@ -51,6 +51,7 @@ export function nestThrottlerStorage(
   let unitMs: number | undefined
   return {
     async increment(given, ttl, givenLimit, blockDuration, throttlerName) {
+      // Versions 4 and 5 pass no limit, and compare the count themselves.
       if (givenLimit === undefined && throttlerName === undefined) {
         unitMs ??= unitOfTtlMs()
         return unblocked(await hits.add(given, unknownLimit(ttl * unitMs)))
@@ -65,6 +66,7 @@ export function nestThrottlerStorage(
       if (blocked !== undefined && blocked.hits > 0) return refusal(limit + 1, blocked.resetMs)
       const count = await hits.add(key, rate)
       if (count.hits <= limit) return unblocked(count)
+      // Start no block for a request that is only held back: refused below the limit, to leave quota to other replicas.
       if (blocked === undefined || count.isHeldBack === true)
         return refusal(count.hits, count.resetMs)
       const { resetMs } = await hits.add(...block)

@@ -96,7 +96,8 @@ export class Sessions {
   }
 
   /**
-   * Passes the outcome to a callback. Without one it returns the promise, whose error also goes to `onError` of `join`.
+   * Passes the outcome of `work` to `done`. Without a callback, returns `work`, and also reports its error to the app's
+   * `onError`.
    */
   readonly answer = (work: Promise<unknown>, done: Callback | undefined): unknown => {
     void work.then(
@@ -119,7 +120,10 @@ export class Sessions {
     })
   }
 
-  /** Stores a session, whether it exists or not, and removes any copy under its other key. Returns its expiry. */
+  /**
+   * Stores a session, whether it exists or not, and returns its expiry. The key is either the id or its digest
+   * (`hashKeys`); a copy under the other key is removed.
+   */
   async write(id: string, session: Session): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
     return this.#submit(id, async () => {
@@ -159,7 +163,10 @@ export class Sessions {
     throw new CoordinationError('NO_NODE', message)
   }
 
-  /** Saves a session if the stored one is of this generation. Returns false if not. */
+  /**
+   * Saves a session only if the stored one has this `generation`, the version tag of `@fastify/session`. Returns
+   * whether it was saved.
+   */
   async compareAndSet(id: string, generation: string, session: Session): Promise<boolean> {
     const [next, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
     const { isDone } = await this.#revise(id, ({ key, text, leftMs }) => {

@@ -31,7 +31,7 @@ export interface RecoverOptions {
   readonly tls?: LinkTlsOptions | undefined
   /**
    * The highest fencing token that your database has stored, as a bigint, a number or decimal text. New tokens are
-   * above those of the previous ensemble anyway; give it if another survivor was recovered before. Default: 0.
+   * above those of the previous ensemble anyway; set this if another survivor was recovered before. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
   /** Recovers without asking the other replicas. Two ensembles may work afterwards. Default: false. */
@@ -51,10 +51,10 @@ const orderValidMs = 60 * 60 * 1_000
  * Makes the directory of a peer the seed of a new ensemble: it is the only voter, until replicas with empty directories
  * join. The data is that of its log, without sessions.
  *
- * A running peer with discovery asks the other replicas with its own options, and opens again by itself. Open a stopped
- * one with discovery afterwards; its directory can also be that of a standalone peer or of a listed ensemble.
+ * A running peer with discovery probes the other replicas using its own options, and reopens by itself. A stopped peer
+ * must be opened with discovery afterwards, even if it used to be standalone or had a static list of members.
  *
- * It cannot see a quorum that is only cut off: stop those replicas first. If it rejects, the data is unchanged:
+ * A quorum behind a network partition goes undetected: stop those replicas first. A rejection changes no data:
  *
  * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; or the
  *   peer runs and has a leader, even with `force`.

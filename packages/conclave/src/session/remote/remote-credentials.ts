@@ -28,6 +28,7 @@ export class RemoteCredentials {
     if (this.#life.refuses(call)) throw this.#life.refusalOf('authenticate', call)
     if (typeof scheme !== 'string' || scheme === '') throw unknownScheme(scheme)
     const bytes = credentialBytes(proof, limits.maxProofBytes)
+    // Called only to throw on malformed credentials.
     if (scheme === 'digest') digestOf(bytes)
     const { maxSessionIdentities } = limits
     if (this.#client.credentialCount >= maxSessionIdentities)

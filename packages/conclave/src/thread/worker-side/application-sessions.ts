@@ -47,7 +47,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #callIds = new CallNames()
   #driver: Driver | undefined
   #nextPollMs = 0
-  /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the shared state. */
+  /** Bytes of all watch events sent, modulo 2 ** 32. The application counts those it has read in the shared `taken`. */
   #sentBytes = 0
   #hasOverflowed = false
   /** True if too many watch events were unread before this step. The events of one step always fit. */
@@ -143,7 +143,7 @@ export class ApplicationSessions implements GuestSessions {
     return true
   }
 
-  /** Runs before each step, to count the deadlines that have lapsed before the step can extend them (S8). */
+  /** Runs before each step. Records lapsed leases now, because the step may extend them and so hide the lapse (S8). */
   onTime(nowMs: number, wallMs: number): void {
     const aheadMs = wallMs - nowMs
     const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs

@@ -1,11 +1,13 @@
 /**
  * One call of `once`: reads the record, and returns the result, waits for another member, or runs the function.
  *
- * A call can outlive its session: `join` continues it in the next one. If the function has finished, but its result is
+ * A call can outlive its session: an app continues it in the next one. If the function has finished, but its result is
  * not stored, the next session stores it. That is safe as long as no other member has begun.
  *
  * A caller whose function has returned a value waits until it is stored, for at most another `timeoutMs`, because a
  * rerun elsewhere could produce a different value. Other callers stop waiting when the session's lease lapses.
+ *
+ * The *record* is the znode with the state and result of the run. A *member* is any process that uses the same key.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -297,7 +299,7 @@ export class OnceRun<T> {
       this.#limitStoring(session, ended.outcome, this.#unstored.storing)
   }
 
-  /** Releases the caller if the outcome cannot be stored in time. */
+  /** Returns the outcome to the caller early if it cannot be stored in time. */
   #limitStoring(session: Session, outcome: Outcome<T>, storing: LinkedSignal): void {
     const { timeoutMs = Infinity } = this.#call
     const returnEarly = (): void => {

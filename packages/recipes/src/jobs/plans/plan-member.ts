@@ -5,6 +5,9 @@
  *
  * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no
  * more times. A change of a plan and the end of its run make it stale, and a stale plan is read again.
+ *
+ * A *member* is one such process. Its queue has four *lanes*: `first` (first attempts), `retry`, `yielded` (retries
+ * that should preferably run elsewhere) and `foreign` (plans that overloaded or failing members offer).
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -25,8 +28,9 @@ import { PlanWatches } from './plan-watches.ts'
 import { isRunOf } from './plan-worker.ts'
 import { bucketCount, bucketPath, type PlanState } from './plan-znodes.ts'
 
-/** The number of plans that are read together, and of runs that begin in one turn of the event loop. */
+/** The number of stale plans that are read in one batch. */
 const readCount = 64
+/** The maximum number of runs that start in one turn of the event loop. */
 const startCount = 16
 /** Yield to the event loop after computing scheduled times for this long. */
 const sliceMs = 10
@@ -51,6 +55,7 @@ export class PlanMember {
   readonly #watches: PlanWatches
   readonly #board: OfferBoard
   readonly #sharing: PlanSharing
+  /** Knows when the last downtime ended, so that a plan is not skipped as late just because it had to queue. */
   readonly #availability: Availability
   #hasLeft = false
   #lastStartMs = -Infinity

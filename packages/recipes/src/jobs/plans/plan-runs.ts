@@ -4,6 +4,8 @@
  * Invariant: each attempt of a scheduled time runs at most once, and attempts never overlap. A process claims a run by
  * replacing the record at the version that it has read, and checks the plan's version in the same transaction. So any
  * process may claim any plan, even from a stale read, and a run can continue while its bucket moves.
+ *
+ * A plan's *record* is the znode that describes its last run. A *bucket* is a group of plans assigned to one process.
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
@@ -179,8 +181,8 @@ export class PlanRuns {
   }
 
   /**
-   * Calls `write` with the history that includes `last`. Retries without a history if a size limit or quota rejects
-   * that.
+   * Calls `write` with the run history, extended by `last` and `skipped`. Retries without a history if the write
+   * exceeds a size limit or a quota.
    */
   async #withHistory<T>(
     last: PlanRecord,

@@ -4,7 +4,7 @@ import { asMinor } from '../../support/application-callbacks.ts'
 import type { Clock } from '../../support/clock.ts'
 import { isLost, type StoredRun } from './run-record.ts'
 
-/** A scheduled time that has not begun after this time is overdue. Also the time between two reports of a kind. */
+/** A run is overdue if it has not started this long after it was due. Also the interval for throttling reports. */
 export const overdueMs = 60_000
 
 /** The statistics of a job, or of the stored schedules of a function, as one process knows them. */
@@ -91,7 +91,7 @@ export class ThrottledReports<Kind> {
     return this.#reports.get(kind)?.error
   }
 
-  /** Reports the record of times that have not run, and returns the error. `subject` is `the job at /a`. */
+  /** Reports skipped scheduled times, and returns the error. `subject` begins the message, as in `the job at /a`. */
   noteSkipped(
     subject: string,
     path: string,

@@ -64,13 +64,19 @@ export interface Invocation {
   /** Maps the reason of `stopping` to the reason of `signal`. Default: unchanged. */
   readonly reasonOf?: (cause: unknown) => unknown
   readonly limits?: TimeLimits
-  /** Advice on how to rerun the callback, for error messages. Set if its result is stored even after an abort. */
+  /**
+   * Set for a callback whose result is stored even after an abort, as in `once`. Tells the user, in error messages, how
+   * to run it again.
+   */
   readonly rerun?: string
   /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
   readonly onError?: (error: unknown) => void
 }
 
-/** The outcome of a callback. */
+/**
+ * The outcome of a callback. `abort` says why its signal aborted, if it did: the callback `asked` for that itself, was
+ * `stopped`, hit its `timeout`, or `lost` its ownership.
+ */
 export type Ending<T> = { readonly abort: Abort | undefined } & (
   | { readonly state: 'done'; readonly value: T }
   | { readonly state: 'failed'; readonly error: unknown }
@@ -168,6 +174,7 @@ export class Attempt {
       )
     }
     // A callback that returns after it could have noticed the stop may have left its work unfinished.
+    // `isExposed` means that the callback has accessed its signal.
     const mayHaveSeenStop =
       abort === 'stopped' && (signal.isExposed || this.#mayHaveNoticedShutdown())
     if (mayHaveSeenStop && kind === 'call' && rerun !== undefined) {

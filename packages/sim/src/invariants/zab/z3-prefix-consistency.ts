@@ -1,7 +1,7 @@
 /**
  * Z3: of any two peers' committed histories, one is a prefix of the other. Each page (batch of txns) that a peer
  * commits either is in the global committed log, with the same zxid and CRC, or extends that log. A follower may commit
- * ahead of its leader only up to the zxid of a LEADER-ACK.
+ * ahead of its leader only up to the zxid of a LEADER-ACK, by which the leader says how far its own log is durable.
  */
 import { formatZxid, type Message, type Page, type PeerId } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
