@@ -67,7 +67,10 @@ function warnOfExposure(exposure: string | undefined): void {
   )
 }
 
-/** How long a reopening peer waits for its directory, which a tool may lock briefly in between. */
+/**
+ * A peer with discovery reopens when its store is replaced, for example by a recovery. It then waits this long for its
+ * directory, which a tool may have locked briefly in the meantime.
+ */
 const reopeningMs = 10_000
 
 /** Implements `open`. `share` passes `sharing`, optionally with a preloaded worker thread. */

@@ -20,7 +20,10 @@ export const hostVersions = {
   'socket.io-adapter': ['2.5.5'],
 } as const
 
-/** The same for the packages that take a store. They are no peer dependencies, since no store imports its host. */
+/**
+ * Like `hostVersions`, for the packages that accept one of our stores. They are not `peerDependencies`, since no store
+ * imports its host.
+ */
 export const storeHostVersions = {
   '@fastify/rate-limit': ['8.0.0', '9.0.0', '10.0.0', '11.0.0'],
   '@fastify/session': ['10.0.0', '11.0.0'],

@@ -19,8 +19,9 @@ export interface AdapterOptions {
    */
   readonly peer?: OpenOptions | ReplicaOptions | Peer | SharedPeer | undefined
   /**
-   * What opens sessions, as for `join`: the options of `share()`, whose peer closes with the application; a peer, which
-   * stays open; the address of servers; or a function. Default: none; `peer` is then required.
+   * Where sessions come from, as for `join`: the options of `share()`, a peer, the address of servers, or a function. A
+   * peer that is opened from options closes with the application; a peer that is passed in stays open. Default: none;
+   * `peer` is then required.
    */
   readonly source?: JoinSource | undefined
   /**
@@ -34,8 +35,8 @@ export interface AdapterOptions {
 }
 
 /**
- * The same options, for code that also reads `source` as a `SessionSource` or a string. What is written to `source` is
- * still checked, because a value must match both parts of an intersection.
+ * `AdapterOptions` with a loosely typed `source`, so that code that reads it as a `SessionSource` or a string compiles.
+ * Options that are passed in are still type-checked, because they must match both parts of the intersection.
  */
 export type HostedAppOptions = AdapterOptions & {
   /** What opens sessions. See `AdapterOptions`. */

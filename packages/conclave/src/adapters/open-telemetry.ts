@@ -36,8 +36,8 @@ interface Reported {
 const quantiles = { p50: 0.5, p99: 0.99 }
 
 /**
- * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until that is closed. Call it
- * after the SDK has started: without a provider, there is nowhere to report to.
+ * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until `source` is closed. Call
+ * this function after the SDK has started: without a provider, there is nowhere to report to.
  */
 export async function instrument(
   source: Peer | SharedPeer | App,
@@ -126,7 +126,7 @@ function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
   const observed = [...instruments.values()]
   meter.addBatchObservableCallback(report, observed)
   void peer.closed.then((error) => {
-    // A peer that has failed is reported as not ready.
+    // Keep the callback of a failed peer, so that the metrics show it as not ready.
     if (error === undefined) meter.removeBatchObservableCallback(report, observed)
   })
 }

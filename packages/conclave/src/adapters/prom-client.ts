@@ -59,8 +59,8 @@ const registered = new WeakMap<Registry, RegisteredPeers>()
 const registeredApps = new WeakMap<Registry, Set<App>>()
 
 /**
- * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until that is
- * closed. Several can share a registry. Throws if another metric has one of the names.
+ * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until `source` is
+ * closed. Several sources can share a registry. Throws if the registry has another metric with one of the names.
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
   checkHostVersion('prom-client')

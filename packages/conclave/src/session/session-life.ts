@@ -52,7 +52,10 @@ export class SessionLife {
   readonly #source: LifeSource
   readonly #name: string
   readonly #alive: AbortController
-  /** Controls the signal of `certain()`, which aborts as soon as the session may have expired. */
+  /**
+   * Controls the signal of `certain()`, which aborts as soon as the session may have expired. This is an "asking"
+   * controller: every read of `aborted` checks the deadline, without waiting for a timer.
+   */
   #certain: AbortController | undefined
   /** `lapseCount` at the time when `#certain` was made. */
   #lapseCount = 0
@@ -143,9 +146,10 @@ export class SessionLife {
   }
 
   /**
-   * Closes the session because its peer is closing, but not while a callback holds a lock, which another process would
-   * then get at once. Suspends the session, which aborts the callbacks' signals. If they do not return within
-   * `withinMs`, resolves anyway, and the session stays open until they return or it expires.
+   * Closes the session because its peer is closing. Waits for callbacks that hold a lock, since closing would give the
+   * lock to another process at once. To stop them, suspends the session, which aborts their signals. If they do not
+   * return within `withinMs` (at most `briefStepMs`), resolves anyway, and the session stays open until they return or
+   * it expires.
    */
   closeWithPeer(close: () => Promise<void>, withinMs: number): Promise<void> {
     if (this.#ownerCount === 0 || this.isOver) return close()

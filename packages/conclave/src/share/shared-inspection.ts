@@ -1,7 +1,7 @@
 /**
  * Answers the queries of health probes, metrics and the dashboard in any process that shares a peer, by forwarding them
- * to the process that hosts the peer. Health is finally decided locally, so that a move of the peer to another process
- * does not take all processes out of service.
+ * to the process that hosts the peer. Each process has the last word on its own health, so that a move of the peer to
+ * another process does not take all processes out of service.
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
@@ -73,7 +73,8 @@ export class SharedInspection {
     try {
       const health = (await this.#ask({ about: 'health' }, { timeoutMs: answerMs })) as Health
       this.wasReady ||= health.isReady
-      // A reopened peer does not know that it was ready before, so this process remembers that.
+      // A reopened peer does not know that it was ready before, so rely on `wasReady`. A rival is a second ensemble
+      // with a leader, found by discovery.
       const isReady = this.wasReady && health.hasRival !== true
       return { isReady, hasFailed: false, reason: health.reason }
     } catch (error) {

@@ -24,7 +24,7 @@ import type { Recorder } from './recorder.ts'
 import { TestPeer } from './test-peer.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
-/** Separates the random streams of members and of their starts. */
+/** The distance between the random stream numbers of two consecutive starts, so that members share no stream. */
 const streamsPerStart = 255
 const passwordBytes = 16
 /** The duration of a disk sync. */

@@ -29,7 +29,10 @@ export class PendingSession {
   /** Number of ephemerals that the session will own, and their share of the txn that ends it, in bytes. */
   ephemeralCount = 0
   ephemeralBytes = 0
-  /** Ephemerals created by txns that may be outstanding, by increasing zxid. Some may be deleted again. */
+  /**
+   * The zxids of recently created ephemerals, by path, oldest first. Includes all whose creation is outstanding, even
+   * if a later txn deletes them.
+   */
   readonly made = new TransientMap<string, Zxid>()
 
   constructor(id: SessionId, host: PeerId, hostedSince: Zxid, lastValidated: RequestId) {

@@ -58,7 +58,7 @@ type Work =
   | { readonly type: 'configure'; readonly configuration: Configuration }
   | { readonly type: 'reap'; readonly path: string }
 
-/** Timeouts are checked when a session is opened. This only keeps absurd values out of the log. */
+/** Keeps absurd session timeouts out of the log. The real validation happens when a session is opened. */
 const maxSessionTimeoutMs = 24 * 60 * 60 * 1_000
 
 /**
@@ -83,7 +83,7 @@ export class RequestProcessor {
   readonly #work = new Fifo<Work>()
   readonly #senders = new Map<PeerId, Sender>()
   #wallMs: number
-  /** When the walks have visited this many znodes, further requests wait for the next step. */
+  /** Once `walkedCount`, the total of visited znodes, reaches this value, further requests wait for the next step. */
   #walksUpTo = maxWalked
   /** Number of sessions that have expired in this epoch. */
   expirationCount = 0
@@ -134,7 +134,7 @@ export class RequestProcessor {
     return this.waitingCount > 0 && this.#changes.walkedCount >= this.#walksUpTo
   }
 
-  /** The next time at which a session may expire or the reaper is due. */
+  /** The next time at which a session may expire, or the reaper looks for container and TTL znodes to delete. */
   get restsUntilMs(): number {
     return Math.min(this.#expiry.earliestMs, this.#reaper.nextMs)
   }

@@ -90,8 +90,8 @@ export type Event =
       readonly password: Uint8Array
     }
   /**
-   * A client at this peer has proved that it owns a session, and wants it hosted here. `replaces`
-   * identifies the current host: another peer, or this one before its restart.
+   * A client at this peer has proved that it owns a session, and wants this peer to host it. `replaces` is the zxid
+   * since which the current host has had the session. That host is another peer, or this one before its restart.
    */
   | {
       readonly type: 'session-move-requested'
@@ -170,7 +170,7 @@ export type Event =
    * affects all sessions of a host.
    */
   | { readonly type: 'session-abandoned'; readonly session: SessionId }
-  /** The application asks this peer to hand over its leadership, to any voter or to this one. */
+  /** The application asks this peer to hand over its leadership: to the voter `to` if given, otherwise to any voter. */
   | { readonly type: 'hand-over-requested'; readonly to?: PeerId | undefined }
   /**
    * The application closes the peer, which hands over its leadership and then emits `finish-close`. With discovery the

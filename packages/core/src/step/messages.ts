@@ -5,6 +5,9 @@
  * A link has two connections, called lanes. `liveness` carries messages that must not wait for large
  * ones: votes, heartbeats, quorum rounds, session heartbeats. `data` carries the conversation of a
  * learner with its leader, in order. If one connection closes, the other closes too.
+ *
+ * A *learner* is a follower or an observer. A *host* is the peer that serves a session. A *page* is a batch of txns. In
+ * a *quorum round*, a quorum answers a ping, and so confirms that the leader still leads.
  */
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
@@ -196,9 +199,9 @@ export type DataMessage =
   /** Host to leader: requests to move sessions to the sender. */
   | { readonly type: 'session-moves'; readonly requests: readonly SessionMove[] }
   /**
-   * Leader to learner: my epoch ends, and all its pages are committed on you. Elect a new leader at
-   * once. If there is a successor, it is synced, and the others are no candidates. Peers with version 1
-   * of the protocol do not receive it.
+   * Leader to learner: the epoch ends, and the learner has been sent the commits of all its pages. Elect a new leader
+   * at once. `successor`, if given, is a synced peer and the only candidate. That field is not sent to peers with
+   * protocol version 1.
    */
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
 

@@ -86,8 +86,8 @@ export class Outbox {
     for (const effect of this.#effects) effects.push(effect)
     if (this.#stepsAgain) effects.push({ type: 'step-again' })
     this.#records = []
-    // New maps instead of `clear()`: in V8 the old table of a cleared map refers to the next one, so the
-    // garbage collector would keep everything that was ever sent once a table is old.
+    // New maps instead of `clear()`: in V8, a cleared map's previous hash table points to its next one. Once one table
+    // is in the old generation, that chain would keep everything sent since alive until a full garbage collection.
     if (this.#sends.size > 0) this.#sends = new Map()
     if (this.#deliveries.size > 0) this.#deliveries = new Map()
     this.#effects = []

@@ -23,7 +23,7 @@ export interface ZnodeRecord {
   readonly createCount: number
   readonly aversion: number
   readonly ephemeralOwner: SessionId
-  /** When the znode is deleted automatically. */
+  /** Whether the znode is deleted automatically: never, after a TTL, or as an emptied container. */
   readonly reap: Reap
   /** The access list; `null` lets every session do everything. */
   readonly acl: Acl
@@ -49,13 +49,13 @@ export type SnapshotRecord =
 
 /** Describes the whole snapshot. Written in the same atomic batch as the records. */
 export interface SnapshotSummary {
-  /** The page end of the snapshot. */
+  /** The snapshot's position in the log: the end of the last page (batch of txns) that it contains. */
   readonly end: PageEnd
-  /** The digest of the replicated state there, 16 hexadecimal digits. */
+  /** The hash of the replicated state at `end`, as 16 hexadecimal digits. */
   readonly digest: string
   readonly znodeCount: number
   readonly sessionCount: number
-  /** The configuration in force there, or `null` before founding. */
+  /** The configuration in force at `end`, or `null` if the ensemble has not been founded yet. */
   readonly configuration: Configuration | null
 }
 

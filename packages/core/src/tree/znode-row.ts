@@ -19,7 +19,7 @@ export const reapAt = 15
 export const hashedCount = 17
 /** The hasher's state after path and data, so that a change of the stat need not rehash them (digest.ts). */
 export const dataHashAt = 17
-/** The hash that the digest contains for this znode, unless it is stale. */
+/** This znode's contribution to the digest (the hash of the whole state). `staleAt` says whether it is out of date. */
 export const hashAt = 19
 /** One of `staleness`. */
 export const staleAt = 21

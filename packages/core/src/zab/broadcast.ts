@@ -33,7 +33,7 @@ export class Broadcast {
   readonly #outstanding: Zxid[] = []
   /** Whether a COMMIT is pending: `new` if it is from this step, `due` if it is from the previous step. */
   #pendingCommit: 'no' | 'new' | 'due' = 'no'
-  /** When a commit carries the digest again (D1). */
+  /** The earliest time for the next COMMIT with a digest, the hash by which learners verify their state (D1). */
   #nextDigestMs = 0
   /** True if a learner has forwarded writes since the last proposal. */
   #hasForwarded = false

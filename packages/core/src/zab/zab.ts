@@ -145,7 +145,7 @@ export class Zab implements Agreement {
     this.#settle()
   }
 
-  /** Takes over a newer committed configuration of this ensemble. Only a looking peer needs that. */
+  /** Adopts a newer committed configuration of this ensemble. Only a peer in ELECTION ("looking") needs to. */
   learnOf(configuration: Configuration | null): void {
     if (!(this.#phase instanceof Election) || this.#closing) return
     this.#state.learnOf(configuration)
@@ -318,9 +318,9 @@ export class Zab implements Agreement {
   }
 
   /**
-   * Returns false if a notification from this peer's leader shows that it no longer leads. A `looking` notification
-   * from the round of its election, or earlier, may be harmless: the leader does not know yet that it has won, or the
-   * notification was overtaken by LEADERINFO, which travels on another lane of the link.
+   * Returns false if a notification from this peer's leader shows that the sender no longer leads. A `looking`
+   * notification from the round that elected the leader, or an earlier one, may be harmless: the leader did not know
+   * yet that it had won, or the notification was overtaken by LEADERINFO, which travels on the link's other connection.
    */
   #stillLeads(phase: Following, { role, round, vote }: Notification): boolean {
     if (role === 'leader') return true

@@ -12,7 +12,10 @@
 import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
 
-/** The purpose of a connection: one half of a link, a request that the other side dials, or a probe. */
+/**
+ * The purpose of a connection. A link between two peers has two connections: `liveness` for heartbeats and votes, and
+ * `data`. A `knock` asks the other side to dial back. A `probe` asks for the other side's state, for discovery.
+ */
 export type Purpose = 'liveness' | 'data' | 'knock' | 'probe'
 
 /** Identifies a link: by the process that it belongs to, and by its number there. */

@@ -18,7 +18,7 @@ export interface MemoryLinkEndOptions {
   readonly ownId: PeerId
   /** Runs a task that delivers the oldest data of a lane. */
   readonly schedule: (task: () => void, lane: Lane) => void
-  /** True while data is neither delivered nor lost. */
+  /** Returns true while the link is silent: data stays queued until `resume`, and the link does not break. */
   readonly isSilent: () => boolean
   readonly onMessages: (messages: readonly Message[]) => void
   readonly onBroken: (reason: string) => void

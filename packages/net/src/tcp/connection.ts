@@ -14,7 +14,7 @@ import { ProtocolError } from '../protocol-error.ts'
 
 /** Receives the frames of a connection. */
 export interface ConnectionOwner {
-  /** Frames can be taken with `next`, which can throw. An error thrown in here is passed to `onFault`. */
+  /** Data has arrived: take its frames with `Connection.next`. If this callback throws, the error goes to `onFault`. */
   onReadable(): void
   /** The data is invalid. Nothing more arrives; the owner closes the connection. */
   onFault(error: ProtocolError): void

@@ -20,8 +20,8 @@ import type { RefusalCode, RefusalFacts } from '../refusal.ts'
 /** How a greeting ends: with exactly one of these, once. */
 export type GreetingEnd =
   /**
-   * The other side has proved its identity. The connection is held, and the acceptor must still call
-   * `welcome`.
+   * The other side has proved its identity. Reading is paused until the connection has a new owner, and the accepting
+   * side must still call `welcome`.
    */
   | { readonly type: 'proved'; readonly remote: RemoteHello }
   /** One side has refused the other. The connection is being closed. */

@@ -26,7 +26,7 @@ import type { Owner } from '../support/ownership/owner.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 
-/** A job that was given to `schedule`. */
+/** A job that was given to `schedule`. Its members are the processes that schedule it. */
 export interface Job extends Work {
   /** Reads the last attempt, of any member, which may still be running. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
@@ -72,6 +72,7 @@ export async function runOnce<T>(
   const call = checkOnceCall(given)
   const { clock, entropy } = reconnecting
   const { calls: supervisor, closing, longWaits, grace } = reconnecting
+  // A wait for another process is tracked twice: for reports of long waits, and for the grace period of `close`.
   const beginWait: BeginWait = (name, find) => {
     const [endLongWait, endQueued] = [longWaits.begin(name, find), grace.beginWait(call.timeoutMs)]
     return (hasPassed) => {

@@ -17,8 +17,8 @@ import { HeldLeadership, type Leadership } from './leadership.ts'
 /** Options of `Election`. */
 export interface ElectionOptions extends QueueOptions {
   /**
-   * Whose znodes the election uses. All candidates need the same. `curator`: those of `LeaderLatch` in Java. `kazoo`:
-   * those of `Election` in Python. Default: `native`.
+   * The naming scheme of the znodes, which must be the same for all candidates. `curator` is compatible with
+   * `LeaderLatch` in Java, and `kazoo` with `Election` in Python. Default: `native`.
    */
   readonly layout?: Layout | undefined
 }

@@ -8,8 +8,8 @@ import type { OwnershipProof } from '../support/ownership/owner.ts'
 /** The leadership of this process. `release()` resigns. */
 export interface Leadership extends HeldLock {
   /**
-   * Replaces what others read in `leader()`, such as an address. Until then, that is the option `id`. Rejects if this
-   * process no longer leads.
+   * Sets the data that others read in `leader()`, such as an address. Before the first call, they read the option `id`.
+   * Rejects if this process no longer leads.
    */
   readonly publish: (data: string) => Promise<void>
 }

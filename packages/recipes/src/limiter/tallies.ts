@@ -3,6 +3,8 @@
  *
  * Invariant: there are at most `maxKeys` keys. Eviction removes those with the lowest *weight*, the used fraction of
  * their limit.
+ *
+ * A *take* uses up part of a key's limit. *Publishing* tells the other processes about this process's takes.
  */
 import { Buffer } from 'node:buffer'
 import type { Rate } from './counts.ts'
@@ -123,6 +125,7 @@ export class Tallies {
   }
 }
 
+/** Unpublished refunds (`returned`) count as one take, so that a sweep does not drop their key as unused. */
 function weightOf({ used, returned, rate }: Tally): number {
   return (used + Math.min(returned, 1)) / rate.limit
 }

@@ -6,8 +6,8 @@ import { placeOf, type Place } from './places.ts'
 /** A process that has a lock, or waits for it. */
 export interface LockUser {
   /**
-   * The name of the process: the `id` that it gave to `join`. If it did not use `join`, what its znode holds, or the
-   * number of its session.
+   * The name of the process: the `id` that it gave to `join`. For a process that did not use `join`, this is the data
+   * of its znode, or its session id if that data is empty.
    */
   readonly name: string
   /** What its znode holds: for a leader, what it has published. Cut after 1,000 characters. */
@@ -47,7 +47,10 @@ export interface FoundContender extends RecognizedName {
   readonly sinceMs: number
 }
 
-/** Returns the lock at `path`. `nameOf` knows the processes behind sessions, `size` is the data of the lock's znode. */
+/**
+ * Returns the lock at `path`. `nameOf` maps a session to the name of its process. `size` is the number of permits of a
+ * semaphore, which is stored in the znode at `path`.
+ */
 export function lockAt(
   path: string,
   found: FoundContender[],

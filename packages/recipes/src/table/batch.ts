@@ -87,9 +87,10 @@ export class Batch {
   }
 
   /**
-   * Reads the keys, and plans the writes. Starts over if the plan shows that it needs: § room, after adding evictions
-   * or removals of expired keys; § to know whether a time has passed, after fetching the leader's time (once); § a
-   * linearizable result without a write, after a sync (once).
+   * Reads the keys, and plans the writes. Plans again after each of these steps:
+   * - If the table is full, adds evictions or removals of expired keys.
+   * - If it is uncertain whether a time has passed, fetches the leader's time (once).
+   * - If a result must be linearizable but needs no write, syncs (once).
    */
   async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
     const { name, clock } = this.#reader

@@ -1,6 +1,7 @@
 /**
- * A rolling-upgrade gate for the option `hashKeys`. Members of 0.4.0 and older cannot find a key that is stored as a
- * digest, so the gate opens only when the last of them has left.
+ * A rolling-upgrade gate for the option `hashKeys`, which stores the keys of a table (the storage of a map or limiter)
+ * as digests. Members (the app's processes) on version 0.4.0 or older cannot find such keys, so the gate allows hashing
+ * only when the last of them has left.
  */
 import type { Call, Session } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'

@@ -60,8 +60,8 @@ export class Sweeper {
   }
 
   /**
-   * Counts published bytes, and triggers an early sweep after many: the app-wide limit can be hit before any topic's
-   * own.
+   * Counts published bytes, and triggers an early sweep once they reach an eighth of the app-wide limit. The topics
+   * together can exceed that limit while each is still below its own.
    */
   onWritten(bytes: number): void {
     this.#writtenBytes += bytes

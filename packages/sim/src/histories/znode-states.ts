@@ -51,7 +51,9 @@ export type Action =
       readonly version: number | undefined
       readonly value: Value | undefined
     }
+  /** A client saw that the znode does not exist, or that it is ephemeral. */
   | { readonly type: 'absent' | 'seen-ephemeral'; readonly key: Key }
+  /** A version check failed: the znode exists, and its version is not `version`. */
   | { readonly type: 'other-version'; readonly key: Key; readonly version: number }
 
 export interface ZnodeState {
@@ -134,7 +136,7 @@ export function isObservation(action: Action): boolean {
   }
 }
 
-/** The states that operations can lead to. Data that nobody has read is ignored. */
+/** The states that operations can lead to. States that differ only in data that no client has read count as one. */
 export class ZnodeModel implements SearchModel {
   readonly initial: number
   readonly #operations: readonly (readonly Action[])[]

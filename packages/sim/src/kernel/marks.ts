@@ -25,9 +25,11 @@ export const marks = [
   'log-purged',
   'log-read',
   'append-torn',
+  // An append survived a crash, although the disk had reported a failure.
   'ghost-write',
   'disk-refused',
   'open-without-space',
+  // `rot-`: the kinds of corruption on disk.
   'rot-flipped',
   'rot-misdirected',
   'rot-hole',
@@ -39,6 +41,7 @@ export const marks = [
   'paused-at-point',
   'crashed-in-boot',
   'halted',
+  // The core is a quorum that must make progress while the other peers are down, or only partly connected.
   'core-alone',
   'connected-core',
   'leader-fell-silent',
@@ -66,6 +69,7 @@ export const marks = [
   'write-aborted',
   'result-lost',
   'sync-answered',
+  // `list-`: access control lists.
   'list-forbade',
   'list-replaced',
   'read-only-synced',

@@ -53,8 +53,9 @@ export class FaultAtlas {
   /**
    * Returns true if this member's store may be lost or corrupted now. Always false before the first commit.
    *
-   * `beyond` allows no extra wipes: if all stores were empty, the peers would bootstrap a new ensemble, and could not
-   * detect the loss. For the same reason, at least one founding voter is never reset to the backup.
+   * The mode `beyond` allows no more wipes than `recoverable`: if all stores were empty, the peers would bootstrap a
+   * new ensemble, and could not detect the loss. For the same reason, at least one founding voter is spared from
+   * `restore`, which resets a store to the backup that the ensemble began with.
    */
   mayCorrupt(member: Member, how: StoreLoss): boolean {
     if (isBeforeFounding(this.#known.committed.end)) return false

@@ -68,7 +68,7 @@ export function demandProgress(dependencies: ProgressDependencies): boolean {
   return true
 }
 
-/** V4: a fully connected quorum elects a leader and commits, whichever directions to the others are blocked. */
+/** V4: a fully connected quorum (the *core*) elects a leader and commits, however its links to other peers fail. */
 function demandOfConnectedCore(dependencies: ProgressDependencies): void {
   const { ensemble, workload } = dependencies
   const core = ensemble.connectCore()

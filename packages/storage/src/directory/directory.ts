@@ -60,7 +60,7 @@ export interface DirectoryIdentity {
   readonly directoryId: DirectoryId | null
   /** True if this peer has seen a peer with data. It then never bootstraps a new ensemble. */
   readonly hasSeenData: boolean
-  /** True if this peer has met an ensemble that was recovered from its own. The store is then never served again. */
+  /** True if this peer has learned that a recovery has replaced its ensemble. The store is then never served again. */
   readonly isSuperseded: boolean
   /** During a store switch: the folder that receives the old store. The next start completes an interrupted switch. */
   readonly switchingFrom: string | null
@@ -146,6 +146,7 @@ export class Directory implements StoreDirectory {
     return this.#writingIdentity
   }
 
+  /** Returns false if the directory has been moved, deleted or replaced since it was locked. */
   isInPlace(): boolean {
     return this.#lock.claim.isInPlace()
   }
@@ -257,7 +258,7 @@ export async function isInUse(path: string): Promise<boolean> {
   return (await readHolders(path)).some(isElsewhere)
 }
 
-/** Rejects with `DIR_FOREIGN` if the directory belongs to another peer. It may be in use. */
+/** Rejects with `DIR_FOREIGN` if the directory belongs to another peer. Works even while the directory is in use. */
 export async function assertOwner(path: string, peerId: PeerId): Promise<void> {
   const found = await readIdentity(path)
   if (found !== null) assertIdentity(found, { path, peerId })

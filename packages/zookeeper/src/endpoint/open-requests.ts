@@ -105,7 +105,7 @@ export class OpenRequests {
   /** Number of `sync` requests in `#inFlight`. */
   #syncCount = 0
   #receivedCount = 0
-  /** The requests up to this position were received before a quorum round began that has succeeded. */
+  /** The requests up to this position arrived before the start of a successful quorum round. */
   #syncedUpTo = 0
   /** Requests not yet started. The first is blocked by the requests in `#inFlight`. */
   readonly #waiting = new Fifo<OpenRequest>()

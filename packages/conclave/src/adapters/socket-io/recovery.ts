@@ -15,8 +15,8 @@ import { withMaxWait, recoveryAddress, type Envelope, type Link } from './link.t
 import { ReplayLog, type Numbered, type Retention } from './replay-log.ts'
 
 /**
- * An idle topic gets a mark (an empty message) after one to two of these intervals, because a client's cursor refers to
- * the last message, which must still be retained.
+ * A topic that has been idle for one to two of these intervals gets a mark (an empty message). A client's cursor refers
+ * to the last message, and recovery would fail if that message were too old to be retained.
  */
 export const markMs = 15_000
 

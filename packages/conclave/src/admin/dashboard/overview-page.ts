@@ -20,7 +20,7 @@ import { capitalized, counted, listed } from './words.ts'
 /** What the page shows. */
 export interface OverviewFacts {
   readonly status: Status
-  /** `undefined` if the tree could not be read, and `problem` says why; or if it is still being read. */
+  /** `undefined` while the tree is still being read, or if the read has failed. `problem` then has the error. */
   readonly overview: Overview | undefined
   /** Set if `overview` is a cached result that is being refreshed: when it was read, in ms since 1970. */
   readonly readMs: number | undefined

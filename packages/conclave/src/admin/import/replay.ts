@@ -54,8 +54,8 @@ export class Replay {
     const first = logs.findLastIndex(({ zxid }) => zxid <= this.zxid + 1)
     for (const log of logs.slice(Math.max(0, first))) await this.#replayLog(log, snapshot, missed)
     const newest = snapshots.at(-1) ?? snapshot
-    // The logs must reach the newest snapshot, even if that is incomplete and was not loaded. Its name can be the start
-    // of an epoch without txns, if the leader sent it.
+    // The logs must reach the newest snapshot, even one that is incomplete and was not loaded. If the leader sent that
+    // snapshot, the zxid in its file name can be the start of an epoch without txns.
     if (newest.zxid > this.zxid) {
       throw unusable(
         newest.path,

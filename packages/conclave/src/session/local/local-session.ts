@@ -86,10 +86,12 @@ export class LocalSession implements SessionBackend, SessionListener {
     return isReadOnlySession(this.sessionId)
   }
 
+  /** The fast path for reads. `undefined` means that the znode is not available at once, not that it is missing. */
   known(path: string): ReadResult | undefined {
     return this.#reads.known(path)
   }
 
+  /** Reads a znode synchronously, ignoring the session's pending writes. `undefined` means that it is missing. */
   peek(path: string): ReadResult | undefined {
     return this.#reads.peek(path)
   }

@@ -28,8 +28,8 @@ export interface ConnectOptions extends WaitOptions {
    */
   readonly sessionTimeoutMs?: number | undefined
   /**
-   * Time for an owner to stop, in ms: `certain()` and the signals of locks abort this much earlier than they must. At
-   * most a fifth of the granted session timeout is used. Default: 0.
+   * How long the owner of a lock gets to stop its work, in ms: `certain()` and the signals of locks abort this much
+   * earlier than safety requires. Capped at a fifth of the granted session timeout. Default: 0.
    */
   readonly graceMs?: number | undefined
   /** Identities of the session, for ACLs that name them. Default: none. */

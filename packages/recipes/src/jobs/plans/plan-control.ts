@@ -27,8 +27,8 @@ export class PlanControl {
   readonly #dependencies: Dependencies
 
   /**
-   * `path` is that of one `schedules` name, such as `/shop/schedules/report`, and `key` selects the plan. Throws
-   * `BAD_ARGUMENT` or `BAD_OPTION`.
+   * `path` is where `app.schedules(name)` keeps its plans, such as `/shop/schedules/report`, and `key` selects one of
+   * them. Throws `BAD_ARGUMENT` or `BAD_OPTION`.
    */
   constructor(session: Session, path: string, key: string, options: JobControlOptions = {}) {
     validatePath(path)
@@ -44,7 +44,7 @@ export class PlanControl {
     return this.#request('runNow', call)
   }
 
-  /** See `JobControl.pause`. `set` does not end the pause. */
+  /** See `JobControl.pause`. The plan stays paused when `Schedules.set` replaces it. */
   pause(call?: Call): Promise<void> {
     return this.#request('pause', call)
   }
@@ -77,7 +77,8 @@ export class PlanControl {
       const hasRecord = (await session.exists(reading.recordPath)) !== undefined
       const write = (requests: Requests): Transaction => {
         const txn = session.txn().set(path, withRequests(reading, requests), reading.stat.version)
-        // Also check the record's unique path: a deleted and recreated plan could have the same version.
+        // A deleted and recreated plan could have the same version. So also check its record, the child znode that
+        // describes the last run, whose path is unique.
         return hasRecord ? txn.check(reading.recordPath, -1) : txn
       }
       return { requests: reading.plan, write }

@@ -38,8 +38,8 @@ export interface StoredPlan<Data = unknown> {
   /** What its function gets. */
   readonly data: Data
   /**
-   * When the next attempt, requested run or scheduled time is due. It is in the past while no process has run or
-   * skipped it; `undefined` if there is none, or the plan is paused.
+   * When the next attempt, requested run or scheduled time is due. An overdue time stays here until a process runs or
+   * skips it. `undefined` if there is no such time, or if the plan is paused and no run is requested.
    */
   readonly nextAt: Date | undefined
   /** The last run, which may be in progress; `undefined` if there was none. */

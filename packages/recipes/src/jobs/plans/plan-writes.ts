@@ -53,7 +53,7 @@ export function setPlan(
       const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
       const record = await session.find(recordPath)
       const ownRun = isOwn && record ? parseRun(record.data, recordPath).run : undefined
-      // A new timing cancels pending retries, except those of the run that has set it.
+      // A new timing cancels pending retries, unless the run itself set that timing. `setBy` identifies such a run.
       const setBy = sinceMs === undefined ? ownRun : plan.setBy
       // Also check the record's unique path: a deleted and recreated plan could have the same version.
       if (record !== undefined) txn.check(recordPath, -1)
@@ -81,7 +81,7 @@ export function deletePlan(
     JSON.stringify([id, when, timeZone, data, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
     if (expected !== undefined) {
-      // Usually nothing has changed since the claim, and no read is needed.
+      // Usually nothing has changed since the run began, so try without a read first.
       const txn = session.txn().delete(expected.runPath).delete(expected.recordPath)
       try {
         await txn.delete(path, expected.stat.version).commit({ signal })

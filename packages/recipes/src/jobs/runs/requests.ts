@@ -12,7 +12,7 @@ import type { StoredRun } from './run-record.ts'
 
 /** The stored requests. */
 export interface Requests {
-  /** When it was paused; `undefined` unless it is. */
+  /** When the job was paused; `undefined` if it is not paused. */
   readonly pausedMs?: number | undefined
   /** When it was resumed last. */
   readonly resumedMs?: number | undefined
@@ -22,7 +22,7 @@ export interface Requests {
   readonly requestCount?: number | undefined
 }
 
-/** The name of a method that changes them. */
+/** The name of a method that changes the stored requests. */
 export type Operation = 'runNow' | 'pause' | 'resume'
 
 /** Returns the new state, or `undefined` if no write is needed. `first` is the state that this call read first. */
@@ -31,7 +31,8 @@ type Change = (details: Requests, nowMs: number, first: Requests) => Requests | 
 const changes: Readonly<Record<Operation, Change>> = {
   runNow(details, requestedMs, first) {
     const { requestCount = 0 } = details
-    // Any pending request, or any made since this call began, satisfies it. That may be our own, after a lost reply.
+    // No write is needed if a request is pending, or if one was made since this call began. After a lost reply, that
+    // request may be our own.
     if (details.requestedMs !== undefined || details.requestCount !== first.requestCount) return
     return { ...details, requestedMs, requestCount: requestCount + 1 }
   },
@@ -89,7 +90,10 @@ export async function request(
   )
 }
 
-/** Returns the time of the pending `runNow` request; `undefined` if there is none. */
+/**
+ * Returns the time of the pending `runNow` request; `undefined` if there is none. A request is pending again if a
+ * process claimed it, but gave it back before the callback started (`returnedMs`).
+ */
 export function openRequestMs(requests: Requests, last: StoredRun): number | undefined {
   return last.returnedMs ?? requests.requestedMs
 }

@@ -11,7 +11,9 @@ import { nextRun, type Plan } from '../times/next-run.ts'
 import type { ScheduledTimes } from '../times/scheduled-times.ts'
 import type { JobDetails } from './job-details.ts'
 
-/** What a member does next. `missed` are times that it records as skipped first. */
+/**
+ * What a member (a process that schedules the job) does next. Before that, it records the `missed` times as skipped.
+ */
 export type NextAttempt =
   | {
       readonly type: 'run'
@@ -157,6 +159,6 @@ export function planStart(
   const isChanged =
     nextMs !== undefined &&
     (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)
-  // If a time of the previous plan was missed, the new plan makes up for it.
+  // Start a changed plan just before the stored `nextMs`, so that it can make up for a run missed since then.
   return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
 }

@@ -47,8 +47,8 @@ export class CloseInterruptions {
   }
 
   /**
-   * Records the start of a task or subscription, which shutdown ends without an error. It runs until `over` aborts or
-   * is released.
+   * Records the start of a task or subscription, which a shutdown would end without an error. `over` aborts or is
+   * released when that task or subscription ends.
    */
   onBackgroundStarted(over: LinkedSignal): void {
     const number = (this.#startedCount += 1)
@@ -75,7 +75,7 @@ export class CloseInterruptions {
     for (const watch of this.#callers.get() ?? []) watch.hasReadEnd = true
   }
 
-  /** Begins to watch a callback. Invoke it with `call`. */
+  /** Begins to watch a callback. Pass the result to `call`, together with the callback. */
   watch(): InterruptionWatch {
     return { startedCount: this.#startedCount, hasReadEnd: false }
   }
@@ -88,9 +88,11 @@ export class CloseInterruptions {
   }
 
   /**
-   * Returns true if the callback may have noticed the shutdown: it has read the end of a subscription, any call has
-   * failed, a task or subscription that started after the callback was ended, or the application has read the signal of
-   * an aborted lock or `once`.
+   * Returns true if the callback may have noticed the shutdown, in one of these ways:
+   * - The callback has read the end of a subscription.
+   * - Any call has failed.
+   * - The shutdown has ended a task or subscription that is newer than the callback.
+   * - The application has read the signal of an aborted lock or `once`.
    */
   hasReached({ startedCount, hasReadEnd }: InterruptionWatch): boolean {
     return (

@@ -1,7 +1,7 @@
 /** The `Owner` interface: the abort signal, fencing token and ownership proof that a callback receives. */
 
 /**
- * A znode with a version that only this owner has. Once another member is the owner, the znode has another version or
+ * A znode with a version that only this owner has. Once another process is the owner, the znode has another version or
  * is gone.
  */
 export interface OwnershipProof {
@@ -11,14 +11,11 @@ export interface OwnershipProof {
   readonly version: number
 }
 
-/**
- * The ownership of a lock, a leadership, a partition or a run of a job. At most one member has it at a
- * time.
- */
+/** The ownership of a lock, a leadership, a partition or a run of a job. At most one process has it at a time. */
 export interface Owner {
   /**
-   * Aborts when the ownership ends, or is no longer certain. That happens before another member can become
-   * the owner, so stop the work then.
+   * Aborts when the ownership ends, or is no longer certain. That happens before another process can become the owner,
+   * so stop the work then.
    */
   readonly signal: AbortSignal
   /**

@@ -84,8 +84,8 @@ export class ZnodeView implements Copy {
   }
 
   /**
-   * Runs `prepare` and then `follow`, for a copy that the application reads. When the session acquires a lock, its
-   * callback waits until this copy is current, so that it sees the previous owner's writes.
+   * Runs `prepare` and then `follow`, for a copy that the application reads. When the session acquires a lock, the
+   * lock's callback starts only once this copy is current, so that the copy shows the previous owner's writes.
    */
   async followAsCopy(
     signal: AbortSignal,

@@ -17,7 +17,10 @@ const prefix = 'conclave-large-value '
 const form =
   /^conclave-large-value id=(\w{1,64}) chunks=(\d+) bytes=(\d+) sha256=([\da-f]{64})( |$)/
 
-/** Stands for a value that nobody has set. Chunks need a parent before the first manifest is written. */
+/**
+ * The placeholder text of a value that was never set. The first upload needs the value's znode as its parent, before
+ * there is a manifest to store in that znode.
+ */
 export const unset = `${prefix}unset`
 
 /** The location, size and checksum of a value's chunks. */

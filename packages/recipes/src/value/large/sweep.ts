@@ -1,9 +1,9 @@
 /**
- * Garbage-collects the *uploads* (sets of chunks) of a large value that were replaced or abandoned. Safe in any process
- * at any time.
+ * Garbage-collects a large value's replaced and abandoned *uploads* (sets of chunks). Safe in any process at any time.
  *
- * A writer reads the value's znode, uploads, and sets the manifest with the version that it has read. So an upload can
- * never become the value once that znode was set after the upload was created. Only such uploads are deleted.
+ * The value's znode holds the *manifest*, which names the current upload. A writer reads that znode, uploads its
+ * chunks, and then sets the manifest with a version check. If the znode was set after the upload began, that check
+ * fails, so the upload can never become the value. Only such uploads are deleted.
  */
 import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'

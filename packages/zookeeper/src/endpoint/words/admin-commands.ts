@@ -1,9 +1,11 @@
 /**
- * The commands of ZooKeeper's AdminServer, with its names and fields: monitoring tools read them over HTTP. They
- * report the same data as the four-letter words.
+ * The commands of ZooKeeper's AdminServer, with its names and fields: monitoring tools read them over HTTP. They report
+ * the same data as the four-letter words.
  *
- * Missing on purpose: commands about things that a peer does not have, such as `set_trace_mask`, and the fields of
- * `zabstate` with the state of every address. `snapshot` and `restore` are our own backups.
+ * Omitted on purpose:
+ * - commands for features that a peer lacks, such as `set_trace_mask`;
+ * - the per-address fields of `zabstate`;
+ * - `snapshot` and `restore`, because Conclave has its own backups.
  */
 import { counterOf, epochOf } from '@conclave/core/internal'
 import type { ConnectionView, EndpointView } from './endpoint-view.ts'
