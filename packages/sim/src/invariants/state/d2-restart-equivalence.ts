@@ -1,6 +1,6 @@
 /**
- * D2: a snapshot is exactly the state at the end of one page (batch of txns), so a restart loads what was saved. Every
- * field is compared with the model at that zxid: data, times, counts, owners, sessions.
+ * D2: a snapshot is exactly the state at the end of one page (batch of txns), so a restart loads what was saved. These
+ * fields are compared with the model at that zxid: data, times, counts, owners, sessions.
  */
 import { formatZxid, type SnapshotRecord, type Zxid } from '@conclave/core/internal'
 import type { ModelZnode } from '../../model/znode.ts'
