@@ -1,7 +1,7 @@
 /**
  * Runs random programs with the releases and with this checkout, and fails on each difference that intended.ts does not list.
  *
- *   npm run test:upgrade -- --seeds 1000
+ *   npm run test:upgrade -- --seeds 100                    `.ci/run long-upgrade` runs 1,000, in several processes
  *   npm run test:upgrade -- --first 42 --seeds 1 --trace   prints every observation
  *   npm run test:upgrade -- --candidate 108b8216           checks that release against the earlier ones
  */
