@@ -58,7 +58,7 @@ export class KeyvConclave {
     checkCallOptions({ timeoutMs })
     const isLocal = wordOption(read, 'read', ['local', 'linearizable']) === 'local'
     this.#call = { timeoutMs }
-    // Local reads are the default, and a map has a fast path if the option `read` is left out.
+    // For local reads, omit `read`: the map reads locally by default, and has a fast path for that.
     this.#readOptions = isLocal ? this.#call : { read, timeoutMs }
     this.#app = app
     this.#name = name
@@ -128,7 +128,7 @@ export class KeyvConclave {
     return true
   }
 
-  /** Stores several values. They share writes, but are no transaction. */
+  /** Stores several values. The writes are batched, but not atomic. */
   async setMany(
     entries: readonly Readonly<{ key: string; value: unknown; ttl?: number; expires?: number }>[],
   ): Promise<boolean[]> {
@@ -155,7 +155,7 @@ export class KeyvConclave {
     return this.#isKeyv6 ? (results as never) : results.every(Boolean)
   }
 
-  /** Removes the keys of this namespace. For this store they are gone at once, and other calls do not wait. */
+  /** Removes the keys of this namespace. This instance hides them at once, so its other calls need not wait. */
   async clear(): Promise<void> {
     const clear = new RunningClear(this.#map, this.#call)
     this.#clears.add(clear)

@@ -9,7 +9,7 @@ import { publicSessionId } from '../session/local/session-results.ts'
 import type { Peer, Status } from './peer.ts'
 import type { SharedPeer } from './shared-peer.ts'
 import { countLockWaits, readLockTimeouts, readLockWaits } from './lock-waits.ts'
-import { missing } from './ready-waits.ts'
+import { whyNotReady } from './ready-waits.ts'
 import { lockTimeouts, lockWaits, readMetrics, type Metrics } from './metrics.ts'
 
 /** What the probes of an orchestrator need. */
@@ -62,6 +62,7 @@ export type MonitoredPeer = (Peer | SharedPeer) & InspectedPeer
 /** Returns the peer with its method for queries. Throws `BAD_ARGUMENT` unless `open()` or `share()` has returned it. */
 export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
   const { inspect } = peer as Partial<InspectedPeer>
+  // Lock metrics are collected only once something monitors a peer.
   countLockWaits()
   if (typeof inspect === 'function') return peer as MonitoredPeer
   const message =
@@ -93,26 +94,26 @@ export function healthOfEnded(error: CoordinationError): Health {
   return { isReady: false, hasFailed: error.code !== 'PEER_CLOSED', reason: error.message }
 }
 
-/** Answers a query, in the peer's thread. `over` is the error of a peer that is closing, closed or failed. */
+/** Answers a query, in the peer's thread. `refusal` is the error of a peer that is closing, closed or failed. */
 export async function answerQuery(
   query: Query,
   peer: Pick<Peer, 'status'>,
   driver: Driver,
-  over: CoordinationError | undefined,
+  refusal: CoordinationError | undefined,
 ): Promise<QueryResults[keyof QueryResults]> {
   const status = peer.status()
   if (query.about === 'status') return status
   if (query.about === 'health') {
-    if (over !== undefined) return healthOfEnded(over)
+    if (refusal !== undefined) return healthOfEnded(refusal)
     const rival = status.otherEnsembles.find(({ hasLeader }) => hasLeader)
     if (rival !== undefined) {
       const reason = `a second ensemble works at ${rival.address ?? 'a discovered address'}, so locks and jobs exist twice: stop the replicas of one of the two, and empty their directories`
       return { isReady: false, hasFailed: false, hasRival: true, reason }
     }
     const isReady = driver.measured.electionCount > 0
-    return { isReady, hasFailed: false, reason: missing(status) }
+    return { isReady, hasFailed: false, reason: whyNotReady(status) }
   }
-  if (over !== undefined) throw over
+  if (refusal !== undefined) throw refusal
   switch (query.about) {
     case 'metrics':
       return readMetrics(status, driver)

@@ -7,8 +7,8 @@
  * expire. Containers wait for a scan, because the container of a lock is often reused.
  *
  * Invariant D6: no znode is deleted too early. A new leader delays its first scan by `reapMs`, in case its wall clock
- * is being corrected. Until then it only reaps znodes whose TTL is shorter than its time as leader: either it wrote
- * their timestamps itself, or their TTL has elapsed regardless of the previous leader's clock.
+ * is being corrected. Until then it only reaps znodes whose TTL is shorter than its time as leader. If this
+ * leader wrote such a znode, its own clock applies. If an earlier leader did, a whole TTL has passed since.
  */
 import type { Limits } from '../limits.ts'
 import { dueAt } from '../tree/reapables.ts'
@@ -74,7 +74,7 @@ export class Reaper {
     return this.#take(safeToReap)
   }
 
-  /** The wall-clock time of the next TTL expiry. `Infinity` while that znode, or a full batch, is being deleted. */
+  /** The wall-clock time of the next TTL expiry. `Infinity` while its deletion, or a full batch, is in flight. */
   get #expiresAt(): number {
     const next = this.#tree.reapables.nextExpiring
     const waits = next === undefined || this.#taken.get(next) === next.mzxid

@@ -23,10 +23,11 @@ export interface Grant {
 export interface Grants {
   /** The oldest first. */
   readonly grants: readonly Grant[]
-  /** The tags of the processes that were allowed last, the latest at the end. */
+  /** The ids of the processes that most recently got a grant, the latest last. Contenders take turns by them. */
   readonly takers: readonly number[]
 }
 
+/** `times` lacks the time of the latest grant if this write adds that grant: the znode's `mtime` has it. */
 type Stored = [times: number[], costs: number[], takers: number[]]
 
 /** Returns the grants in an entry. */
@@ -38,7 +39,7 @@ export function readGrants(entry: Entry | undefined): Grants {
   return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
 }
 
-/** Returns the payload with one more grant. It leaves out the grants up to `expiredMs`. */
+/** Returns the payload with one more grant. Drops the grants made at or before the timestamp `expiredMs`. */
 export function withGrant(
   { grants, takers }: Grants,
   { cost, taker }: { readonly cost: number; readonly taker: number },
@@ -82,7 +83,7 @@ export function costAfter({ grants }: Grants, ms: number): number {
   return grants.reduce((sum, { atMs, cost }) => (atMs > ms ? sum + cost : sum), 0)
 }
 
-/** Returns the time of the newest grant that must expire for the usage to drop to `allowed`. */
+/** Returns the timestamp of the newest grant that must expire for the usage to drop to `allowed`. */
 export function blockingMs({ grants }: Grants, allowed: number): number {
   let sum = 0
   return grants.findLast(({ cost }) => (sum += cost) > allowed)?.atMs ?? -Infinity

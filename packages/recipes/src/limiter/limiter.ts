@@ -123,8 +123,8 @@ export class Limiter {
    * @internal Takes 1 for an HTTP request.
    *
    * When processes compete for a key, they take turns for fairness, so a take can be refused although quota is free.
-   * The refusal reports that quota as `sharedRoom`. To avoid a needless 429, up to `sharedRoom` requests wait and
-   * retry. `sharedRoom` of the result is above 0 only if that wait timed out.
+   * The refusal reports the free quota as `sharedRoom`. To avoid a needless 429, the request then waits and retries: with
+   * 3 units free, up to 3 requests wait. A request whose wait times out returns its last refusal, with `sharedRoom`.
    */
   async admit(key: string, call?: Call): Promise<Admission> {
     const request = this.#requestOf(key, call)

@@ -204,14 +204,14 @@ export class Workload implements ApplicationListener {
     this.#memberOf(session).push({ type: 'watch-removed', session: session.id, watch })
   }
 
-  /** Reads for the client after all deliveries of the current moment. */
+  /** Schedules a read by the client, after the replies and events that are due at this virtual time. */
   readSoon(client: Application, path: string): void {
     this.#dependencies.scheduler.after(0, () => {
       if (client.session !== null) this.read(client.session, path)
     })
   }
 
-  /** Returns the request for a change of members now, or `null` if it is impossible. */
+  /** Builds the request for this membership change, or returns `null` if the current members rule it out. */
   reconfigurationOf(
     session: SessionHistory,
     activity: Extract<Activity, { type: 'reconfigure' }>,

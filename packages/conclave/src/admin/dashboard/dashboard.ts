@@ -139,7 +139,7 @@ class Pages {
     return status
   }
 
-  /** Fails fast if a shared peer has no leader, because its sessions would block. */
+  /** Fails fast if a peer of `share()` has no leader, because its sessions would block. */
   async #assertReadable(): Promise<void> {
     if (!isShared(this.#peer) || (await this.#status()).ready) return
     throw new Error('a shared peer shows it only while it has a leader')
@@ -198,6 +198,7 @@ class Pages {
   async #overview(query: URLSearchParams, waits: boolean): Promise<Markup> {
     let overview: Overview | undefined
     let problem: string | undefined
+    // If the previous scan of the tree was slow, show its result first.
     const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     try {
       await this.#assertReadable()
