@@ -75,12 +75,12 @@ export class RecordedSession implements SessionBackend {
     )
     const what = `${type}${'path' in call ? ` ${call.path}` : ''} of session ${this.id}`
     const settled = Promise.all(recorded).then(() => answered)
-    return this.#time.whileAwaited(what, settled, options?.timeoutMs)
+    return this.#time.whileAwaited(what, settled, options)
   }
 
   scan(path: string, depth: Depth, options: ReadOptions): Scan {
     const scan = this.local.scan(path, depth, options)
-    return new TimedScan(scan, this.#time, `scan ${path} of session ${this.id}`)
+    return new TimedScan(scan, this.#time, `scan ${path} of session ${this.id}`, options)
   }
 
   watch(path: string, options: CheckedWatch): Watch {

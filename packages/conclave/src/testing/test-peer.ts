@@ -97,6 +97,6 @@ export class TestPeer implements Peer, InspectedPeer {
   }
 
   #awaited<T>(name: string, promise: Promise<T>, call: Call | undefined): Promise<T> {
-    return this.#time.whileAwaited(`${name} of peer ${this.id}`, promise, call?.timeoutMs)
+    return this.#time.whileAwaited(`${name} of peer ${this.id}`, promise, call)
   }
 }

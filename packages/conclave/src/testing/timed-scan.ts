@@ -1,5 +1,5 @@
 /** Wraps a scan of a test. Lets virtual time pass while `next()` waits. */
-import type { Scan, ScannedZnode } from '@conclave/core'
+import type { Call, Scan, ScannedZnode } from '@conclave/core'
 import type { VirtualTime } from './virtual-time.ts'
 
 type Result = IteratorResult<ScannedZnode, undefined>
@@ -8,15 +8,17 @@ export class TimedScan implements Scan {
   readonly #scan: Scan
   readonly #time: VirtualTime
   readonly #what: string
+  readonly #options: Call
 
-  constructor(scan: Scan, time: VirtualTime, what: string) {
+  constructor(scan: Scan, time: VirtualTime, what: string, options: Call) {
     this.#scan = scan
     this.#time = time
     this.#what = what
+    this.#options = options
   }
 
   next(): Promise<Result> {
-    return this.#time.whileAwaited(this.#what, this.#scan.next())
+    return this.#time.whileAwaited(this.#what, this.#scan.next(), this.#options)
   }
 
   return(): Promise<Result> {

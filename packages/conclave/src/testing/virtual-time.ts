@@ -10,7 +10,8 @@
  */
 // Imported, because the globals may be the fakes of a test runner.
 import { clearImmediate, clearTimeout, setImmediate, setTimeout } from 'node:timers'
-import type { CoordinationError } from '@conclave/core'
+import type { Call, CoordinationError } from '@conclave/core'
+import { onAbort } from '@conclave/runtime'
 import { Scheduler } from '@conclave/sim'
 
 /**
@@ -97,8 +98,12 @@ export class VirtualTime {
   }
 
   /** Lets time pass until the promise settles. `call` names it, or is `null` if it may never settle. */
-  whileAwaited<T>(call: string | null, promise: Promise<T>, timeoutMs?: number): Promise<T> {
+  whileAwaited<T>(call: string | null, promise: Promise<T>, options?: Call): Promise<T> {
+    const { signal, timeoutMs } = options ?? {}
+    // The peer needs a step to answer an abort, which can come from a real timer after time has stopped.
+    const release = signal instanceof AbortSignal ? onAbort(signal, () => this.flow()) : undefined
     const settled = promise.finally(() => {
+      release?.()
       this.#awaited.delete(awaited)
       if (call !== null) this.#postponeJumps()
       this.flow()
@@ -141,7 +146,7 @@ export class VirtualTime {
       if (isPoll) this.after(ms, wake)
       else this.#sleeps.at(this.#nowUs + Math.ceil(ms * 1_000), wake)
     })
-    return this.whileAwaited(null, slept, ms)
+    return this.whileAwaited(null, slept, { timeoutMs: ms })
   }
 
   /** Notes an event that the test can see: time may now advance for `quietMs`, plus `ms`. */
