@@ -63,7 +63,14 @@ export class ReadyWaits {
 }
 
 /** Says why the peer is not ready, as far as it knows. */
-export function whyNotReady({ role, phase, reason, silentVoters, refusals, members }: Status): string {
+export function whyNotReady({
+  role,
+  phase,
+  reason,
+  silentVoters,
+  refusals,
+  members,
+}: Status): string {
   const parts = [`it is ${role}, in ${phase}: ${reason}`]
   if (silentVoters.length > 0) {
     const voters = silentVoters.map((id) => {
