@@ -22,6 +22,7 @@ export {
   hostOption,
   integerOption,
   isRecord,
+  isSignal,
   portOption,
   readKeys,
   refuseUnknownKeys,

@@ -137,7 +137,7 @@ export function flagOption(value: unknown, key: string): boolean {
 }
 
 /** Uses duck typing, because jsdom has its own `AbortSignal` class. */
-function isSignal(value: unknown): value is AbortSignal {
+export function isSignal(value: unknown): value is AbortSignal {
   const signal = value as Partial<AbortSignal> | null
   return typeof signal?.aborted === 'boolean' && typeof signal.addEventListener === 'function'
 }

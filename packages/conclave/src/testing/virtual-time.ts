@@ -11,7 +11,7 @@
 // Imported, because the globals may be the fakes of a test runner.
 import { clearImmediate, clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { Call, CoordinationError } from '@conclave/core'
-import { onAbort } from '@conclave/runtime'
+import { isSignal, onAbort } from '@conclave/runtime'
 import { Scheduler } from '@conclave/sim'
 
 /**
@@ -101,7 +101,7 @@ export class VirtualTime {
   whileAwaited<T>(call: string | null, promise: Promise<T>, options?: Call): Promise<T> {
     const { signal, timeoutMs } = options ?? {}
     // The peer needs a step to answer an abort, which can come from a real timer after time has stopped.
-    const release = signal instanceof AbortSignal ? onAbort(signal, () => this.flow()) : undefined
+    const release = isSignal(signal) ? onAbort(signal, () => this.flow()) : undefined
     const settled = promise.finally(() => {
       release?.()
       this.#awaited.delete(awaited)
