@@ -150,7 +150,10 @@ function shortenHorizon(search: Search): void {
   while (search.failure.at >= search.scenario.faultyUs) {
     const { scenario } = search
     const shorter = shares.map((share) => upTo(scenario, Math.floor(scenario.faultyUs * share)))
-    if (!shorter.some((candidate) => search.accepts(candidate))) return
+    const isShortened = shorter.some(
+      (candidate) => candidate.faultyUs < scenario.faultyUs && search.accepts(candidate),
+    )
+    if (!isShortened) return
   }
 }
 

@@ -60,8 +60,16 @@ function shrinkCase({ machine, scenario, failure }: Case, options?: ShrinkOption
 
 const broken = failing(brittle, 'swarm', 12)
 const smallest = shrinkCase(broken)
+const lateFailure = { ...broken.failure, at: broken.scenario.faultyUs }
 
 describe('shrinking a failure', () => {
+  test('terminates if the failure needs no fault and no activity', () => {
+    const { scenario, isDone } = shrink(broken.scenario, lateFailure, () => lateFailure)
+
+    expect(isDone).toBe(true)
+    expect(scenario).toMatchObject({ faultyUs: 1, faults: [], activities: [] })
+  })
+
   test('finds one fault and two activities among hundreds', () => {
     const { scenario, failure, runs, isDone } = smallest
 
