@@ -68,11 +68,14 @@ describe('D2', () => {
     { type: 'session', session: record },
   ]
 
+  const readOnly = [{ permissions: 1, scheme: 'world', id: 'anyone' }]
+
   /** The znodes that every tree has. */
   const system = ['/zookeeper', '/zookeeper/quota', '/zookeeper/config'].map(
     (path): SnapshotRecord => {
       const version = path === '/zookeeper/config' ? -1 : 0
-      const blank = { pzxid: 0 as never, version, aversion: version, createCount: 0 }
+      const acl = path === '/zookeeper/config' ? readOnly : null
+      const blank = { pzxid: 0 as never, version, aversion: version, acl, createCount: 0 }
       return { type: 'znode', znode: { ...root, path, ...blank } }
     },
   )
@@ -97,6 +100,8 @@ describe('D2', () => {
       'another pzxid',
       [right[0]!, { type: 'znode', znode: { ...znode, pzxid: zxid('1:1') } }, right[2]!],
     ],
+    ['another aversion', right.with(1, { type: 'znode', znode: { ...znode, aversion: 1 } })],
+    ['another ACL', right.with(1, { type: 'znode', znode: { ...znode, acl: readOnly } })],
     [
       'another count of creates',
       [{ type: 'znode', znode: { ...root, createCount: 0 } }, ...right.slice(1)],

@@ -1,8 +1,8 @@
 /**
  * D2: a snapshot is exactly the state at the end of one page (batch of txns), so a restart loads what was saved. These
- * fields are compared with the model at that zxid: data, times, counts, owners, sessions.
+ * fields are compared with the model at that zxid: data, times, counts, owners, ACLs, sessions.
  */
-import { formatZxid, type SnapshotRecord, type Zxid } from '@conclave/core/internal'
+import { formatZxid, type Acl, type SnapshotRecord, type Zxid } from '@conclave/core/internal'
 import type { ModelZnode } from '../../model/znode.ts'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
@@ -98,8 +98,14 @@ function sameZnode(known: ModelZnode, record: ZnodeRecord): boolean {
     known.creates === record.createCount &&
     known.owner === record.ephemeralOwner &&
     known.reap === record.reap &&
+    known.aversion === record.aversion &&
+    aclText(known.acl) === aclText(record.acl) &&
     sameBytes(known.data, record.data)
   )
+}
+
+function aclText(acl: Acl): string | undefined {
+  return acl?.map(({ scheme, id, permissions }) => `${scheme}:${id}:${permissions}`).join()
 }
 
 /** Returns true if the bytes are equal, or both are `null`. */
