@@ -168,5 +168,6 @@ describe('--dir', () => {
     await run(['restore', file, '--dir', join(folder, 'conclave')])
 
     expect((await run(['get', '/app', '--dir', folder])).code).toBe(0)
+    expect((await run(['check', '--dir', folder])).code).toBe(0)
   })
 })

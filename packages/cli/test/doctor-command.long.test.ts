@@ -2,8 +2,9 @@
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { open } from 'conclave'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { atLeast, atMost, findingCells, findingJson } from '../src/commands/doctor/finding.ts'
+import * as clock from '../src/frame/clock.ts'
 import { run, type Output } from './captured-screen.ts'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { folderWith } from './temporary-folder.ts'
@@ -57,6 +58,22 @@ test('doctor measures a running peer, its members, and a stopped one', async () 
       'm',
     ),
   )
+})
+
+test('doctor runs all checks on a server whose round trip is above the limit', async () => {
+  const dir = join(await folderWith({}), 'data')
+  const peer = await open({ dir, ensemble: 'standalone', zookeeper: { port: 0 } })
+  onTestFinished(() => peer.close())
+  await peer.ready()
+  const to = `127.0.0.1:${String(peer.status().zookeeper?.port)}`
+  // Everything that the command times then takes 150 ms.
+  let nowMs = 0
+  const slowClock = vi.spyOn(clock, 'nowMs').mockImplementation(() => (nowMs += 150))
+  onTestFinished(() => slowClock.mockRestore())
+  const output = await run(['doctor', '--json', '--to', to])
+
+  expect(checksOf(output)[0]).toMatchObject({ ok: false, value: 150 })
+  expect(namesOf(output)).toEqual([`round trip to ${to}`, ...ofWrites])
 })
 
 test('doctor measures a directory before its peer is started, and needs one that exists', async () => {

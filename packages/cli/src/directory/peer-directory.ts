@@ -39,14 +39,18 @@ export interface PeerRequest {
 /** Added to the timeout, so that the peer's own, more informative timeout error arrives first. */
 const graceMs = 1_000
 
+/** Returns `dir` or, if `dir` is the `dataDir` of a `zoo.cfg`, its subfolder `conclave` with the peer's data. */
+export function findPeerDir(dir: string): string {
+  const inner = join(dir, 'conclave')
+  return !hasPeer(dir) && hasPeer(inner) ? inner : dir
+}
+
 export class PeerDirectory {
   readonly dir: string
   #tree: Promise<StoppedTree> | undefined
 
-  /** `dir` may also be the `dataDir` of a `zoo.cfg`, which has the peer's data in the subfolder `conclave`. */
   constructor(dir: string) {
-    const inner = resolve(dir, 'conclave')
-    this.dir = !hasPeer(dir) && hasPeer(inner) ? inner : resolve(dir)
+    this.dir = resolve(findPeerDir(dir))
   }
 
   /** Returns whether a peer runs there. Rejects if this user may not reach it. */

@@ -1,7 +1,7 @@
 /** The commands that make backups and check data: `backup`, `import`, `inspect` and `check`. */
 import { serveFlags } from '../../configuration/serve-options.ts'
 import { UsageError } from '../../configuration/usage.ts'
-import type { PeerDirectory } from '../../directory/peer-directory.ts'
+import { findPeerDir, type PeerDirectory } from '../../directory/peer-directory.ts'
 import { defineCommand, type Limits } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { verdict } from '../../frame/screen.ts'
@@ -111,7 +111,7 @@ export const check = defineCommand({
   async run({ flags: { dir }, screen, isJson }) {
     if (dir === undefined) throw new UsageError('check needs the directory of a peer: --dir')
     const { checkDirectory } = await import('conclave/backup')
-    const found = await checkDirectory(dir)
+    const found = await checkDirectory(findPeerDir(dir))
     if (isJson) await screen.write(jsonLine(found))
     for (const { part, ok, detail } of isJson ? [] : found.parts) {
       await screen.write(`${verdict(screen, ok)}  ${part.padEnd(8)}  ${onOneLine(detail)}\n`)

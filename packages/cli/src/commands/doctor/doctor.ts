@@ -76,7 +76,8 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   const { ensemble, limits } = invocation
   const given = addressesIn(ensemble.servers)
   const findings = await roundTrips(given, limits)
-  if (!findings.some(({ ok }) => ok)) return findings
+  const isAnyReachable = findings.some(({ value }) => value !== null)
+  if (!isAnyReachable) return findings
   const known = new Set(given.map(addressText))
   const source = sourceOf(ensemble, limits)
   const { members } = await source.members().catch(() => ({ members: [] }))
