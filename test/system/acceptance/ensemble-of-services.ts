@@ -89,7 +89,7 @@ export class EnsembleOfServices {
         state.isReady = false
         const all = JSON.stringify({ ...options, ...optionsOf?.(service) })
         return {
-          command: nodeCommand(state.program ?? present, all),
+          command: nodeCommand(state.program ?? present, all).toSpliced(1, 0, '--expose-gc'),
           env: { ...process.env, ...state.env },
           onNotice: (notice: Notice) => note(service, notice, this.acknowledged),
         }

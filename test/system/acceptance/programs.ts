@@ -266,6 +266,8 @@ export const emptiedDirectory: Program = async (_, say) => {
  * The others drop a silent peer after 3 s (silentPeerMs of a peer on the application's event loop).
  */
 const noticedAfterMs = 4_000
+/** Leaves room for the bounded buffers of recent pages and changes, which may still be filling. */
+const maxGrowthMib = 32
 
 /** Stops a follower while the others write. They must continue, and their memory must not grow. */
 export const stoppedFollower: Program = async ({ stoppedMs, checksTime }, say) => {
@@ -283,39 +285,36 @@ export const stoppedFollower: Program = async ({ stoppedMs, checksTime }, say) =
     const from = ensemble.acknowledged.length
     const stoppedAtMs = nowMs()
     follower.process.signal('SIGSTOP')
-    let most = before.map(() => 0)
-    while (nowMs() - stoppedAtMs < stoppedMs) {
-      await sleep(500)
-      const now = await memory()
-      most = most.map((value, index) => Math.max(value, (now[index] ?? 0) - (before[index] ?? 0)))
-    }
-    const continuedAtMs = nowMs()
+    await sleep(stoppedMs)
+    const endMs = nowMs()
+    // Measuring collects garbage, which pauses the peers. So it happens outside the period whose gaps count.
+    const after = await memory()
     follower.process.signal('SIGCONT')
     const noticedMs = stoppedAtMs + noticedAfterMs
     const during = ensemble.acknowledged
       .slice(from)
       .map(({ atMs }) => atMs)
-      .filter((time) => time < continuedAtMs)
+      .filter((time) => time < endMs)
       .sort((a, b) => a - b)
     let [worst, later, last] = [0, 0, stoppedAtMs]
-    for (const time of [...during, continuedAtMs]) {
+    for (const time of [...during, endMs]) {
       worst = Math.max(worst, time - last)
       if (time > noticedMs) later = Math.max(later, time - last)
       last = time
     }
-    const grown = Math.max(...most) / 2 ** 20
+    const grown = Math.max(...after.map((bytes, index) => bytes - (before[index] ?? 0))) / 2 ** 20
     await sleep(1_000)
     await ensemble.stopWriting()
     const digest = await ensemble.converged()
     say(
       `follower stopped for ${stoppedMs / 1_000} s, ${during.length} writes meanwhile: longest gap ` +
-        `${worst.toFixed(0)} ms, once noticed ${later.toFixed(0)} ms; memory grew by at most ` +
+        `${worst.toFixed(0)} ms, once noticed ${later.toFixed(0)} ms; live memory grew by at most ` +
         `${grown.toFixed(0)} MiB; caught up, digest ${digest}`,
     )
     if (checksTime && worst > 500) throw new Error('a gap of more than 500 ms')
     if (checksTime && later > 200)
       throw new Error('a gap of more than 200 ms after the others had noticed')
-    if (grown >= 128) throw new Error('memory grew by 128 MiB or more')
+    if (grown >= maxGrowthMib) throw new Error(`live memory grew by ${maxGrowthMib} MiB or more`)
   } finally {
     await ensemble.end()
   }

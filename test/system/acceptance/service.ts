@@ -5,6 +5,7 @@
 import { CoordinationError, open, type OpenOptions, type Peer, type Session } from 'conclave'
 import { answerRequests, tell } from '../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../support/processes/waiting.ts'
+import { liveBytes } from './live-bytes.ts'
 
 /** A change of the members. */
 type MemberChange = Parameters<Peer['reconfigure']>[0]
@@ -91,8 +92,7 @@ async function answer(request: Request): Promise<unknown> {
     case 'list':
       return await list(peer, request.parent)
     case 'memory':
-      globalThis.gc?.()
-      return process.memoryUsage().rss
+      return await liveBytes()
     case 'session':
       return { id: session?.id, state: session?.state } satisfies SessionOfService
     case 'own':

@@ -108,11 +108,13 @@ export const deployment: Program = async ({ checksTime, replaceAfterMs }, say) =
   say(summary)
 }
 
-/** What the last two thirds of the replacements may add to the replica that stays. */
-const maxGrowth = { bytes: 2 * 2 ** 20, fileCount: 10 }
-
 /** Replaces the other replicas again and again, while the first one stays. 300 times need more than the 255 ids of peers. */
-export const replacements: Program = async ({ checksTime, replacementCount }, say) => {
+export const replacements: Program = async (
+  { checksTime, replacementCount, maxGrowthMib },
+  say,
+) => {
+  // What the last two thirds of the replacements may add to the replica that stays.
+  const maxGrowth = { bytes: maxGrowthMib * 2 ** 20, fileCount: 10 }
   const summary = await withReplicas({ checksTime }, async (replicas) => {
     const founders = await replicas.create(3)
     const stayer = founders[0]!

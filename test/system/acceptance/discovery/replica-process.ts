@@ -6,7 +6,7 @@ import { open, share, type ReplicaOptions, type Status } from 'conclave'
 import { join, type App, type Missed } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import { liveBytes } from './live-bytes.ts'
+import { liveBytes } from '../live-bytes.ts'
 
 export interface ReplicaSettings {
   readonly options: ReplicaOptions
