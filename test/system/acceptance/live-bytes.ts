@@ -4,30 +4,37 @@ import { Session } from 'node:inspector/promises'
 // Buffers are freed after the collection that finds them.
 const expression = '(gc(), gc(), process.memoryUsage().heapUsed + process.memoryUsage().external)'
 
+export interface LiveBytes {
+  readonly mainBytes: number
+  /** The sum over all worker threads: the peer, its log, and any helper. */
+  readonly workerBytes: number
+}
+
 /** Returns the bytes in the heaps and buffers of all threads, after a collection. Needs `--expose-gc`. */
-export async function liveBytes(): Promise<number> {
+export async function liveBytes(): Promise<LiveBytes> {
   // Only the inspector can run code in a thread of a library. This session opens no port.
   const session = new Session()
   session.connect()
   try {
     const workers: Promise<number>[] = []
     session.on('NodeWorker.attachedToWorker', ({ params }) => {
-      workers.push(workerBytes(session, params.sessionId))
+      workers.push(measureWorker(session, params.sessionId))
     })
     await session.post('NodeWorker.enable', { waitForDebuggerOnStart: false })
     if (workers.length === 0) throw new Error('the inspector has found no worker thread')
-    const inWorkers = await Promise.all(workers)
+    const workerBytes = (await Promise.all(workers)).reduce((sum, bytes) => sum + bytes)
     const { result } = await session.post('Runtime.evaluate', { expression })
-    const total = inWorkers.reduce((sum, bytes) => sum + bytes, Number(result.value))
-    if (Number.isNaN(total)) throw new Error('a thread was not measured: pass --expose-gc')
-    return total
+    const mainBytes = Number(result.value)
+    if (Number.isNaN(mainBytes + workerBytes))
+      throw new Error('a thread was not measured: pass --expose-gc')
+    return { mainBytes, workerBytes }
   } finally {
     session.disconnect()
   }
 }
 
 /** Measures one worker thread. A thread that ends meanwhile counts as 0. */
-function workerBytes(session: Session, sessionId: string): Promise<number> {
+function measureWorker(session: Session, sessionId: string): Promise<number> {
   return new Promise((resolve, reject) => {
     session.on('NodeWorker.receivedMessageFromWorker', ({ params }) => {
       if (params.sessionId !== sessionId) return

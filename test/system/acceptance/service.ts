@@ -91,8 +91,10 @@ async function answer(request: Request): Promise<unknown> {
       return 'stopped'
     case 'list':
       return await list(peer, request.parent)
-    case 'memory':
-      return await liveBytes()
+    case 'memory': {
+      const { mainBytes, workerBytes } = await liveBytes()
+      return mainBytes + workerBytes
+    }
     case 'session':
       return { id: session?.id, state: session?.state } satisfies SessionOfService
     case 'own':

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+import type { LiveBytes } from '../live-bytes.ts'
 import { inSeconds, variantsOf, type Extent, type Program } from './extent.ts'
 import { statusOf, withReplicas, type Replica, type Replicas, type Setup } from './replicas.ts'
 
@@ -108,13 +109,14 @@ export const deployment: Program = async ({ checksTime, replaceAfterMs }, say) =
   say(summary)
 }
 
+/**
+ * What the last two thirds of the replacements may add to the replica that stays. The peer's thread gains compiled code,
+ * and an index entry for each page of the log, which this run is too short to purge.
+ */
+const maxGrowth = { mainBytes: 2 * 2 ** 20, workerBytes: 10 * 2 ** 20, fileCount: 10 }
+
 /** Replaces the other replicas again and again, while the first one stays. 300 times need more than the 255 ids of peers. */
-export const replacements: Program = async (
-  { checksTime, replacementCount, maxGrowthMib },
-  say,
-) => {
-  // What the last two thirds of the replacements may add to the replica that stays.
-  const maxGrowth = { bytes: maxGrowthMib * 2 ** 20, fileCount: 10 }
+export const replacements: Program = async ({ checksTime, replacementCount }, say) => {
   const summary = await withReplicas({ checksTime }, async (replicas) => {
     const founders = await replicas.create(3)
     const stayer = founders[0]!
@@ -133,13 +135,14 @@ export const replacements: Program = async (
       await replicas.remove([replicas.up[1]!])
       if (count % (replacementCount / 3) !== 0) continue
       await replicas.settled()
-      const bytes = await stayer.ask<number>('memory')
+      const { mainBytes, workerBytes } = await stayer.ask<LiveBytes>('memory')
       const fileCount = readdirSync(`/proc/${stayer.process.pid}/fd`).length
-      samples.push({ bytes, fileCount })
-      const used = `${(bytes / 2 ** 20).toFixed(1)} MiB and ${fileCount} descriptors`
+      samples.push({ mainBytes, workerBytes, fileCount })
+      const mibs = [mainBytes, workerBytes].map((bytes) => (bytes / 2 ** 20).toFixed(1))
+      const used = `${mibs.join(' + ')} MiB and ${fileCount} descriptors`
       say(`after ${count}: at most ${memberCount} members; the ${role} that stays has ${used}`)
     }
-    for (const key of ['bytes', 'fileCount'] as const) {
+    for (const key of ['mainBytes', 'workerBytes', 'fileCount'] as const) {
       const growth = samples.at(-1)![key] - samples[0]![key]
       assert(growth <= maxGrowth[key], `${key} grew by ${growth}, the limit is ${maxGrowth[key]}`)
     }

@@ -7,8 +7,6 @@ export interface Extent {
   /** The number of replicas of a large service. */
   readonly largeCount: number
   readonly replacementCount: number
-  /** The memory that a replica may gain meanwhile. A short run ends while V8 is still compiling, so it allows more. */
-  readonly maxGrowthMib: number
   /** How often each ordinary operation is repeated. */
   readonly operationCount: number
   /** For programs that wait for a silent replica's removal. `undefined` is the default of Conclave. */
@@ -23,7 +21,6 @@ export const fullExtent: Extent = {
   bootstrapCount: 20,
   largeCount: 10,
   replacementCount: 300,
-  maxGrowthMib: 2,
   operationCount: 10,
   replaceAfterMs: undefined,
   hasVariants: true,
@@ -34,7 +31,6 @@ export const shortExtent: Extent = {
   bootstrapCount: 1,
   largeCount: 6,
   replacementCount: 3,
-  maxGrowthMib: 6,
   operationCount: 1,
   replaceAfterMs: 2_000,
   hasVariants: false,
