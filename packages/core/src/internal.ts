@@ -63,19 +63,19 @@ export {
   type ProbeResult,
   type Sighting,
 } from './step/announcement.ts'
-export { dataLostCause } from './formation/bootstrap.ts'
-export { defaultVoterCount } from './formation/policy.ts'
+export { dataLostCause } from './formation/membership/bootstrap.ts'
+export { defaultVoterCount } from './formation/membership/policy.ts'
 export { defaultMaxSilentPeerMs } from './zab/silence-deadline.ts'
-export { epochsSkippedByRecovery } from './formation/epochs.ts'
-export { defaultCloseMs, defaultOvertimeMs } from './formation/timing.ts'
-export type { FormationView } from './formation/formation.ts'
+export { epochsSkippedByRecovery } from './formation/recovery/epochs.ts'
+export { defaultCloseMs, defaultOvertimeMs } from './formation/support/timing.ts'
+export type { FormationView } from './formation/view.ts'
 export {
   maxSuperseded,
   recoveryCause,
   recoveryRefusal,
   silentAnnouncement,
   type Survivor,
-} from './formation/recovery.ts'
+} from './formation/recovery/manual.ts'
 export type { DirectoryId } from './ids.ts'
 export type { Reopening } from './step/reopening.ts'
 export type { FormationEffect } from './step/effects.ts'

@@ -7,15 +7,12 @@
  *   any of these ──► leaving ──► left      `close()` is called; then the departure is complete
  *   any of these ──► stopped               a fatal conflict, or the peer must reopen for a recovery
  *
- *   discovered-peers.ts  lookups and probes, and what they have found
- *   neighbours.ts        whom a peer probes, and keeps links to
- *   own-address.ts       the address at which other peers reach this one
- *   search.ts            which ensemble a peer without data joins, and when it bootstraps
- *   readiness.ts         why a peer that has chosen its ensemble is not ready
- *   reconciler.ts        the leader proposes what policy.ts plans
- *   departure.ts         when a closing member may stop
- *   auto-recovery.ts     automatic recovery, for replicas without volumes
- *   timing.ts            all intervals and timeouts
+ *   chosen-ensemble.ts  the ensemble that the peer belongs to or joins, and its newest configuration
+ *   probe-targets.ts    whom the peer probes in each phase
+ *   membership/         keeps a living ensemble's members: bootstrap, admission, votes and departures
+ *   recovery/           replaces an ensemble that has lost its quorum
+ *   discovery/          lookups and probes, and what they have found
+ *   support/            all intervals and timeouts, and the texts of the status and of warnings
  *
  * Terms: a configuration is "bound" if it ties each server id to a data directory; a static member list is not. Server
  * id 0 means that the peer takes no part in Zab. An "obstacle" is the reason why the peer is not ready. Two peers are
@@ -24,17 +21,8 @@
  * The committed configuration maps the id of each data directory to a server id.
  * Invariants F1 to F19: docs/internals/PROTOCOL.md.
  */
-import {
-  formatAddress,
-  isBound,
-  memberWith,
-  sameAddress,
-  type Configuration,
-  type Member,
-  type MemberAddress,
-} from '../ensemble/configuration.ts'
+import { isBound, sameAddress, type Member, type MemberAddress } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
-import type { DirectoryId, EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Replica } from '../state/replica.ts'
 import type { CoreStatus } from '../step/effects.ts'
@@ -43,26 +31,29 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import { bootstrapCause, hasOtherName, dataLostCause } from './bootstrap.ts'
-import { Departure, departureResultOf } from './departure.ts'
-import { AutoRecovery } from './auto-recovery.ts'
-import { Neighbours } from './neighbours.ts'
+import { ChosenEnsemble } from './chosen-ensemble.ts'
+import { DiscoveredPeers } from './discovery/discovered-peers.ts'
+import { Neighbours } from './discovery/neighbours.ts'
+import { OwnAddress } from './discovery/own-address.ts'
+import { bootstrapCause, hasOtherName, dataLostCause } from './membership/bootstrap.ts'
+import { Departure, departureResultOf } from './membership/departure.ts'
+import { defaultVoterCount } from './membership/policy.ts'
+import { joiningObstacle, leaderObstacle } from './membership/readiness.ts'
+import { Reconciler } from './membership/reconciler.ts'
+import { Search } from './membership/search.ts'
+import { probeTargetsOf } from './probe-targets.ts'
+import { AutoRecovery } from './recovery/automatic.ts'
 import {
   bootstrapWarning,
   copyDetail,
   noHandoverWarning,
   overtimeWarning,
   supersededDetail,
-} from './notices.ts'
-import type { Obstacle } from './obstacle.ts'
-import { OwnAddress } from './own-address.ts'
-import { defaultVoterCount } from './policy.ts'
-import { joiningObstacle, leaderObstacle } from './readiness.ts'
-import { DiscoveredPeers, type Heard } from './discovered-peers.ts'
-import { Search } from './search.ts'
-import { describe } from './reasons.ts'
-import { Reconciler } from './reconciler.ts'
-import { decideMs } from './timing.ts'
+} from './support/notices.ts'
+import type { Obstacle } from './support/obstacle.ts'
+import { describe } from './support/reasons.ts'
+import { decideMs } from './support/timing.ts'
+import { otherEnsemblesAmong, type FormationView } from './view.ts'
 
 export interface FormationParts {
   readonly state: ZabState
@@ -71,36 +62,11 @@ export interface FormationParts {
   readonly replica: () => Replica
 }
 
-/** What `status()` shows of formation. */
-export interface FormationView {
-  readonly directoryId: DirectoryId
-  readonly discoveryFailure: string | null
-  /** The latest first. */
-  readonly changes: readonly {
-    readonly version: number
-    readonly atMs: number
-    readonly cause: string
-  }[]
-  readonly otherEnsembles: readonly {
-    readonly ensembleId: EnsembleId
-    readonly address: string | undefined
-    readonly hasLeader: boolean
-  }[]
-  /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
-  readonly isInOvertime: boolean
-  /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
-  readonly bootstrappedAtMs: number
-  /** The pending automatic recovery: its kind, and the time until it starts. */
-  readonly restart: { readonly type: 'recover' | 'bootstrap'; readonly inMs: number } | null
-}
-
 type Phase =
   | { readonly type: 'searching'; readonly search: Search }
   | { readonly type: 'joining' | 'serving' }
   | { readonly type: 'leaving'; readonly departure: Departure; readonly hasJoined: boolean }
   | { readonly type: 'left' | 'stopped'; readonly hasJoined: boolean }
-
-const maxChanges = 20
 
 export class Formation {
   readonly #options: FormationOptions
@@ -108,6 +74,7 @@ export class Formation {
   readonly #state: ZabState
   readonly #discovered: DiscoveredPeers
   readonly #neighbours: Neighbours
+  readonly #chosen: ChosenEnsemble
   readonly #autoRecovery: AutoRecovery | null
   /** A random id of this run of the peer, by which it recognizes its own announcement. */
   readonly #boot: number
@@ -116,18 +83,13 @@ export class Formation {
   readonly #marks = new Map<DirectoryMark, boolean>()
   #phase: Phase
   #obstacle: Obstacle | null = { type: 'awaiting-lookup' }
-  #changes: FormationView['changes'] = []
   #wallMs = 0
   #nextDecisionMs = 0
-  /** The committed configuration in the last round of decisions. */
-  #lastConfiguration: Configuration | null
   /**
    * The stored address of this member, until it is probed. A copy of this directory could be running there, so the peer
    * does not use its server id before that probe (F2).
    */
   #addressToCheck: MemberAddress | undefined
-  /** The ensemble that this peer belongs to or wants to join, or 0. */
-  #chosen: EnsembleId = 0
   /** When the peer was last synced with a leader, or had links to a quorum. */
   #lastQuorumMs = -Infinity
   /** Whether the peer is synced, and when that last changed. */
@@ -145,6 +107,7 @@ export class Formation {
     this.#state = state
     this.#discovered = discovered
     this.#neighbours = neighbours
+    this.#chosen = new ChosenEnsemble(state, parts.zab, discovered, options.directoryId)
     this.#boot = random.identifier()
     this.#address = new OwnAddress(options.address, this.#boot)
     for (const mark of ['hasSeenData', 'mayBind'] as const) {
@@ -158,8 +121,7 @@ export class Formation {
       options.volumes === false
         ? new AutoRecovery({ ...parts, options, discovered, voterCount })
         : null
-    this.#lastConfiguration = state.configurations.committed
-    this.#addressToCheck = this.#member?.address
+    this.#addressToCheck = this.#chosen.member?.address
   }
 
   get announcement(): Announcement {
@@ -167,7 +129,7 @@ export class Formation {
     const { directoryId, zone, name, founderCount } = this.#options
     const phase = this.#phase
     const { ready, leader } = this.#parts.zab.status
-    const needsAdmission = this.#member === undefined || this.#chosen !== ensembleId
+    const needsAdmission = this.#chosen.member === undefined || this.#chosen.id !== ensembleId
     return {
       directoryId,
       boot: this.#boot,
@@ -182,7 +144,7 @@ export class Formation {
       last: history.end.last,
       leader: ready ? leader : 0,
       isStable: this.#reconciler?.isStable ?? false,
-      joins: needsAdmission && id === 0 ? this.#chosen : 0,
+      joins: needsAdmission && id === 0 ? this.#chosen.id : 0,
       isLeaving: phase.type === 'leaving' || phase.type === 'left',
       mayBind: this.#marks.get('mayBind') === true,
       hasSeenData: this.#marks.has('hasSeenData'),
@@ -197,21 +159,12 @@ export class Formation {
   }
 
   get view(): FormationView {
-    const { ensembleId } = this.#state
-    const others = this.#discovered.introduced
-      .filter((one) => one.hasData && ensembleId !== 0 && one.ensembleId !== ensembleId)
-      .sort((a, b) => a.leader - b.leader)
-      .map(({ ensembleId: other, address, leader }) => ({
-        ensembleId: other,
-        address: address && formatAddress(address),
-        hasLeader: leader !== 0,
-      }))
     const pending = this.#obstacle?.type === 'recovery-pending' ? this.#obstacle : null
     return {
       directoryId: this.#options.directoryId,
       discoveryFailure: this.#discovered.lookupProblem,
-      changes: this.#changes,
-      otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
+      changes: this.#chosen.changes,
+      otherEnsembles: otherEnsemblesAmong(this.#discovered.introduced, this.#state.ensembleId),
       isInOvertime: this.#isInOvertime,
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },
@@ -267,7 +220,8 @@ export class Formation {
   /** Runs one round of decisions: every `decideMs`, and after each event or change of the configuration. */
   step(): void {
     const { nowMs, configurations } = this.#state
-    if (nowMs < this.#nextDecisionMs && configurations.committed === this.#lastConfiguration) return
+    if (nowMs < this.#nextDecisionMs && configurations.committed === this.#chosen.lastCommitted)
+      return
     this.#nextDecisionMs = nowMs + decideMs
     this.#discovered.update(nowMs, this.#phase.type === 'searching')
     this.#recordEvidence()
@@ -276,8 +230,8 @@ export class Formation {
     if (phase.type === 'left' || phase.type === 'stopped') return
     if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
     else this.#obstacle = null
-    if (phase.type !== 'searching' && this.#hasData) this.#chosen = this.#state.ensembleId
-    this.#adoptNewest()
+    if (phase.type !== 'searching' && this.#hasData) this.#chosen.id = this.#state.ensembleId
+    this.#chosen.adoptNewest(this.#wallMs)
     // A leaving member keeps its server id: its clients' sessions must be able to move to other peers.
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
@@ -297,28 +251,6 @@ export class Formation {
   get #hasData(): boolean {
     const { currentEpoch, history, damaged, ensembleId } = this.#state
     return currentEpoch > 0 || !history.isEmpty || (damaged !== null && ensembleId !== 0)
-  }
-
-  /** This peer in the committed configuration. */
-  get #member(): Member | undefined {
-    return memberWith(this.#state.configurations.committed, this.#options.directoryId)
-  }
-
-  /** The announcements of the chosen ensemble's other peers. */
-  get #otherMembers(): readonly Heard[] {
-    return this.#discovered.heard.filter(
-      (one) => one.ensembleId !== 0 && one.ensembleId === this.#chosen,
-    )
-  }
-
-  /** The newest committed configuration of the chosen ensemble. */
-  get #newest(): Configuration | null {
-    const all = [
-      this.#state.configurations.committed,
-      ...this.#otherMembers.map((one) => one.configuration),
-    ]
-    const ofChosen = all.filter((one) => one?.ensembleId === this.#chosen)
-    return ofChosen.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0))[0] ?? null
   }
 
   #onProbed(address: MemberAddress, result: ProbeResult): void {
@@ -362,7 +294,7 @@ export class Formation {
     if (this.#autoRecovery === null || type === 'left' || type === 'stopped') return
     const action = this.#autoRecovery.step(this.announcement, this.#wallMs)
     if (action === null) return
-    if (action.type === 'bootstrap') return this.#switchEnsemble(action.configuration)
+    if (action.type === 'bootstrap') return this.#chosen.switchTo(action.configuration)
     this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
     this.#state.outbox.add({ type: 'reopen', reopening: action })
   }
@@ -382,12 +314,12 @@ export class Formation {
   /** Chooses an ensemble to join, or bootstraps one. Returns the obstacle if neither is possible yet. */
   #search(search: Search): Obstacle | null {
     const { ensembleId, nowMs, outbox } = this.#state
-    const before = this.#chosen
-    this.#chosen = ensembleId
+    const before = this.#chosen.id
+    this.#chosen.id = ensembleId
     if (this.#hasData) {
       this.#phase = { type: 'joining' }
       const isFounder = [bootstrapCause, dataLostCause].includes(
-        this.#lastConfiguration?.cause ?? '',
+        this.#chosen.lastCommitted?.cause ?? '',
       )
       if (isFounder) {
         this.#bootstrappedAtMs = this.#wallMs
@@ -397,36 +329,11 @@ export class Formation {
     }
     if (this.#parts.zab.role !== 'looking') return null
     const choice = search.choose(this.announcement, nowMs)
-    if (choice.type === 'bootstrap') this.#switchEnsemble(choice.configuration)
-    else this.#chosen = choice.type === 'join' ? choice.ensembleId : 0
+    if (choice.type === 'bootstrap') this.#chosen.switchTo(choice.configuration)
+    else this.#chosen.id = choice.type === 'join' ? choice.ensembleId : 0
     // Restart the timer, so that the newly chosen ensemble gets the full time to elect a leader.
-    if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
+    if (this.#chosen.id !== before) this.#synced = { is: false, sinceMs: nowMs }
     return choice.type === 'wait' ? choice.obstacle : null
-  }
-
-  /** Adopts the newest announced configuration of this peer's ensemble, or of an ensemble that has admitted it. */
-  #adoptNewest(): void {
-    const newest = this.#newest
-    const { ensembleId, configurations } = this.#state
-    if (newest !== null && this.#parts.zab.role === 'looking') {
-      const isOwn = newest.ensembleId === ensembleId
-      if (isOwn && configurations.committed !== null) this.#parts.zab.learnOf(newest)
-      else if (isOwn || memberWith(newest, this.#options.directoryId)) this.#switchEnsemble(newest)
-    }
-    const { committed } = configurations
-    if (committed === this.#lastConfiguration) return
-    const isNew = committed?.version !== this.#lastConfiguration?.version
-    this.#lastConfiguration = committed
-    if (committed?.cause === undefined || !isNew) return
-    const change = { version: committed.version, atMs: this.#wallMs, cause: committed.cause }
-    this.#changes = [change, ...this.#changes].slice(0, maxChanges)
-  }
-
-  /** Durably switches to this ensemble. That is safe, because a peer without data has acknowledged nothing. */
-  #switchEnsemble(configuration: Configuration): void {
-    this.#chosen = configuration.ensembleId
-    this.#parts.zab.renumber(0)
-    this.#state.append({ type: 'configuration', configuration })
   }
 
   /**
@@ -439,8 +346,8 @@ export class Formation {
     const { committed } = configurations
     if (this.#autoRecovery?.mayVote === false) return
     const hasStaticList = committed !== null && !isBound(committed)
-    const isWithheld = this.#addressToCheck !== undefined || this.#chosen !== ensembleId
-    const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
+    const isWithheld = this.#addressToCheck !== undefined || this.#chosen.id !== ensembleId
+    const bound = isWithheld ? 0 : (this.#chosen.member?.id ?? 0)
     this.#parts.zab.renumber(hasStaticList ? this.#options.listedId : bound)
   }
 
@@ -478,7 +385,7 @@ export class Formation {
     const { id, members, isBound: areIdsBound } = this.#state
     // Every member answers probes, and so uses discovery: the leader may now bind server ids to directories.
     if (!areIdsBound) {
-      const ids = new Set([id, ...this.#otherMembers.map((one) => one.id)])
+      const ids = new Set([id, ...this.#chosen.others.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }
     if (this.#phase.type !== 'joining') return null
@@ -498,11 +405,11 @@ export class Formation {
     if (this.#parts.zab.status.phase === 'synchronization') return null
     const chosen = {
       own: this.announcement,
-      ensembleId: this.#chosen,
-      newest: this.#newest,
-      announcements: this.#otherMembers,
+      ensembleId: this.#chosen.id,
+      newest: this.#chosen.newest,
+      announcements: this.#chosen.others,
       rival: this.#discovered.introduced.find(
-        ({ ensembleId, leader }) => leader !== 0 && ensembleId !== this.#chosen,
+        ({ ensembleId, leader }) => leader !== 0 && ensembleId !== this.#chosen.id,
       ),
     }
     return leaderObstacle(this.#state, this.#neighbours, chosen, this.#synced.sinceMs)
@@ -526,12 +433,12 @@ export class Formation {
     const { id, nowMs, silence, outbox } = this.#state
     if (this.#isLastCopy(departure) && departure.extend(nowMs)) return this.#noteOvertime(departure)
     const own = this.announcement
-    const newest = this.#newest
+    const newest = this.#chosen.newest
     if (id !== 0 && newest !== null && isBound(newest)) {
       // Links break in every election, and reconnect slowly on a busy machine. Stopping then could cost the quorum.
       const isAlone = nowMs - this.#lastQuorumMs > 3 * silence.ms
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
-      const announcements = [own, ...this.#otherMembers]
+      const announcements = [own, ...this.#chosen.others]
       if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
         return this.#noteOvertime(departure)
       }
@@ -547,47 +454,18 @@ export class Formation {
     this.#parts.zab.close()
   }
 
-  #probe(leaderMember: Member | undefined): void {
-    const { isBound: areIdsBound, members, ensembleId } = this.#state
-    const neighbours = this.#neighbours
-    const { watched } = this.#address
-    const isUnlisted = watched !== undefined && !this.#discovered.isInLastLookup(watched)
-    const asked = neighbours.addressesOf(this.#urgentTargets(leaderMember))
-    neighbours.probe({
-      urgent: this.#addressToCheck === undefined ? asked : [this.#addressToCheck, ...asked],
-      unverified: neighbours.addressesOf(this.#reconciler?.unverified ?? []),
-      watched: this.#autoRecovery?.watched ?? [],
-      own: isUnlisted ? watched : undefined,
-      // Some platforms unlist a terminating replica. It must keep probing, so that new replicas do not bootstrap.
-      isSearching: leaderMember === undefined || !areIdsBound || this.#phase.type === 'leaving',
-      probesLinked: this.#reconciler !== null,
-      members: this.#chosen === ensembleId ? members : (this.#newest?.members ?? []),
-    })
-  }
-
-  /**
-   * Returns the members to probe urgently, because this peer waits for them:
-   * - after its departure is committed, the voters, which must confirm the departure;
-   * - without a server id, the leader, which must admit the peer;
-   * - while it joins or leaves, or its entry in the configuration is out of date, the leader.
-   */
-  #urgentTargets(leaderMember: Member | undefined): readonly Member[] {
-    const members = this.#newest?.members ?? []
-    const { id } = this.#state
-    const others = members.filter(({ directoryId }) => directoryId !== this.#options.directoryId)
+  #probe(leader: Member | undefined): void {
     const phase = this.#phase
-    const hasLeft = phase.type === 'leaving' && phase.departure.isCommitted
-    if (hasLeft) return others.filter(({ role }) => role === 'voter')
-    if (id === 0) {
-      const leaders = this.#otherMembers.map(({ leader }) => leader)
-      return isBound(this.#newest) ? others.filter((one) => leaders.includes(one.id)) : []
-    }
-    const member = this.#member
-    if (member === undefined || leaderMember === undefined || leaderMember.id === id) return []
-    const isEntryCurrent =
-      sameAddress(member.address, this.#address.value ?? member.address) &&
-      member.zone === this.#options.zone &&
-      member.hasLeft === undefined
-    return phase.type === 'serving' && isEntryCurrent ? [] : [leaderMember]
+    const parts = { state: this.#state, discovered: this.#discovered, neighbours: this.#neighbours }
+    const targets = probeTargetsOf(parts, this.#chosen, {
+      leader,
+      phase: phase.type === 'leaving' && phase.departure.isCommitted ? 'released' : phase.type,
+      address: this.#address,
+      zone: this.#options.zone,
+      addressToCheck: this.#addressToCheck,
+      unverified: this.#reconciler?.unverified,
+      watched: this.#autoRecovery?.watched ?? [],
+    })
+    this.#neighbours.probe(targets)
   }
 }

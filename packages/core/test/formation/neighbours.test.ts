@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Configurations } from '../../src/ensemble/configurations.ts'
-import { Neighbours } from '../../src/formation/neighbours.ts'
-import { silentAnnouncement } from '../../src/formation/recovery.ts'
-import { DiscoveredPeers } from '../../src/formation/discovered-peers.ts'
+import { Neighbours } from '../../src/formation/discovery/neighbours.ts'
+import { silentAnnouncement } from '../../src/formation/recovery/manual.ts'
+import { DiscoveredPeers } from '../../src/formation/discovery/discovered-peers.ts'
 import type { ProbeResult } from '../../src/step/announcement.ts'
 import { Outbox } from '../../src/step/outbox.ts'
 

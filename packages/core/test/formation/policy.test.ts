@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../src/ensemble/configuration.ts'
 import { failuresTolerated } from '../../src/ensemble/quorum.ts'
-import { planMembers, type Condition, type Situation } from '../../src/formation/policy.ts'
+import {
+  planMembers,
+  type Condition,
+  type Situation,
+} from '../../src/formation/membership/policy.ts'
 
 const address = { host: 'a', port: 1 }
 const claimsOf = (id: number) => ({

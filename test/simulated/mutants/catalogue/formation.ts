@@ -17,7 +17,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/bootstrap.ts`,
+        file: `${core}/formation/membership/bootstrap.ts`,
         from: 'return dissenter === undefined ? null',
         to: 'return dissenter === undefined || view > 0 ? null',
       },
@@ -31,7 +31,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/bootstrap.ts`,
+        file: `${core}/formation/membership/bootstrap.ts`,
         from: "if (mustAnswer) problems.push({ address, problem: { type: 'probe-failed', ...last.result } })",
         to: 'continue',
       },
@@ -59,11 +59,11 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/timing.ts`,
+        file: `${core}/formation/support/timing.ts`,
         from: 'const agreementMs = 2 * lookupMs.searching',
         to: 'const agreementMs = 0',
       },
-      { file: `${core}/formation/search.ts`, from: 'usual: 1', to: 'usual: 0' },
+      { file: `${core}/formation/membership/search.ts`, from: 'usual: 1', to: 'usual: 0' },
     ],
     found: failing(scenarios, 'an agreement must last'),
   },
@@ -74,7 +74,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/bootstrap.ts`,
+        file: `${core}/formation/membership/bootstrap.ts`,
         from: 'if (mismatched !== undefined) return',
         to: 'if (mismatched !== undefined && mismatched.founderCount === 0) return',
       },
@@ -130,7 +130,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F1'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: '!isTaken && !hasSessions(id)',
         to: '!isTaken',
       },
@@ -144,7 +144,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F4'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: 'else if (isCaughtUp &&',
         to: 'else if (silentMs === 0 &&',
       },
@@ -158,7 +158,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F4'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: 'if (this.#spares.length === 0) return',
         to: "if (this.#spares.length === 0 && silenceOf(voter) > 0) return this.#remove(voter, 'gone')",
       },
@@ -172,7 +172,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F5'],
     edits: [
       {
-        file: `${core}/formation/departure.ts`,
+        file: `${core}/formation/membership/departure.ts`,
         from: 'this.#untilMs = nowMs + withinMs - reserveMs',
         to: 'this.#untilMs = nowMs',
       },
@@ -186,7 +186,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F5'],
     edits: [
       {
-        file: `${core}/formation/departure.ts`,
+        file: `${core}/formation/membership/departure.ts`,
         from: 'member === undefined || member.hasLeft === true',
         to: "member?.role !== 'voter' || member.hasLeft === true",
       },
@@ -214,7 +214,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F10'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: 'const mayShrink = shrink && staying.length > 0',
         to: 'const mayShrink = shrink && staying.length > 9',
       },
@@ -228,7 +228,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/timing.ts`,
+        file: `${core}/formation/support/timing.ts`,
         from: 'const fullStopMs = 1_000',
         to: 'const fullStopMs = 0',
       },
@@ -242,7 +242,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F10'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: 'const mayShrink = shrink && staying.length > 0',
         to: 'const mayShrink = staying.length > 0',
       },
@@ -256,7 +256,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/reconciler.ts`,
+        file: `${core}/formation/membership/reconciler.ts`,
         from: 'isListFixed ? [] : discovered',
         to: '!isListFixed ? [] : discovered',
       },
@@ -270,7 +270,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/reconciler.ts`,
+        file: `${core}/formation/membership/reconciler.ts`,
         from: "return areLookupsDone && starting.length === 0 ? 'none' : 'unknown'",
         to: "return 'none'",
       },
@@ -284,7 +284,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/neighbours.ts`,
+        file: `${core}/formation/discovery/neighbours.ts`,
         from: 'last.askedMs < heard.firstMs',
         to: 'last.askedMs < 0',
       },
@@ -298,7 +298,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/neighbours.ts`,
+        file: `${core}/formation/discovery/neighbours.ts`,
         from: 'isSearching || discovered.awaitsFirstChange',
         to: 'isSearching',
       },
@@ -312,7 +312,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F12'],
     edits: [
       {
-        file: `${core}/formation/timing.ts`,
+        file: `${core}/formation/support/timing.ts`,
         from: 'const deadMs = 1_000',
         to: 'const deadMs = Infinity',
       },
@@ -326,7 +326,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F12'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: '(conditionOf(spare).syncedMs ?? 0) >= stabilizationMs',
         to: '(conditionOf(spare).syncedMs ?? 0) >= 0',
       },
@@ -340,7 +340,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F12'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: 'sinceSpreadMs < stabilizationMs',
         to: 'sinceSpreadMs < 0',
       },
@@ -354,7 +354,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F4'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/membership/policy.ts`,
         from: "isCaughtUp && reach === 'answered'",
         to: 'isCaughtUp',
       },
@@ -368,7 +368,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F6'],
     edits: [
       {
-        file: `${core}/formation/readiness.ts`,
+        file: `${core}/formation/membership/readiness.ts`,
         from: 'heard.reached?.includes(own.boot) === false',
         to: 'heard.reached?.includes(0) === true',
       },
@@ -380,7 +380,7 @@ export const formationMutants: readonly Mutant[] = [
     bug: 'a replica that may begin alone does so as early as three',
     origin: '',
     expects: ['F3'],
-    edits: [{ file: `${core}/formation/search.ts`, from: 'ofFew: 4', to: 'ofFew: 1' }],
+    edits: [{ file: `${core}/formation/membership/search.ts`, from: 'ofFew: 4', to: 'ofFew: 1' }],
     found: failing(votes, 'waits for several lookups'),
   },
   {
@@ -390,7 +390,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F9'],
     edits: [
       {
-        file: `${core}/formation/discovered-peers.ts`,
+        file: `${core}/formation/discovery/discovered-peers.ts`,
         from: 'if (Math.abs(listedMs - last.askedMs) > sightingMs) return',
         to: 'if (listedMs === -Infinity) return',
       },
@@ -404,7 +404,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F9'],
     edits: [
       {
-        file: `${core}/formation/discovered-peers.ts`,
+        file: `${core}/formation/discovery/discovered-peers.ts`,
         from: 'this.isDirectoryListed(one.directoryId) || this.#listsUs(one))',
         to: 'one.atMs >= 0)',
       },
@@ -418,7 +418,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/discovered-peers.ts`,
+        file: `${core}/formation/discovery/discovered-peers.ts`,
         from: 'this.isDirectoryListed(one.directoryId) || this.#listsUs(one))',
         to: 'this.isDirectoryListed(one.directoryId))',
       },
@@ -432,7 +432,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F9'],
     edits: [
       {
-        file: `${core}/formation/bootstrap.ts`,
+        file: `${core}/formation/membership/bootstrap.ts`,
         from: 'name !== undefined && name !== own',
         to: "name === ''",
       },
@@ -446,7 +446,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/bootstrap.ts`,
+        file: `${core}/formation/membership/bootstrap.ts`,
         from: 'else if (answer.hasData) {',
         to: 'else if (answer.isLeaving) {',
       },

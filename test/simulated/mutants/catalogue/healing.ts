@@ -12,7 +12,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/timing.ts`,
+        file: `${formation}/support/timing.ts`,
         from: 'recoveryHoldMs = 30_000',
         to: 'recoveryHoldMs = 3_000',
       },
@@ -26,7 +26,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/recovery-hold.ts`,
+        file: `${formation}/recovery/hold.ts`,
         from: 'return longestMs + sessionMarginMs',
         to: 'return 0',
       },
@@ -40,7 +40,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/bootstrap.ts`,
+        file: `${formation}/membership/bootstrap.ts`,
         from: 'const mustAnswer = discovered.isInLastLookup(address)',
         to: 'const mustAnswer = discovered.isInLastLookup(address) && own.healing === undefined',
       },
@@ -54,7 +54,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/recovery-plan.ts`,
+        file: `${formation}/recovery/plan.ts`,
         from: 'found < needed',
         to: 'found < 1',
       },
@@ -68,7 +68,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/recovery-plan.ts`,
+        file: `${formation}/recovery/plan.ts`,
         from: 'b.epoch - a.epoch || b.last - a.last',
         to: 'a.epoch - b.epoch || a.last - b.last',
       },
@@ -82,7 +82,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/recovery-plan.ts`,
+        file: `${formation}/recovery/plan.ts`,
         from: 'withData.length > 0 ?',
         to: 'withData.length > 1 ?',
       },
@@ -96,7 +96,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/recovery-plan.ts`,
+        file: `${formation}/recovery/plan.ts`,
         from: 'founderCount === 0',
         to: 'founderCount < 0',
       },
@@ -110,7 +110,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F15'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'options.hasSetAside === true && !own.hasData',
         to: 'options.hasSetAside === false && !own.hasData',
       },
@@ -124,7 +124,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${formation}/reconciler.ts`,
+        file: `${formation}/membership/reconciler.ts`,
         from: 'this.#parts.volumes === false',
         to: 'this.#parts.volumes === true',
       },
@@ -138,7 +138,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'this.#abstention = parts.state.isBound',
         to: 'this.#abstention = parts.state.id > 0',
       },
@@ -152,7 +152,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/vote-clearance.ts`,
+        file: `${formation}/recovery/vote-clearance.ts`,
         from: 'if (isVouchedFor) return null',
         to: 'if (isVouchedFor && nowMs < 0) return null',
       },
@@ -166,7 +166,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'successor.epoch <= own.epoch',
         to: 'successor.epoch < 0',
       },
@@ -180,7 +180,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'if (loserHasReachedEpoch && own.leader !== 0)',
         to: 'if (loserHasReachedEpoch && own.leader < 0)',
       },
@@ -194,7 +194,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/lineage.ts`,
+        file: `${formation}/recovery/lineage.ts`,
         from: 'childIn(ofA) - childIn(ofB)',
         to: 'childIn(ofB) - childIn(ofA)',
       },
@@ -208,7 +208,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F18'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'state.epochFloor + epochsSkippedByRecovery',
         to: 'state.epochFloor + 1',
       },
@@ -222,7 +222,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F18'],
     edits: [
       {
-        file: `${formation}/epochs.ts`,
+        file: `${formation}/recovery/epochs.ts`,
         from: 'sorted[(sorted.length - 1) >> 1]',
         to: 'sorted.at(-1)',
       },
@@ -236,7 +236,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F18'],
     edits: [
       {
-        file: `${formation}/epochs.ts`,
+        file: `${formation}/recovery/epochs.ts`,
         from: 'heardEpoch === 0 ? 0',
         to: 'heardEpoch >= 0 ? 0',
       },
@@ -250,7 +250,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F18'],
     edits: [
       {
-        file: `${formation}/epochs.ts`,
+        file: `${formation}/recovery/epochs.ts`,
         from: 'epoch <= maxClockEpoch ? epoch : 0',
         to: 'epoch <= maxClockEpoch ? epoch : maxEpoch',
       },
@@ -264,7 +264,7 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F17'],
     edits: [
       {
-        file: `${formation}/bootstrap.ts`,
+        file: `${formation}/membership/bootstrap.ts`,
         from: 'own.healing === undefined ? known :',
         to: 'own.healing !== null ? known :',
       },

@@ -17,7 +17,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/vote-clearance.ts`,
+        file: `${formation}/recovery/vote-clearance.ts`,
         from: 'isManuallyRecovered = isManualSeed(own.configuration)',
         to: 'isManuallyRecovered = isManualSeed(null)',
       },
@@ -31,7 +31,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/recovery.ts`,
+        file: `${formation}/recovery/manual.ts`,
         from: "isManual ? manualSuffix : ''",
         to: 'manualSuffix',
       },
@@ -45,7 +45,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/recovery-hold.ts`,
+        file: `${formation}/recovery/hold.ts`,
         from: 'replicas.filter((one) => !isEmpty(one))',
         to: 'replicas',
       },
@@ -59,7 +59,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/recovery-plan.ts`,
+        file: `${formation}/recovery/plan.ts`,
         from: 'replicas.length + restartingCount',
         to: 'replicas.length',
       },
@@ -73,7 +73,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/absences.ts`,
+        file: `${formation}/recovery/absences.ts`,
         from: 'if (isKnownEmpty) delay',
         to: 'if (isKnownEmpty) reset',
       },
@@ -87,7 +87,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/absences.ts`,
+        file: `${formation}/recovery/absences.ts`,
         from: 'isVacant && (isKnownEmpty || isThisPeerEmpty)',
         to: 'isKnownEmpty || isThisPeerEmpty',
       },
@@ -101,7 +101,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/absences.ts`,
+        file: `${formation}/recovery/absences.ts`,
         from: 'this.#unknown = unknown',
         to: 'this.#unknown = []',
       },
@@ -115,7 +115,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'stoppedMs < briefStopMs',
         to: 'stoppedMs < 0',
       },
@@ -129,7 +129,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/vote-clearance.ts`,
+        file: `${formation}/recovery/vote-clearance.ts`,
         from: 'isMember || !followsBriefStop',
         to: 'isMember',
       },
@@ -143,7 +143,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/vote-clearance.ts`,
+        file: `${formation}/recovery/vote-clearance.ts`,
         from: 'isMember || !followsBriefStop',
         to: '!followsBriefStop',
       },
@@ -171,7 +171,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/recovery-hold.ts`,
+        file: `${formation}/recovery/hold.ts`,
         from: 'isClosing ? closingHoldMs : recoveryHoldMs',
         to: 'recoveryHoldMs',
       },
@@ -185,7 +185,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'isSeed(own.configuration)',
         to: 'isSeed(null)',
       },
@@ -199,7 +199,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'hasData && atMs > closingMs + fullStopMs',
         to: 'hasData',
       },
@@ -213,7 +213,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F19'],
     edits: [
       {
-        file: `${formation}/recovery-hold.ts`,
+        file: `${formation}/recovery/hold.ts`,
         from: 'recoveryHoldMs, this.#sessionExpiryMs',
         to: 'recoveryHoldMs, isClosing ? 0 : this.#sessionExpiryMs',
       },
@@ -227,7 +227,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: ['F16'],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'own.leader === 0 && possibleServicePeers',
         to: 'own.leader < 0 && possibleServicePeers',
       },
@@ -294,7 +294,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: [],
     edits: [
-      { file: `${formation}/search.ts`, from: ' || awaitsIntroduction(discovered, nowMs)', to: '' },
+      {
+        file: `${formation}/membership/search.ts`,
+        from: ' || awaitsIntroduction(discovered, nowMs)',
+        to: '',
+      },
     ],
     found: failing(interruptions, 'their probes prevent a first bootstrap'),
   },
@@ -305,7 +309,7 @@ export const interruptionMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${formation}/auto-recovery.ts`,
+        file: `${formation}/recovery/automatic.ts`,
         from: 'if (awaitsIntroduction(discovered, state.nowMs)) return null',
         to: '',
       },
@@ -318,7 +322,11 @@ export const interruptionMutants: readonly Mutant[] = [
     origin: '',
     expects: [],
     edits: [
-      { file: `${formation}/auto-recovery.ts`, from: ' && healing?.isDamaged !== true', to: '' },
+      {
+        file: `${formation}/recovery/automatic.ts`,
+        from: ' && healing?.isDamaged !== true',
+        to: '',
+      },
     ],
     found: failing(interruptions, 'does not rely on a replica whose store is corrupt'),
   },

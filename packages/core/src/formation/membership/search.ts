@@ -3,10 +3,10 @@
  * enough. Peers agree if they announce the same view: a hash of the peers that their discovery finds. `own` is the
  * state that this peer announces. bootstrap.ts has the stateless rules.
  */
-import type { Configuration } from '../ensemble/configuration.ts'
-import type { EnsembleId } from '../ids.ts'
-import type { Random } from '../random.ts'
-import type { Announcement } from '../step/announcement.ts'
+import type { Configuration } from '../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../ids.ts'
+import type { Random } from '../../random.ts'
+import type { Announcement } from '../../step/announcement.ts'
 import {
   awaitsIntroduction,
   bestEnsembles,
@@ -16,10 +16,10 @@ import {
   survey,
   viewOf,
 } from './bootstrap.ts'
-import type { Neighbours } from './neighbours.ts'
-import type { SearchObstacle } from './obstacle.ts'
-import type { DiscoveredPeers } from './discovered-peers.ts'
-import { agreementMs } from './timing.ts'
+import type { Neighbours } from '../discovery/neighbours.ts'
+import type { SearchObstacle } from '../support/obstacle.ts'
+import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
+import { agreementMs } from '../support/timing.ts'
 
 /** What a peer without data does next. */
 export type Choice =

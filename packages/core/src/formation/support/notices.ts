@@ -1,8 +1,7 @@
 /** The texts of the warnings and errors about bootstrapping and leaving an ensemble. Status texts are in reasons.ts. */
-import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { EnsembleId } from '../ids.ts'
-import type { FormationEffect } from '../step/effects.ts'
-import type { DepartureResult } from './departure.ts'
+import { formatAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../ids.ts'
+import type { FormationEffect } from '../../step/effects.ts'
 
 type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
 
@@ -16,7 +15,7 @@ export function bootstrapWarning(ensembleId: EnsembleId, volumes: boolean | unde
 }
 
 /** Warns that a voter shuts down while it still has its vote. A "successor" is a replica that could take the vote. */
-export function noHandoverWarning(result: Exclude<DepartureResult, 'released'>): Warning {
+export function noHandoverWarning(result: 'last' | 'unconfirmed'): Warning {
   const why =
     result === 'last'
       ? 'no replica stays that could take it'

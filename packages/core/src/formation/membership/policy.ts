@@ -14,10 +14,10 @@ import {
   type Configuration,
   type Member,
   type MemberAddress,
-} from '../ensemble/configuration.ts'
-import type { DirectoryId, PeerId } from '../ids.ts'
-import type { Reach } from './neighbours.ts'
-import { awaitedMs, deadMs, fullStopMs, stabilizationMs } from './timing.ts'
+} from '../../ensemble/configuration.ts'
+import type { DirectoryId, PeerId } from '../../ids.ts'
+import type { Reach } from '../discovery/neighbours.ts'
+import { awaitedMs, deadMs, fullStopMs, stabilizationMs } from '../support/timing.ts'
 
 export const defaultVoterCount = 3
 

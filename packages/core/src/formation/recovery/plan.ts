@@ -1,16 +1,16 @@
 /**
  * Decides whether replicas without volumes may recover or bootstrap their lost ensemble, and which replica does so.
- * `recovery-hold.ts` enforces the waiting period.
+ * `hold.ts` enforces the waiting period.
  *
  * Invariants:
  * - F14: enough replicas answer, all have `volumes=false`, and they have neither a leader nor a quorum.
  * - F15: recovery uses the newest log, and the replicas bootstrap only if none has data.
  */
-import { isBound, memberWith } from '../ensemble/configuration.ts'
-import type { Quorum } from '../ensemble/quorum.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { Answer } from './bootstrap.ts'
-import type { RecoveryBlocker } from './obstacle.ts'
+import { isBound, memberWith } from '../../ensemble/configuration.ts'
+import type { Quorum } from '../../ensemble/quorum.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { Answer } from '../membership/bootstrap.ts'
+import type { RecoveryBlocker } from '../support/obstacle.ts'
 import { compareLineages } from './lineage.ts'
 
 export interface RecoveryPlan {

@@ -7,8 +7,8 @@
  *
  * Invariant F17: a recovered ensemble beats its ancestors. Where two lineages fork, the higher id wins.
  */
-import type { EnsembleId } from '../ids.ts'
-import type { Announcement } from '../step/announcement.ts'
+import type { EnsembleId } from '../../ids.ts'
+import type { Announcement } from '../../step/announcement.ts'
 
 type Descent = Pick<Announcement, 'ensembleId' | 'configuration'>
 

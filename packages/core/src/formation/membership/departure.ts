@@ -7,10 +7,10 @@
  *
  * The last voters may get overtime, an extension of the deadline, because the data would be lost with them.
  */
-import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
-import { quorumOf } from '../ensemble/quorum.ts'
-import type { Announcement } from '../step/announcement.ts'
-import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from './timing.ts'
+import { memberWith, type Configuration, type Member } from '../../ensemble/configuration.ts'
+import { quorumOf } from '../../ensemble/quorum.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from '../support/timing.ts'
 
 /**
  * The outcome of a departure:

@@ -6,16 +6,16 @@
  *
  * Invariant F6: a newcomer is ready once its leader has reached it, and either it votes or all voters are synced.
  */
-import { isBound, memberWith, votersOf, type Configuration } from '../ensemble/configuration.ts'
-import { quorumOf } from '../ensemble/quorum.ts'
-import type { EnsembleId, PeerId } from '../ids.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { ZabState } from '../zab/state.ts'
-import type { Neighbours } from './neighbours.ts'
-import { nameOf } from './notices.ts'
-import type { Obstacle } from './obstacle.ts'
-import type { Heard } from './discovered-peers.ts'
-import { leaderlessMs, reachMs } from './timing.ts'
+import { isBound, memberWith, votersOf, type Configuration } from '../../ensemble/configuration.ts'
+import { quorumOf } from '../../ensemble/quorum.ts'
+import type { EnsembleId, PeerId } from '../../ids.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Neighbours } from '../discovery/neighbours.ts'
+import { nameOf } from '../support/notices.ts'
+import type { Obstacle } from '../support/obstacle.ts'
+import type { Heard } from '../discovery/discovered-peers.ts'
+import { leaderlessMs, reachMs } from '../support/timing.ts'
 
 /** What a peer knows of the ensemble that it has chosen. */
 export interface Chosen {

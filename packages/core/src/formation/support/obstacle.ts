@@ -4,8 +4,8 @@
  * A lookup asks discovery (DNS, for example) for the replicas' addresses. A probe is a short connection to one address,
  * in which two peers exchange their state. To bootstrap is to create a new ensemble without data.
  */
-import type { MemberAddress } from '../ensemble/configuration.ts'
-import type { EnsembleId, PeerId } from '../ids.ts'
+import type { MemberAddress } from '../../ensemble/configuration.ts'
+import type { EnsembleId, PeerId } from '../../ids.ts'
 
 /** Why a peer does not know the state of all replicas that discovery lists. */
 export type DiscoveryProblem =

@@ -1,5 +1,5 @@
 /** Turns an `Obstacle` into a sentence for the status: what the peer waits for, why, and what an operator can do. */
-import { formatAddress } from '../ensemble/configuration.ts'
+import { formatAddress } from '../../ensemble/configuration.ts'
 import { nameOf } from './notices.ts'
 import type {
   DiscoveryProblem,

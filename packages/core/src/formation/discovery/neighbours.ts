@@ -8,11 +8,11 @@ import {
   sameAddress,
   type Member,
   type MemberAddress,
-} from '../ensemble/configuration.ts'
-import type { FormationEffect } from '../step/effects.ts'
-import type { ZabState } from '../zab/state.ts'
+} from '../../ensemble/configuration.ts'
+import type { FormationEffect } from '../../step/effects.ts'
+import type { ZabState } from '../../zab/state.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-import { leaderlessMs, lookupMs, probeMs, searchMsPerReplica } from './timing.ts'
+import { leaderlessMs, lookupMs, probeMs, searchMsPerReplica } from '../support/timing.ts'
 
 /**
  * The result of the last probe of a member's address. `vacant`: nothing listens there, or a peer with another data

@@ -5,8 +5,8 @@
  * A probe is a short connection to a peer's address. If the answer carries this peer's own random boot id, the peer has
  * reached itself. Until then, it guesses its address from a connection to another peer.
  */
-import { sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { ProbeResult } from '../step/announcement.ts'
+import { sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { ProbeResult } from '../../step/announcement.ts'
 
 export class OwnAddress {
   readonly #configured: MemberAddress | undefined

@@ -7,13 +7,13 @@
  *
  * Invariant F3: a bootstrap needs enough empty peers that all answer, all see each other, and know of no ensemble.
  */
-import type { Member, MemberAddress } from '../ensemble/configuration.ts'
-import type { EnsembleId } from '../ids.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { DiscoveryProblem, SearchObstacle } from './obstacle.ts'
+import type { Member, MemberAddress } from '../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../ids.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { DiscoveryProblem, SearchObstacle } from '../support/obstacle.ts'
 import { oddUpTo, memberAt, takeFromEmptiestZone } from './policy.ts'
-import type { DiscoveredPeers } from './discovered-peers.ts'
-import { freshProbeMs } from './timing.ts'
+import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
+import { freshProbeMs } from '../support/timing.ts'
 
 /** The `cause` recorded in the first configuration of a bootstrapped ensemble. */
 export const bootstrapCause = 'bootstrap'

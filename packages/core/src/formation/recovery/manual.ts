@@ -9,11 +9,11 @@ import {
   isBoundToOther,
   type Configuration,
   type MemberAddress,
-} from '../ensemble/configuration.ts'
-import { quorumOf } from '../ensemble/quorum.ts'
-import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
-import { formatZxid, zeroZxid, type Zxid } from '../zxid.ts'
-import type { Announcement } from '../step/announcement.ts'
+} from '../../ensemble/configuration.ts'
+import { quorumOf } from '../../ensemble/quorum.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../../ids.ts'
+import { formatZxid, zeroZxid, type Zxid } from '../../zxid.ts'
+import type { Announcement } from '../../step/announcement.ts'
 
 /** The maximum number of ancestors that the configuration of a recovered ensemble lists. */
 export const maxSuperseded = 16

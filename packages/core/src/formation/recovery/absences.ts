@@ -14,10 +14,10 @@
  *
  * A delay blocks the recovery while the hold's timer runs on. A reset sets the timer back to zero.
  */
-import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { ProbeSummary } from './bootstrap.ts'
-import type { DiscoveredPeers } from './discovered-peers.ts'
-import type { DiscoveryProblem } from './obstacle.ts'
+import { formatAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { ProbeSummary } from '../membership/bootstrap.ts'
+import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
+import type { DiscoveryProblem } from '../support/obstacle.ts'
 
 export interface AbsenceEffects {
   /** The addresses of empty replicas whose process is restarting. */

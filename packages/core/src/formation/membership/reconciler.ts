@@ -5,24 +5,24 @@
  * The leader has two sources: its Zab links to the learners (followers and observers), and the announcements in which
  * peers describe their state when they are probed. `own` is the leader's own announcement.
  */
-import { isBound, memberWith, sameAddress, votersOf } from '../ensemble/configuration.ts'
-import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
-import type { PeerId } from '../ids.ts'
-import type { Replica } from '../state/replica.ts'
-import type { Learner } from '../zab/learner.ts'
-import type { ZabState } from '../zab/state.ts'
-import type { Zab } from '../zab/zab.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { Neighbours } from './neighbours.ts'
+import { isBound, memberWith, sameAddress, votersOf } from '../../ensemble/configuration.ts'
+import type { Configuration, Member, MemberAddress } from '../../ensemble/configuration.ts'
+import type { PeerId } from '../../ids.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { Learner } from '../../zab/learner.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { Neighbours } from '../discovery/neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
-import type { Heard, DiscoveredPeers } from './discovered-peers.ts'
+import type { Heard, DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import {
   freshRequestMs,
   lagMs,
   lingerMs,
   legacyNearDeadlineMs,
   successorLookups,
-} from './timing.ts'
+} from '../support/timing.ts'
 
 export interface ReconcilerParts {
   readonly state: ZabState

@@ -5,13 +5,13 @@
  * Invariant F16: the peer votes only after a voting member has answered, or after every listed address at which the
  * recovered ensemble (the successor) could run has answered.
  */
-import { sameAddress } from '../ensemble/configuration.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { DiscoveredPeers, Heard } from './discovered-peers.ts'
-import type { VoteBlocker } from './obstacle.ts'
-import { freshProbeMs } from './timing.ts'
+import { sameAddress } from '../../ensemble/configuration.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { DiscoveredPeers, Heard } from '../discovery/discovered-peers.ts'
+import type { VoteBlocker } from '../support/obstacle.ts'
+import { freshProbeMs } from '../support/timing.ts'
 import { beats } from './lineage.ts'
-import { isManualSeed } from './recovery.ts'
+import { isManualSeed } from './manual.ts'
 
 /** A period during which a peer does not vote. */
 export interface Abstention {

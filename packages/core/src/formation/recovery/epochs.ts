@@ -8,7 +8,7 @@
  * Invariant F18: the first epoch exceeds every epoch that the replicas have heard of. After a bootstrap, it is also at
  * least the epoch derived from the wall clock.
  */
-import { maxEpoch } from '../zxid.ts'
+import { maxEpoch } from '../../zxid.ts'
 
 /**
  * How many epochs a recovery skips. If a majority of the old ensemble still runs behind a partition, it needs this many

@@ -7,8 +7,8 @@
  * field `healing`, their recovery state. `discovered.heard` has the last announcement of every peer that made contact.
  * `discovered.introduced` is the trusted part: the peers that our discovery lists, or whose discovery lists us.
  *
- *   recovery-plan.ts   whether the replicas may recover, and which replica does so
- *   recovery-hold.ts   the hold
+ *   plan.ts            whether the replicas may recover, and which replica does so
+ *   hold.ts            the hold
  *   absences.ts        how unresponsive addresses affect the hold
  *   vote-clearance.ts  when a peer may vote after a start, or after agreeing to a recovery
  *   lineage.ts         which of two ensembles takes precedence
@@ -16,21 +16,27 @@
  *
  * Invariants F14 to F19: docs/internals/PROTOCOL.md.
  */
-import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
-import type { Random } from '../random.ts'
-import type { Announcement, HealingClaims } from '../step/announcement.ts'
-import type { FormationOptions } from '../step/recovered-state.ts'
-import type { Reopening } from '../step/reopening.ts'
-import type { Zab } from '../zab/zab.ts'
-import { awaitsIntroduction, foundersAmong, dataLostCause } from './bootstrap.ts'
-import type { Heard } from './discovered-peers.ts'
-import type { VoteBlocker, Obstacle, RecoveryBlocker } from './obstacle.ts'
-import { briefStopMs, fullStopMs, leaderlessMs, persistLeaderTimeMs, takeBackMs } from './timing.ts'
+import type { Configuration, MemberAddress } from '../../ensemble/configuration.ts'
+import type { Random } from '../../random.ts'
+import type { Announcement, HealingClaims } from '../../step/announcement.ts'
+import type { FormationOptions } from '../../step/recovered-state.ts'
+import type { Reopening } from '../../step/reopening.ts'
+import type { Zab } from '../../zab/zab.ts'
+import { awaitsIntroduction, foundersAmong, dataLostCause } from '../membership/bootstrap.ts'
+import type { Heard } from '../discovery/discovered-peers.ts'
+import type { VoteBlocker, Obstacle, RecoveryBlocker } from '../support/obstacle.ts'
+import {
+  briefStopMs,
+  fullStopMs,
+  leaderlessMs,
+  persistLeaderTimeMs,
+  takeBackMs,
+} from '../support/timing.ts'
 import { voteBlockerOf, possibleServicePeers, type Abstention } from './vote-clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRecovery, recoveredIdOf } from './epochs.ts'
-import { Hold, type HoldParts, type PendingRecovery } from './recovery-hold.ts'
+import { Hold, type HoldParts, type PendingRecovery } from './hold.ts'
 import { beats } from './lineage.ts'
-import { isSeed } from './recovery.ts'
+import { isSeed } from './manual.ts'
 
 export interface AutoRecoveryParts extends HoldParts {
   readonly zab: Zab

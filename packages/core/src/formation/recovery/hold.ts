@@ -10,16 +10,16 @@
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
  * they agree.
  */
-import { memberWith, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { Replica } from '../state/replica.ts'
-import type { Announcement } from '../step/announcement.ts'
-import type { ZabState } from '../zab/state.ts'
+import { memberWith, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { ZabState } from '../../zab/state.ts'
 import { Absences } from './absences.ts'
-import { collectAnswers, type Answer } from './bootstrap.ts'
-import type { DiscoveredPeers } from './discovered-peers.ts'
-import type { RecoveryBlocker } from './obstacle.ts'
-import { closingHoldMs, freshProbeMs, recoveryHoldMs, sessionMarginMs } from './timing.ts'
-import { planRecovery, type RecoveryPlan } from './recovery-plan.ts'
+import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
+import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
+import type { RecoveryBlocker } from '../support/obstacle.ts'
+import { closingHoldMs, freshProbeMs, recoveryHoldMs, sessionMarginMs } from '../support/timing.ts'
+import { planRecovery, type RecoveryPlan } from './plan.ts'
 
 export interface HoldParts {
   readonly state: ZabState

@@ -11,16 +11,16 @@
  * Invariant F9: a stored address is no introduction. Addresses are reused, so discovery introduces the directory that
  * answers at an address while the address is listed, never the address itself.
  */
-import { formatAddress, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { DirectoryId } from '../ids.ts'
-import type { Outbox } from '../step/outbox.ts'
+import { formatAddress, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { DirectoryId } from '../../ids.ts'
+import type { Outbox } from '../../step/outbox.ts'
 import {
   maxSightings,
   type Announcement,
   type ProbeResult,
   type Sighting,
-} from '../step/announcement.ts'
-import { listingMs, rememberMs, sightingMs, slowLookupMs } from './timing.ts'
+} from '../../step/announcement.ts'
+import { listingMs, rememberMs, sightingMs, slowLookupMs } from '../support/timing.ts'
 
 /** A received announcement, with the address at which its sender is reached. `atMs` is the time of receipt. */
 export interface Heard extends Announcement {

@@ -1,0 +1,39 @@
+/** What `status()` shows of formation. support/reasons.ts has the text of `waitsFor`. */
+import { formatAddress } from '../ensemble/configuration.ts'
+import type { DirectoryId, EnsembleId } from '../ids.ts'
+import type { Change } from './chosen-ensemble.ts'
+import type { Heard } from './discovery/discovered-peers.ts'
+
+export interface FormationView {
+  readonly directoryId: DirectoryId
+  readonly discoveryFailure: string | null
+  /** The latest first. */
+  readonly changes: readonly Change[]
+  readonly otherEnsembles: readonly {
+    readonly ensembleId: EnsembleId
+    readonly address: string | undefined
+    readonly hasLeader: boolean
+  }[]
+  /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
+  readonly isInOvertime: boolean
+  /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
+  readonly bootstrappedAtMs: number
+  /** The pending automatic recovery: its kind, and the time until it starts. */
+  readonly restart: { readonly type: 'recover' | 'bootstrap'; readonly inMs: number } | null
+}
+
+/** Returns the ensembles with data besides `ownId`, each once, and by a peer with a leader if there is one. */
+export function otherEnsemblesAmong(
+  introduced: readonly Heard[],
+  ownId: EnsembleId,
+): FormationView['otherEnsembles'] {
+  const others = introduced
+    .filter((one) => one.hasData && ownId !== 0 && one.ensembleId !== ownId)
+    .sort((a, b) => a.leader - b.leader)
+    .map(({ ensembleId, address, leader }) => ({
+      ensembleId,
+      address: address && formatAddress(address),
+      hasLeader: leader !== 0,
+    }))
+  return [...new Map(others.map((one) => [one.ensembleId, one])).values()]
+}
