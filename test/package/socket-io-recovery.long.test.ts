@@ -1,5 +1,6 @@
 /** Connection state recovery across Socket.IO servers. */
 import { once } from 'node:events'
+import { connect, type AddressInfo } from 'node:net'
 import { join, type App } from 'conclave/recipes'
 import { createAdapter } from 'conclave/socket.io'
 import type { Socket } from 'socket.io-client'
@@ -180,4 +181,51 @@ test('the room of a socket still reaches its other members, and acknowledgements
   await flush(one, guest.client)
 
   expect([guest.got, await host.socket.emitWithAck('ask')]).toEqual([['shared'], 'yes'])
+})
+
+test('an app that closes hands its clients over, with what their listeners of disconnect emit', async () => {
+  const { start, errors } = await socketIoReplicas()
+  const [old, next] = [await start(recovering), await start(recovering)]
+  const [first, second] = [await member(old), await member(old)]
+  const failure = new Error('of a listener')
+  first.socket.on('disconnect', () => {
+    throw failure
+  })
+  second.socket.on('disconnect', (reason) => second.socket.emit('n', reason))
+  const clients = [first.client, second.client]
+  await Promise.all([...clients.map((one) => nextEvent(one, 'disconnect')), old.app.close()])
+  // The load balancer still knows the old server.
+  await nextEvent(second.client.connect(), 'disconnect')
+  await Promise.all(clients.map((one) => moveTo(next, one)))
+  await flush(next, second.client)
+
+  expect(clients.map(({ recovered }) => recovered)).toEqual([true, true])
+  expect([second.got, errors]).toEqual([['server shutting down'], [failure]])
+})
+
+test('clients recover if the app closes while io.close() still waits for a silent client', async () => {
+  const { start, errors } = await socketIoReplicas()
+  const [old, next] = [await start(recovering), await start(recovering)]
+  const { client } = await member(old)
+  const silent = connect((old.io.httpServer.address() as AddressInfo).port, '127.0.0.1')
+  silent.write('POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\n')
+  await once(old.io.httpServer, 'request')
+  const closing = old.io.close().then(() => 'closed')
+  await Promise.all([nextEvent(client, 'disconnect'), old.app.close()])
+  await moveTo(next, client)
+  const state = await Promise.race([closing, Promise.resolve('waiting')])
+  silent.destroy()
+
+  expect([client.recovered, state, errors]).toEqual([true, 'waiting', []])
+})
+
+test('without recovery, the clients of a closed app stay connected', async () => {
+  const { start } = await socketIoReplicas()
+  const one = await start()
+  const { client, socket } = await member(one)
+  await one.app.close()
+  socket.emit('bye')
+  await nextEvent(client, 'bye')
+
+  expect(socket.connected).toBe(true)
 })

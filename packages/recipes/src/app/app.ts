@@ -547,6 +547,16 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#reconnecting.grace.during(fn)
   }
 
+  /**
+   * @internal Calls back after the grace period of `close()`, while writes are still accepted. The returned function
+   * cancels that.
+   */
+  beforeClosing(callback: () => void): () => void {
+    const { beforeClosing } = this.#reconnecting
+    beforeClosing.add(callback)
+    return () => void beforeClosing.delete(callback)
+  }
+
   /** @internal Passes an adapter's error, which no caller can receive, to `onError`. */
   reportError(error: unknown, work: string): void {
     this.#reconnecting.onError(error, work)

@@ -67,6 +67,8 @@ export class ReconnectingSession {
   /** Aborts after `closing`, once all work has ended. Until then, callbacks can still use the session. */
   readonly drained = link()
   readonly interruptions = new CloseInterruptions(this.closing)
+  /** Callbacks that run right before `closing` aborts, so the writes that they begin are flushed. They never throw. */
+  readonly beforeClosing = new Set<() => void>()
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
@@ -258,6 +260,10 @@ export class ReconnectingSession {
 
   /** Aborts all work, and frees handles after `handleMs`. Resolves when all has ended, and the session is closed. */
   abort(flushMs: number, handleMs: number): Promise<void> {
+    for (const callback of this.beforeClosing) {
+      this.beforeClosing.delete(callback)
+      callback()
+    }
     if (!this.isClosing) this.handleMs = handleMs
     this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
     return (this.#closed ??= this.#close(flushMs))

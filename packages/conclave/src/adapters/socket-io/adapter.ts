@@ -118,6 +118,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   readonly #openHub: () => ServerHub
   readonly #recovering: RecoveringSockets | undefined
   #hub: ServerHub
+  #isShutDown = false
 
   constructor(namespace: Namespace, openHub: () => ServerHub) {
     super(namespace)
@@ -130,6 +131,8 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     receivers.set(namespace.name, this)
     // Delay new connections until this server has subscribed, so that no connected client misses a broadcast.
     namespace.use((socket, next) => {
+      // An error would end the client's attempts. After a closed connection it tries again, with its private id.
+      if (this.#isShutDown) return socket.conn.close()
       this.#recovering?.wrapEmit(socket)
       void Promise.all([link.started, link.serve()]).then(() => next())
     })
@@ -156,7 +159,11 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   override addAll(id: string, rooms: Set<string>): void {
     // A socket joins its own room synchronously when it connects, so this call signals the connection.
     const socket = rooms.has(id) ? this.#namespace.sockets.get(id) : undefined
-    if (socket !== undefined) this.#recovering?.onConnected(socket)
+    if (socket !== undefined) {
+      this.#recovering?.onConnected(socket)
+      // It was in a middleware during the shutdown.
+      if (this.#isShutDown) socket.conn.close()
+    }
     void super.addAll(id, rooms)
   }
 
@@ -282,6 +289,19 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   onGap(): void {
     this.#recovering?.onGap()
     for (const socket of this.#namespace.sockets.values()) socket.conn.close()
+  }
+
+  shutDown(): Socket['conn'][] {
+    this.#isShutDown = true
+    return [...this.#namespace.sockets.values()].map((socket) => {
+      try {
+        socket._onclose('server shutting down')
+      } catch (error) {
+        // A listener of the application has thrown.
+        this.#hub.link.report(error)
+      }
+      return socket.conn
+    })
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {

@@ -71,6 +71,8 @@ export interface LinkListener {
   onLeft(servers: readonly string[]): void
   /** Messages are missing. */
   onGap(): void
+  /** The app is about to close, and the link with it. What is sent during this call is still flushed. */
+  onAppClosing(): void
 }
 
 export class Link {
@@ -95,6 +97,7 @@ export class Link {
   readonly hasParser: boolean
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
+  readonly #cancelBeforeClosing: () => void
   /** For each sender, the parts received so far of its incomplete message. */
   readonly #incompleteMessages = new Map<string, Uint8Array[]>()
   /** Callbacks queued until `started` resolves; `undefined` afterwards. */
@@ -128,6 +131,7 @@ export class Link {
     this.#work = app.eachSessionOfAdapter(`adapter ${name}`, (session, signal) =>
       this.#run(session, signal, onStarted),
     )
+    this.#cancelBeforeClosing = app.beforeClosing(() => listener.onAppClosing())
     this.started = withMaxWait(started).then(() => {
       const queued = this.#queuedUntilStart ?? []
       this.#queuedUntilStart = undefined
@@ -179,6 +183,7 @@ export class Link {
   }
 
   async close(): Promise<void> {
+    this.#cancelBeforeClosing()
     const stopped = this.#lastSent.then(() => this.#work.stop())
     await withMaxWait(stopped.then(() => this.#leaving?.catch(() => undefined)))
     void this.#work.stop()

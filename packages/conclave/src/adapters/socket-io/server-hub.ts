@@ -23,6 +23,8 @@ export interface Receiver {
   handles(message: ClusterMessage): boolean
   receive(message: ClusterMessage | ClusterResponse): void
   onGap(): void
+  /** Disconnects all sockets, which saves their sessions, and admits no more. Returns their connections, still open. */
+  shutDown(): readonly { close(): void }[]
 }
 
 /** Says that a server does not have the namespace of a request. */
@@ -154,6 +156,18 @@ export class ServerHub implements LinkListener {
   onGap(): void {
     this.recovery?.log.clear()
     for (const receiver of this.receivers.values()) receiver.onGap()
+  }
+
+  /**
+   * With recovery, hands the clients over to the other servers, in the steps of Socket.IO's own `close()`. Their
+   * connections close last, so that a client finds its session when it reconnects.
+   */
+  onAppClosing(): void {
+    if (this.recovery === undefined) return
+    const connections = [...this.receivers.values()].flatMap((receiver) => receiver.shutDown())
+    void this.link.close().then(() => {
+      for (const connection of connections) connection.close()
+    })
   }
 
   #trackRequest(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
