@@ -31,6 +31,14 @@ async function member(replica: Replica) {
   return { client, socket, got, drop }
 }
 
+/** Returns what the client sends when it reconnects. */
+function credentialsOf(client: Socket): { pid: string; offset: string } {
+  return {
+    pid: String(Reflect.get(client, '_pid')),
+    offset: String(Reflect.get(client, '_lastOffset')),
+  }
+}
+
 /** Resolves when the client has all that this server has emitted. */
 async function flush({ io }: Replica, client: Socket): Promise<void> {
   io.emit('flush')
@@ -116,11 +124,7 @@ test('a client recovers before its old server has noticed the loss, and gets wha
   const [one, other] = [await start(recovering), await start(recovering)]
   await untilMet(one, other)
   const { client, socket } = await member(one)
-  const auth = {
-    pid: String(Reflect.get(client, '_pid')),
-    offset: String(Reflect.get(client, '_lastOffset')),
-  }
-  const again = await other.client({ auth })
+  const again = await other.client({ auth: credentialsOf(client) })
 
   expect([again.id, socket.connected]).toEqual([socket.id, false])
   socket.emit('late', 1)
@@ -229,3 +233,19 @@ test('without recovery, the clients of a closed app stay connected', async () =>
 
   expect(socket.connected).toBe(true)
 })
+
+test.each(['has closed', 'still runs'])(
+  'a client that gets no event recovers a second time, although its cursor names a server that %s',
+  async (fate) => {
+    const { start } = await socketIoReplicas()
+    const [old, second, third] = await Promise.all([0, 1, 2].map(() => start(recovering)))
+    await untilMet(old!, second!, third!)
+    const { client, socket, drop } = await member(old!)
+    await drop()
+    if (fate === 'has closed') await old!.io.close()
+    await moveTo(second!, client)
+    const again = await third!.client({ auth: credentialsOf(client) })
+
+    expect([again.id, second!.io.sockets.sockets.size]).toEqual([socket.id, 0])
+  },
+)

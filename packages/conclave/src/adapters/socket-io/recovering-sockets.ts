@@ -210,7 +210,7 @@ export class RecoveringSockets {
     if (missed === undefined) return undefined
     let last = restored.given
     for (const [at, [message, cursor]] of missed.entries()) {
-      // The last cursor must name this server, so that the next reconnect asks this server for the session.
+      // The last cursor must name this server, so that the next reconnect asks this server first.
       last = formatCursor(at === missed.length - 1 ? log.cursor : cursor)
       const { type, data } =
         'sealed' in message

@@ -67,8 +67,10 @@ export class Recovery {
   readonly #link: Link
   /** The sessions in the log that nobody has claimed, by key. */
   readonly #sessions = new Map<string, Uint8Array>()
-  /** The pending waits of `claim`: for a release, by key, and for its own claim message, by `seq`. */
-  readonly #waiting = new Map<string | number, (sealed?: Uint8Array) => void>()
+  /** The pending releases by key, each with the servers that have not answered. */
+  readonly #releases = new Map<string, { readonly missing: Set<string>; end(): void }>()
+  /** The claims of this server that it has not read back, by `seq`. */
+  readonly #claims = new Map<number, (sealed?: Uint8Array) => void>()
   readonly #timer: NodeJS.Timeout
 
   constructor(link: Link, retention: Retention) {
@@ -95,18 +97,27 @@ export class Recovery {
   }
 
   /**
-   * Takes the session of a client that was connected to `server`. Returns `undefined` if there is none, or no quorum.
+   * Takes the session of a client whose cursor names `server`. Returns `undefined` if there is none, or no quorum.
    */
   async claim(key: string, server: string): Promise<Uint8Array | undefined> {
     const link = this.#link
     await link.started
-    this.connected.get(key)?.release()
+    const own = this.connected.get(key)
+    own?.release()
     if (link.state !== 'connected') return undefined
-    if (!this.#sessions.has(key) && link.others.has(server)) {
-      await this.#sendAndWait(key, { type: 'release', key, server })
+    if (own === undefined) {
+      await this.#release(key, link.others.has(server) ? [server] : [])
+      // The cursor is that of the client's last event. The client may have recovered at another server since.
+      await this.#release(
+        key,
+        [...link.others].filter((other) => other !== server && !link.emitters.has(other)),
+      )
     }
-    // `seq + 1` is the number that `send` is about to give the claim.
-    return this.#sendAndWait(this.log.cursor.seq + 1, { type: 'claim', key })
+    // The number that `send` is about to give the claim.
+    const seq = this.log.cursor.seq + 1
+    const answer = new Promise<Uint8Array | undefined>((resolve) => this.#claims.set(seq, resolve))
+    void this.send({ type: 'claim', key })
+    return withMaxWait(answer).finally(() => this.#claims.delete(seq))
   }
 
   /** Handles each message for all servers or for recovery, including this server's own and the topic's history. */
@@ -116,24 +127,29 @@ export class Recovery {
     const isOwn = from === this.#link.id
     if (message.type === 'session') this.#sessions.set(message.key, message.sealed)
     this.log.append(message, from, offset, size)
-    if (message.type === 'session' || message.type === 'released')
-      this.#waiting.get(message.key)?.()
-    else if (message.type === 'direct' && !isOwn)
+    if (message.type === 'session' || message.type === 'released') {
+      const release = this.#releases.get(message.key)
+      release?.missing.delete(from)
+      if (message.type === 'session' || release?.missing.size === 0) release?.end()
+    } else if (message.type === 'direct' && !isOwn)
       this.connected.get(message.key)?.deliver(message.sealed)
     else if (message.type === 'release') {
       this.connected.get(message.key)?.release()
       if (message.server === this.#link.id) void this.send({ type: 'released', key: message.key })
     } else if (message.type === 'claim') {
-      if (isOwn) this.#waiting.get(message.seq ?? 0)?.(this.#sessions.get(message.key))
+      if (isOwn) this.#claims.get(message.seq ?? 0)?.(this.#sessions.get(message.key))
       this.#sessions.delete(message.key)
     }
   }
 
-  /** Publishes a message, and waits a limited time until `onRead` resolves the wait with this id. */
-  async #sendAndWait(id: string | number, message: Logged): Promise<Uint8Array | undefined> {
-    const answer = new Promise<Uint8Array | undefined>((resolve) => this.#waiting.set(id, resolve))
-    void this.send(message)
-    return withMaxWait(answer).finally(() => this.#waiting.delete(id))
+  /** Asks these servers to release a connection. Waits a limited time for its session, or for all their answers. */
+  async #release(key: string, servers: readonly string[]): Promise<void> {
+    if (this.#sessions.has(key) || servers.length === 0) return
+    const missing = new Set(servers)
+    const ended = new Promise<void>((end) => this.#releases.set(key, { missing, end }))
+    for (const server of servers) void this.send({ type: 'release', key, server })
+    await withMaxWait(ended)
+    if (this.#releases.get(key)?.missing === missing) this.#releases.delete(key)
   }
 }
 
