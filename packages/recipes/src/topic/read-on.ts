@@ -35,11 +35,11 @@ export type Step =
 
 /**
  * Returns the next step from `at`, and prefetches up to `aheadCount` batches into `recent`. The session must be synced
- * at least up to `at`.
+ * at least up to `at` and `end`, the last known end of the topic.
  */
 export async function readOn(
   session: Session,
-  path: string,
+  { path, end }: { readonly path: string; readonly end: Position | undefined },
   at: Cursor,
   aheadCount: number,
   recent: RecentBatches,
@@ -49,7 +49,11 @@ export async function readOn(
   const count = batchCountOf(segment)
   if (isBeyond(at, count)) return { type: 'move', to: withBatch(at, count), gap: 'unknown-offset' }
   if (at.batch === count) {
-    return isSealed(segment) ? { type: 'move', to: startOf(at, at.segment + 1) } : { type: 'wait' }
+    // After a load from a dump, older segments stay unsealed until a process that may write opens the topic.
+    const isOlder = end?.incarnation === at.incarnation && at.segment < end.segment
+    return isSealed(segment) || isOlder
+      ? { type: 'move', to: startOf(at, at.segment + 1) }
+      : { type: 'wait' }
   }
   const [data] = await Promise.all(
     Array.from({ length: Math.min(aheadCount, count - at.batch) }, async (_, ahead) => {

@@ -190,11 +190,11 @@ export class Subscriber<T> implements Subscription<T> {
 
   #read(session: Session): Promise<Step> {
     const { reads, recent } = this.#shared
-    const { path } = this.#tail
+    const { path, end } = this.#tail
     const count = this.#prefetchCount
     const at = { ...this.#at, index: this.#skipCount }
     return retry({ ...this.#shared, session }, () =>
-      reads.pass(count, () => readOn(session, path, at, count, recent)),
+      reads.pass(count, () => readOn(session, { path, end }, at, count, recent)),
     )
   }
 

@@ -108,7 +108,10 @@ export class Tail {
     const dependencies = { ...this.#shared, session }
     // The peer of a new session can be behind that of the last one.
     await retry(dependencies, () => session.sync({ signal }))
-    const opening = openTopic(dependencies, this.path, { initial: this.#retention })
+    const opening = openTopic(dependencies, this.path, {
+      initial: this.#retention,
+      isReading: true,
+    })
     const { header, end } = await orAborted(opening, signal)
     const [isLost, czxid] = await Promise.all([
       this.#isEndLost(session, header, signal),
@@ -151,7 +154,7 @@ export class Tail {
   async #keepAlive(session: Session, signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#shared.clock.sleep(unusedMs / 4, signal)
-      const opening = { initial: this.#retention, isTouching: true }
+      const opening = { initial: this.#retention, isTouching: true, isReading: true }
       await orAborted(openTopic({ ...this.#shared, session }, this.path, opening), signal)
     }
   }

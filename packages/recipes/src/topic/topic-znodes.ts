@@ -38,6 +38,9 @@ export interface Header extends Retention {
   readonly sweptTo: readonly [segment: number, batch: number]
 }
 
+/** The codes of writes that an ACL or a limit forbids. */
+const refusals = ['NO_AUTH', 'QUOTA_EXCEEDED', 'LIMIT_EXCEEDED']
+
 /** A topic as it was read. */
 export interface Root {
   /** `undefined` if the znode has other data. */
@@ -49,7 +52,7 @@ export interface Root {
   readonly segments: readonly SegmentId[]
 }
 
-/** A topic that can be written. */
+/** A topic that exists. */
 export interface OpenTopic {
   readonly header: Header
   /** The position of the next batch. */
@@ -64,6 +67,8 @@ export interface Opening {
   readonly initial?: Partial<Retention> | undefined
   /** Keeps an empty topic from being deleted as unused. */
   readonly isTouching?: boolean | undefined
+  /** True for a subscriber, which can read the topic even if its maintenance writes are refused. */
+  readonly isReading?: boolean | undefined
 }
 
 export async function readRoot(session: Session, path: string): Promise<Root | undefined> {
@@ -133,7 +138,7 @@ export async function seal(
 async function tryOpen(
   dependencies: Dependencies,
   path: string,
-  { retention, initial = retention, isTouching = false }: Opening,
+  { retention, initial = retention, isTouching = false, isReading = false }: Opening,
 ): Promise<OpenTopic | undefined> {
   const { session } = dependencies
   const root = await readRoot(session, path)
@@ -150,15 +155,20 @@ async function tryOpen(
     const isBroken = (await session.exists(path))?.pzxid === root.stat.pzxid
     return isBroken ? begin(dependencies, path, root, initial) : undefined
   }
-  await sealLoaded(session, path, own.slice(0, -1))
-  if (await mayHaveLostEnd(dependencies, segment)) {
-    await seal(dependencies, path, newest)
-    return undefined
-  }
   const header = { ...root.header, ...retention }
   const text = JSON.stringify(header)
-  if (text !== JSON.stringify(root.header) || (isTouching && segment.numChildren === 0)) {
-    await session.set(path, text, { version: root.stat.version })
+  const changesRetention = text !== JSON.stringify(root.header)
+  try {
+    await sealLoaded(session, path, own.slice(0, -1))
+    if (await mayHaveLostEnd(dependencies, segment)) {
+      await seal(dependencies, path, newest)
+      return undefined
+    }
+    if (changesRetention || (isTouching && segment.numChildren === 0))
+      await session.set(path, text, { version: root.stat.version })
+  } catch (error) {
+    // The next publisher makes the same writes before it appends.
+    if (!isReading || changesRetention || !refusals.includes(codeOf(error) ?? '')) throw error
   }
   return { header, end: withBatch(newest, batchCountOf(segment)) }
 }

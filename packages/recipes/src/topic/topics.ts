@@ -114,7 +114,8 @@ export class Topics {
       return this.#writes.pass(minWeight, () => {
         limits.throwIfAborted()
         // `isTouching` keeps an empty topic from being deleted as unused.
-        return openTopic(dependencies, path, { retention, isTouching: !this.#tails.has(path) })
+        const isTouching = !this.#tails.has(path)
+        return openTopic(dependencies, path, { retention, isTouching, isReading: true })
       })
     }
     try {

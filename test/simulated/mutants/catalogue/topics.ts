@@ -62,7 +62,7 @@ export const topicMutants: readonly Mutant[] = [
   mutant(
     'X326',
     'a subscriber waits for ever at the end of a sealed segment',
-    { file: 'read-on.ts', from: 'return isSealed(segment) ?', to: 'return false ?' },
+    { file: 'read-on.ts', from: 'return isSealed(segment) || isOlder', to: 'return false' },
     workload,
   ),
   mutant(
