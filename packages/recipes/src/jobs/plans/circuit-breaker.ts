@@ -9,8 +9,6 @@
  * process.
  */
 const tripCount = 3
-/** How long a tripped breaker stays open after a failure, or after the start of a trial run. */
-const openMs = 30_000
 
 export class CircuitBreaker {
   /** The plans that have failed since the last success, at most `tripCount`. */
@@ -18,10 +16,10 @@ export class CircuitBreaker {
   #failedMs = -Infinity
   #trial: { readonly path: string; readonly startedMs: number } | undefined
 
-  /** Until when the breaker is open. After that it admits one trial run. */
-  get openUntilMs(): number {
+  /** When the breaker last opened, at a failure or at the start of a trial run; `-Infinity` if it has not tripped. */
+  get openedMs(): number {
     if (this.#failed.size < tripCount) return -Infinity
-    return Math.max(this.#failedMs, this.#trial?.startedMs ?? -Infinity) + openMs
+    return Math.max(this.#failedMs, this.#trial?.startedMs ?? -Infinity)
   }
 
   onSuccess(): void {

@@ -25,6 +25,8 @@ export interface Posting {
   readonly hasBacklog: boolean
   /** True while its circuit breaker is open. It takes no offers then. */
   readonly isFailing: boolean
+  /** True if it has had no free slot for a while. Only set while another member is failing, and never by 0.5.0. */
+  readonly isStalled?: boolean
   /** Paths of plans, stored relative to `plans`. The revision changes with the plan and its record. */
   readonly offers: readonly (readonly [path: string, revision: number])[]
 }
@@ -74,6 +76,11 @@ export class OfferBoard {
   get takers(): readonly Posting[] {
     if (this.#published === undefined) return []
     return [...this.#postings.values()].filter(({ isFailing }) => !isFailing)
+  }
+
+  /** True if the circuit breaker of another member is open. */
+  get hasFailingMember(): boolean {
+    return [...this.#postings.values()].some(({ isFailing }) => isFailing)
   }
 
   /** True if no other member reads this member's posting. */

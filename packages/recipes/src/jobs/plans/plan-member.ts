@@ -6,8 +6,7 @@
  * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no
  * more times. A change of a plan and the end of its run make it stale, and a stale plan is read again.
  *
- * A *member* is one such process. Its queue has four *lanes*: `first` (first attempts), `retry`, `yielded` (retries
- * that should preferably run elsewhere) and `foreign` (plans that overloaded or failing members offer).
+ * A *member* is one such process. Its queue has *lanes* for first attempts, retries and offers: see plan-queue.ts.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -20,7 +19,7 @@ import { Wakeup } from '../../support/wakeup.ts'
 import { clockErrorOf } from '../runs/perform-run.ts'
 import { Availability } from './availability.ts'
 import { OfferBoard } from './offer-board.ts'
-import { headStartMs, ownLanes, PlanQueue, type Lane } from './plan-queue.ts'
+import { delayOf, ownLanes, PlanQueue, type Lane } from './plan-queue.ts'
 import { PlanRuns, type PlansDefinition } from './plan-runs.ts'
 import { PlanSharing } from './plan-sharing.ts'
 import { planStep, type PlanStep } from './plan-step.ts'
@@ -89,6 +88,7 @@ export class PlanMember {
     })
     this.#sharing = new PlanSharing({
       worker,
+      rules,
       queue: this.#queue,
       board: this.#board,
       watches: this.#watches,
@@ -189,9 +189,9 @@ export class PlanMember {
     if (state === undefined || !this.#mayStart) return
     const step = this.#stepOf(state)
     if (step.type !== 'run') return
-    // A retry of a run that has failed here is left to other members for `headStartMs`.
-    const isYielded = this.#sharing.laneOf(state, step) === 'yielded'
-    if (isYielded && this.#plans.runner.clock.now() < step.dueMs + headStartMs) return
+    // A retry of a run that has failed here is first left to other members.
+    const delayMs = delayOf(this.#sharing.laneOf(state, step))
+    if (delayMs > 0 && this.#plans.runner.clock.now() < step.dueMs + delayMs) return
     await this.#runs.perform(path, state, step)
   }
 
@@ -249,7 +249,7 @@ export class PlanMember {
     // concurrency slot.
     const isLoss = step.type === 'skip' || step.type === 'report'
     if (!this.#watches.owns(path)) {
-      const delayMs = (lane === 'yielded' ? headStartMs : 0) + runner.entropy.fraction() * jitterMs
+      const delayMs = delayOf(lane) + runner.entropy.fraction() * jitterMs
       return this.#enqueue(path, 'foreign', isLoss ? Infinity : step.dueMs + delayMs)
     }
     this.#updateRecordWatch(path, state)

@@ -12,10 +12,12 @@ import { PrefetchedPlans } from './prefetched-plans.ts'
  * - `first`: the first attempt of a plan in this member's buckets.
  * - `retry`: a further attempt of such a plan.
  * - `yielded`: a further attempt for which other processes have a head start.
+ * - `last`: like `yielded`, for the last attempt, whose failure loses the run.
  * - `foreign`: a plan that another member offers.
  */
-export type Lane = 'first' | 'retry' | 'yielded' | 'foreign'
-export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded']
+export type Lane = 'first' | 'retry' | 'yielded' | 'last' | 'foreign'
+export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded', 'last']
+export const yieldedLanes: readonly Lane[] = ['yielded', 'last']
 
 /**
  * How long a due retry is reserved for processes in which it has not just failed. The limit matters if they are all
@@ -27,6 +29,11 @@ const foreignPenaltyMs = 1_000
 /** If one of the first 24 due plans of a lane is unread, the first 128 are read together. */
 const lookaheadCount = 24
 const prefetchCount = 128
+
+/** Returns how long a due plan in this lane is left to other processes. */
+export function delayOf(lane: Lane): number {
+  return yieldedLanes.includes(lane) ? headStartMs : 0
+}
 
 /** The first plan of a lane, and when this member may start it. */
 export interface QueueHead {
@@ -40,6 +47,7 @@ export class PlanQueue {
     first: new DueHeap(),
     retry: new DueHeap(),
     yielded: new DueHeap(),
+    last: new DueHeap(),
     foreign: new DueHeap(),
   }
   readonly prefetched = new PrefetchedPlans()
@@ -66,7 +74,7 @@ export class PlanQueue {
     for (const lane of lanes) {
       const { first } = this.#lanes[lane]
       if (first === undefined) continue
-      const startMs = first.dueMs + (lane === 'yielded' ? headStartMs : 0)
+      const startMs = first.dueMs + delayOf(lane)
       const head = { lane, path: first.path, startMs }
       if (best === undefined || rankOf(head) < rankOf(best)) best = head
     }

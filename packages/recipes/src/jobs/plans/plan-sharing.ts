@@ -2,25 +2,32 @@
  * The work-sharing policy for stored schedules (*plans*). Each plan has one owning process (*member*). An owner that is
  * overloaded or failing *offers* due plans on a shared board, and healthy members (*takers*) run them. See ADR 0057.
  *
- * The policy works on the *lanes* of a member's queue: `first` (first attempts), `retry`, `yielded` (retries that
- * should rather run elsewhere) and `foreign` (offers of other members).
+ * The policy works on the *lanes* of a member's queue, which plan-queue.ts describes.
  */
 import { retryMsOf } from '../runs/run-record.ts'
+import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
 import type { OfferBoard } from './offer-board.ts'
-import { ownLanes, type Lane, type PlanQueue } from './plan-queue.ts'
+import { headStartMs, ownLanes, yieldedLanes, type Lane, type PlanQueue } from './plan-queue.ts'
 import type { PlanStep } from './plan-step.ts'
 import type { PlanWatches } from './plan-watches.ts'
 import type { PlanWorker } from './plan-worker.ts'
 import type { PlanState } from './plan-znodes.ts'
 
 const maxOfferCount = 128
-/** A member that has had no free slot for this long offers its backlog even to members with a backlog of their own. */
-const stalledMs = 5_000
+/**
+ * A member that has had no free slot for this long is *stalled*. It offers its backlog even to members with a backlog
+ * of their own, and no retry waits for it.
+ */
+const stalledMs = headStartMs
+/** How long after its last failure or trial run a failing member tries an own retry, and how long until an offer. */
+const retryTrialMs = headStartMs
+const offerTrialMs = 30_000
 const allLanes: readonly Lane[] = [...ownLanes, 'foreign']
 
 /** The parts of a member that the decisions depend on. */
 export interface SharingParts {
   readonly worker: PlanWorker
+  readonly rules: RunRules
   readonly queue: PlanQueue
   readonly board: OfferBoard
   readonly watches: PlanWatches
@@ -53,20 +60,27 @@ export class PlanSharing {
 
   /** Returns the lane for the next step of a plan, as if this member owned it. */
   laneOf(state: PlanState, step: PlanStep): Lane {
-    const { worker, board } = this.#parts
+    const { worker, board, rules } = this.#parts
     if (step.isRetry !== true) return 'first'
     const others = board.takers.map((one) => one.worker)
-    return worker.shouldYield(state, others) ? 'yielded' : 'retry'
+    if (!worker.shouldYield(state, others)) return 'retry'
+    const next = { ...state.record, attempt: (state.record.attempt ?? 1) + 1 }
+    return allowsAnother(rules, next) ? 'yielded' : 'last'
   }
 
   /**
    * Returns the lanes from which this member starts runs. While its circuit breaker is open, because all its runs fail,
-   * it takes no offers, and runs retries only if there is no taker.
+   * it takes no offers, and leaves its retries to the takers. But the cause may have been a short outage, so it tries
+   * the retries that they have not taken, one at a time. It risks a last attempt only if they are all stalled.
    */
   servedLanes(nowMs: number): readonly Lane[] {
     const { worker, board } = this.#parts
-    if (worker.breaker.openUntilMs <= nowMs) return allLanes
-    return board.takers.length > 0 ? ['first'] : ownLanes
+    const openMs = nowMs - worker.breaker.openedMs
+    if (openMs >= offerTrialMs) return allLanes
+    const { takers } = board
+    if (takers.length === 0) return ownLanes
+    if (openMs < retryTrialMs) return ['first']
+    return takers.every(({ isStalled }) => isStalled) ? ownLanes : ['first', 'retry', 'yielded']
   }
 
   /**
@@ -75,14 +89,15 @@ export class PlanSharing {
    */
   update(fullSinceMs: number | undefined, nowMs: number): number {
     const { worker, queue, board, watches, onWithdrawn } = this.#parts
-    const { openUntilMs } = worker.breaker
+    const { openedMs } = worker.breaker
     const stalledAtMs = (fullSinceMs ?? Infinity) + stalledMs
-    const wakeTimes = [openUntilMs]
+    const wakeTimes = [openedMs + retryTrialMs, openedMs + offerTrialMs]
     if (board.isWritable) {
-      const isFailing = !board.isAlone && openUntilMs > nowMs
+      const isFailing = !board.isAlone && openedMs + offerTrialMs > nowMs
+      const isStalled = stalledAtMs <= nowMs
       const firstMs = queue.next(ownLanes, nowMs)?.startMs ?? Infinity
       const hasBacklog = !board.isAlone && fullSinceMs !== undefined && firstMs <= nowMs
-      const lanes = this.#offeredLanes(hasBacklog, stalledAtMs <= nowMs, isFailing)
+      const lanes = this.#offeredLanes(hasBacklog, isStalled, isFailing)
       const before = this.#offered
       this.#offered = new Map()
       for (const { path, dueMs } of queue.oldest(lanes, maxOfferCount, nowMs)) {
@@ -90,21 +105,28 @@ export class PlanSharing {
         else this.#offered.set(path, watches.watchRecord(path))
       }
       for (const path of before.keys()) if (!this.#offered.has(path)) onWithdrawn(path)
-      board.publish({ hasBacklog, isFailing, offers: [...this.#offered] })
-      wakeTimes.push(firstMs, hasBacklog ? stalledAtMs : Infinity)
+      const offers = [...this.#offered]
+      // Only a failing member reads `isStalled`, so long runs cause no writes otherwise.
+      board.publish({
+        hasBacklog,
+        isFailing,
+        isStalled: isStalled && board.hasFailingMember,
+        offers,
+      })
+      wakeTimes.push(firstMs, stalledAtMs)
     }
     return Math.min(...wakeTimes.filter((ms) => ms > nowMs))
   }
 
   /**
-   * Returns the lanes to offer. `yielded` is always offered. If there are takers, also:
+   * Returns the lanes to offer. The yielded ones are always offered. If there are takers, also:
    * - everything, if this member has a backlog, and either is stalled or sees a taker without a backlog;
    * - otherwise all retries, if this member is failing.
    */
   #offeredLanes(hasBacklog: boolean, isStalled: boolean, isFailing: boolean): readonly Lane[] {
     const { takers } = this.#parts.board
-    if (takers.length === 0) return ['yielded']
+    if (takers.length === 0) return yieldedLanes
     if (hasBacklog && (isStalled || takers.some((one) => !one.hasBacklog))) return ownLanes
-    return isFailing ? ['retry', 'yielded'] : ['yielded']
+    return isFailing ? ['retry', ...yieldedLanes] : yieldedLanes
   }
 }

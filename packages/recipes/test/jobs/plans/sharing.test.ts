@@ -97,6 +97,35 @@ describe('the retry of a stored schedule', () => {
     expect(healthy.runs).toHaveLength(20)
   })
 
+  test.each([
+    ['is stalled by a long run', 2, serve],
+    ['works off a backlog', 3, undefined],
+  ])('follows an outage within 2 s if the other process %s', async (_, attempts, stall) => {
+    await using group = await ensemble({ peers: 1 })
+    let isDown = true
+    const busy = stall ?? ((): Promise<void> => group.clock.sleep(1_500))
+    const [idle] = await workersOf(group, [() => isDown && fail(), busy], {
+      retry: { ...retry, attempts },
+      concurrency: 1,
+    })
+    await setDue(group, idle, 40)
+    await group.advance(3_000)
+    const failedCount = idle.runs.length
+    isDown = false
+    await group.advance(2_500)
+
+    expect(idle.runs.length - failedCount).toBeGreaterThan(25)
+  })
+
+  test('costs a broken process one last attempt in 2 s while the other is stalled', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [broken] = await workersOf(group, [fail, serve], { retry, concurrency: 1 })
+    await setDue(group, broken, 40)
+    await group.advance(9_500)
+
+    expect(broken.runs.filter(({ attempt }) => attempt === 2)).toHaveLength(4)
+  })
+
   test('is on time if everything fails in all processes', async () => {
     await using group = await ensemble({ peers: 1 })
     const [one, two] = await workersOf(group, [fail, fail], { retry })
