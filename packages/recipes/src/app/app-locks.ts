@@ -15,6 +15,7 @@ import {
 } from '../lock/contend.ts'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { publishTimedOut } from '../lock/lock-waits.ts'
+import { isHandle } from '../lock/layout.ts'
 import { lockRequest } from '../lock/lock.ts'
 import { ContenderQueue, type Contender, type QueueOptions } from '../lock/queue.ts'
 import { readRequest } from '../lock/read-write-lock.ts'
@@ -165,8 +166,16 @@ export class AppLocks {
   ): Promise<HeldLock | undefined> {
     const { what } = target
     const call = checkHoldCall(given)
+    const requestIn = (session: Session): LockRequest => ({
+      ...target.requestIn(session),
+      isHandle: true,
+    })
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
+      const held = await this.#take(
+        { ...target, requestIn },
+        this.#deadline(what, call, mode),
+        mode,
+      )
       if (held !== undefined)
         this.#reconnecting.keepOwning(what, this.#superviseHandle(what, held, call))
       return held
@@ -336,7 +345,8 @@ export class AppLocks {
     const names = await queue.holders(size ?? 1)
     const [first] = await queue.describe(names.slice(0, 1))
     // Use the newest holder as the key: a semaphore is stuck only if no permit changes hands.
-    return first && { key: names.at(-1)?.path ?? '', id: first.id }
+    const key = names.at(-1)?.path ?? ''
+    return first && { key, id: first.id, isHandle: names.every(({ path }) => isHandle(path)) }
   }
 
   /**

@@ -23,7 +23,7 @@ import { Supervisor } from '../support/ownership/supervisor.ts'
 import { silenceError } from '../support/calls/wait-timeout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
-import type { ContenderKind } from './layout.ts'
+import { handleId, type ContenderKind } from './layout.ts'
 import { LockNode, type Acquisition } from './lock-node.ts'
 import { publishAcquired, publishTimedOut } from './lock-waits.ts'
 import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
@@ -37,6 +37,8 @@ export interface LockRequest {
   readonly what: string
   /** The number of permits, if this is a semaphore. */
   readonly size?: number
+  /** True if the caller gets the lock itself, and so can forget to release it. */
+  readonly isHandle?: boolean
   /** Runs before the contender enters the queue. A rejection fails the acquisition. */
   readonly onEntering?: () => Promise<void>
   /**
@@ -99,7 +101,8 @@ export async function contend(
     for (;;) {
       signal.throwIfAborted()
       if (onEntering !== undefined) await orAborted(onEntering(), signal)
-      node = new LockNode(queue, kind)
+      const id = queue.entropy.id()
+      node = new LockNode(queue, kind, request.isHandle === true ? handleId(id) : id)
       const ownership = await node.own(acquisition, signal, onEntered)
       if (typeof ownership !== 'string') {
         // Keep elections out of the wait metrics: a standby can wait for days.
@@ -174,7 +177,8 @@ export class LockSide {
 
   /** Waits for the lock, as `Lock.acquire` does. */
   async acquire(call?: Call): Promise<HeldLock> {
-    const held = await acquire(this.#request, this.#deadline(checkCallOptions(call)))
+    const request = { ...this.#request, isHandle: true }
+    const held = await acquire(request, this.#deadline(checkCallOptions(call)))
     return held.endingWith(ownerSignalOf(call))
   }
 
@@ -182,7 +186,8 @@ export class LockSide {
   async tryAcquire(call?: Call): Promise<HeldLock | undefined> {
     const deadline = this.#deadline(checkCallOptions(call))
     const acquisition = { waits: false, timeoutMs: deadline.timeoutMs }
-    const held = await deadline.during((signal) => contend(this.#request, signal, acquisition))
+    const request = { ...this.#request, isHandle: true }
+    const held = await deadline.during((signal) => contend(request, signal, acquisition))
     return held?.endingWith(ownerSignalOf(call))
   }
 

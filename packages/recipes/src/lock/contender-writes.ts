@@ -31,8 +31,9 @@ export async function enter(
   queue: ContenderQueue,
   local: LocalQueue,
   kind: ContenderKind,
+  id: string,
 ): Promise<Entered> {
-  const prefix = childPath(queue.path, contenderName(queue.layout, kind, queue.entropy.id()))
+  const prefix = childPath(queue.path, contenderName(queue.layout, kind, id))
   for (;;) {
     // Wait while an earlier contender of this session is creating the queue's znode. If the queue exists, that
     // contender has to retry, and this one would overtake it.

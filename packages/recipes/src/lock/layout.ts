@@ -35,6 +35,22 @@ export function contenderName(layout: Layout, kind: ContenderKind, id: string): 
   }
 }
 
+/**
+ * Begins the id of a *handle*, a lock that its owner must release, as opposed to one that ends with a callback. The
+ * marker is part of the id, because older versions would not recognize a contender with another form of name.
+ */
+const handleMarker = 'ffffffff'
+
+/** Turns the random id of a contender into that of a handle. */
+export function handleId(id: string): string {
+  return handleMarker + id.slice(handleMarker.length)
+}
+
+/** Returns true if the contender at `path` is marked as a handle. Version 0.5.0 and older ones mark none. */
+export function isHandle(path: string): boolean {
+  return path.includes(`-${handleMarker}`, path.lastIndexOf('/'))
+}
+
 /** The parts of a contender's name. */
 export interface ParsedName {
   readonly kind: ContenderKind

@@ -70,12 +70,12 @@ export class LockNode {
   #hasWaited = false
 
   /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
-  constructor(queue: ContenderQueue, kind: ContenderKind) {
+  constructor(queue: ContenderQueue, kind: ContenderKind, id: string) {
     this.queue = queue
     this.#local = LocalQueue.of(queue)
     this.#local.hold()
     this.#certainSinceEntry = queue.session.certain()
-    this.#entered = enter(queue, this.#local, kind)
+    this.#entered = enter(queue, this.#local, kind, id)
   }
 
   /**

@@ -192,3 +192,18 @@ test('a handle that has refused tries for a minute shows in health(), until it i
   await group.advance(6_000)
   expect([app.health().works, errors]).toEqual([[], []])
 })
+
+test.each(['tryLock', 'tryAcquire'] as const)(
+  'a standby that calls %s is healthy while the callback of the holder runs',
+  async (method) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app, errors }, active] = [await memberOf(group), await memberOf(group)]
+    active.app.lock('poller', serve).catch(() => undefined)
+    for (let second = 0; second < 120; second += 10) {
+      await group.advance(10_000)
+      await (method === 'tryLock' ? app.tryLock('poller', serve) : app.tryAcquire('poller'))
+    }
+
+    expect([app.health().works, errors]).toEqual([[], []])
+  },
+)

@@ -23,6 +23,8 @@ export interface Holder {
   /** Changes with each new owner. */
   readonly key: string
   readonly id: string
+  /** True if it is known to be a lock from `acquire`, which its owner may have forgotten to release. */
+  readonly isHandle?: boolean
 }
 
 /**
@@ -81,8 +83,8 @@ export class LongWaits {
   }
 
   /**
-   * Records that a non-blocking call found the name taken. Such callers expect failure, so a stuck holder appears in
-   * `health()`, but not in `onError`.
+   * Records that a non-blocking call found the name taken. Such callers expect failure: a standby tries for as long as
+   * the holder's callback runs. So only a handle counts as stuck for them, and only in `health()`, not in `onError`.
    */
   onRefused(name: string, find: TrackedWait['find']): void {
     if (this.#waited.size < maxTriedNames || this.#waited.has(name))
@@ -124,11 +126,12 @@ export class LongWaits {
     const lastWantedMs = Math.max(lastWaitedMs, waited.refusedMs)
     if (this.#clock.now() - lastWantedMs > stuckMs) return void this.#waited.delete(name)
     const holder = await waited.find()
+    const lastBlockedMs = holder?.isHandle === true ? lastWantedMs : lastWaitedMs
     if (holder === undefined || holder.key !== waited.seen?.key) {
       waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
       waited.problem = undefined
       if (holder === undefined) waited.refusedMs = 0
-    } else if (waited.seen.isReported !== true && lastWantedMs - waited.seen.sinceMs >= stuckMs) {
+    } else if (waited.seen.isReported !== true && lastBlockedMs - waited.seen.sinceMs >= stuckMs) {
       const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
       if (lastWaitedMs - waited.seen.sinceMs < stuckMs) return
