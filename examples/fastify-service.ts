@@ -13,9 +13,10 @@ import { fastify } from 'fastify'
 const { DIR = '.conclave', ENSEMBLE = 'standalone', SECRET, COOKIE_SECRET = '' } = process.env
 const { HOST = '127.0.0.1', PORT = '3000', PROBE_PORT = '8080' } = process.env
 
-const server = fastify()
+const server = fastify({ return503OnClosing: false })
 const source = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-await server.register(conclave, { path: '/shop', source })
+const join = { closeOnSignals: { drain: () => server.close() } }
+await server.register(conclave, { path: '/shop', source, join })
 const app = server.conclave
 
 await server.register(rateLimit, {
@@ -55,4 +56,3 @@ const probes = createServer(httpHandler(app.peer as SharedPeer, { routes })).lis
 server.addHook('onClose', () => void probes.close())
 
 await server.listen({ port: Number(PORT), host: HOST })
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => void server.close())

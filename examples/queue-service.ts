@@ -22,9 +22,10 @@ const { DIR = '.conclave', ENSEMBLE = 'standalone', SECRET, COOKIE_SECRET = '' }
 const { HOST = '127.0.0.1', PORT = '3000', DATABASE_URL: connection = '' } = process.env
 const followUpMs = Number(process.env['FOLLOW_UP_MS'] ?? 7 * 86_400_000)
 
-const server = fastify()
+const server = fastify({ return503OnClosing: false })
 const source = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-await server.register(conclave, { path: '/shop', source, close: { graceMs: 10_000 } })
+const join = { closeOnSignals: { drain: stop, drainMs: 20_000, graceMs: 20_000 } }
+await server.register(conclave, { path: '/shop', source, join })
 const app = server.conclave
 
 await server.register(rateLimit, {
@@ -129,4 +130,3 @@ async function stop(): Promise<void> {
   await server.close()
   await mails.close()
 }
-for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => void stop())

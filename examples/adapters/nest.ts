@@ -12,8 +12,10 @@ class Reports {
   }
 }
 
+const join = { closeOnSignals: { drain: 'listener' } } as const
+
 @Module({
-  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', source })],
+  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', source, join })],
   providers: [Reports],
 })
 class Billing {}

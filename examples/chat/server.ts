@@ -21,7 +21,9 @@ const {
   PORT = '3000',
 } = process.env
 const options = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-const app = await join(options, '/chat', { closeOnSignals: true })
+const app = await join(options, '/chat', {
+  closeOnSignals: { drain: () => io.close(), drainMs: 5_000 },
+})
 const limiter = app.limiter('messages', { limit: 5, perMs: 10_000 })
 
 const page = await readFile(new URL('index.html', import.meta.url))

@@ -4,7 +4,8 @@ import { join } from 'conclave/recipes'
 async function start() {
   const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET } = process.env
   const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET }
-  const app = await join(options, '/shop', { closeOnSignals: true })
+  // On a signal, Next.js finishes its requests and exits. The app closes in between.
+  const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
   return { app, pages: dashboard(app.peer) }
 }
 

@@ -58,6 +58,7 @@ const chapters: Record<string, Record<string, string>> = {
   },
   Recipes: {
     JoinOptions: 'For `join()` of `conclave/recipes`.',
+    CloseOnSignalsOptions: 'The option `closeOnSignals`.',
     AppOptions: 'The other options of `join()`.',
     JobOptions: 'For `app.schedule()`.',
     RunOptions: 'The runs of a job, and of stored schedules.',

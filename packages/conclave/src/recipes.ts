@@ -3,6 +3,7 @@
  *
  * @module conclave/recipes
  */
+export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'
 export {
   App,

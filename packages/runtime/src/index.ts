@@ -34,6 +34,7 @@ export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { shortAscii } from './short-ascii.ts'
 export {
   briefStepMs,
+  defaultDrainMs,
   defaultWorkMs,
   planPeerClose,
   planPeerStep,

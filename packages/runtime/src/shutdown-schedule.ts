@@ -4,6 +4,8 @@
  */
 import { defaultCloseMs } from '@conclave/core/internal'
 
+/** How long the application gets by default to drain its requests. */
+export const defaultDrainMs = 10_000
 /** How long callbacks and handles get by default to finish after their signals abort. */
 export const defaultWorkMs = 10_000
 /**
@@ -24,6 +26,8 @@ export const briefStepMs = 1_000
 /** The progress of the shutdown so far. A step that ends early moves later ones forward, so plan again after each. */
 export interface ShutdownFacts {
   readonly startMs: number
+  /** The time limit of the drain, if there is one. */
+  readonly drainMs?: number | undefined
   /** When the signals have aborted, and when the peer has begun to close. Default: as late as possible. */
   readonly abortMs?: number
   readonly leaveMs?: number
@@ -37,6 +41,7 @@ export interface ShutdownFacts {
 
 /**
  * When each step ends at the latest:
+ * - `drain`: the application finishes its requests. The grace period runs meanwhile.
  * - `grace`: running work may finish undisturbed. Then all signals abort.
  * - `flush`: writes that were already accepted complete.
  * - `handles`: the application releases the locks that it got from `acquire`.
@@ -45,7 +50,7 @@ export interface ShutdownFacts {
  * - `lease`: until then, no other process can get a lock that a callback still holds.
  */
 export type Schedule = Record<
-  'grace' | 'flush' | 'handles' | 'callbacks' | 'peer' | 'lease',
+  'drain' | 'grace' | 'flush' | 'handles' | 'callbacks' | 'peer' | 'lease',
   number
 >
 
@@ -55,16 +60,17 @@ export type Schedule = Record<
  */
 export function planShutdown(
   { graceMs = 0, timeoutMs }: Partial<Record<'graceMs' | 'timeoutMs', number | undefined>>,
-  { startMs, abortMs, leaveMs, sessionTimeoutMs = 0, peer }: ShutdownFacts,
+  { startMs, drainMs = 0, abortMs, leaveMs, sessionTimeoutMs = 0, peer }: ShutdownFacts,
 ): Schedule {
+  const undisturbedMs = Math.max(drainMs, graceMs)
   let [workMs, totalMs, maxPeerMs] = [timeoutMs, Infinity, Infinity]
   if (peer?.workMs === 'timeoutMs') {
     workMs ??= defaultWorkMs
-    totalMs = Math.max(defaultTotalMs, graceMs + workMs + defaultCloseMs)
+    totalMs = Math.max(defaultTotalMs, undisturbedMs + workMs + defaultCloseMs)
     maxPeerMs = defaultTotalMs
   } else if (peer !== undefined) {
     workMs = peer.workMs
-    totalMs = timeoutMs ?? Math.max(defaultTotalMs, graceMs + 2 * peerMs)
+    totalMs = timeoutMs ?? Math.max(defaultTotalMs, undisturbedMs + 2 * peerMs)
   }
   const endMs = startMs + totalMs
   // Caps a deadline, so that `peerMs` (at most half of the total) is left for closing the peer.
@@ -73,6 +79,8 @@ export function planShutdown(
   workMs ??= Infinity
   const callbacks = leaveMs ?? beforePeer(grace + workMs)
   return {
+    // Leave time for closing the session.
+    drain: Math.min(startMs + drainMs, beforePeer(Infinity) - Math.min(briefStepMs, totalMs / 4)),
     grace,
     flush: grace + flushMs,
     handles: beforePeer(grace + (workMs === Infinity ? defaultWorkMs : workMs)),

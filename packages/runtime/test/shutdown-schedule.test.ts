@@ -28,3 +28,14 @@ test.each([
     ])
   },
 )
+
+test.each([
+  [{}, 10_000, { drain: 10_000, peer: 28_000 }],
+  [{ graceMs: 20_000 }, 10_000, { drain: 10_000, grace: 20_000, peer: 28_000 }],
+  [{ graceMs: 1_000 }, 60_000, { drain: 60_000, grace: 1_000, peer: 68_000 }],
+  [{ timeoutMs: 10_000 }, 10_000, { drain: 5_000, peer: 10_000 }],
+])('a shutdown with %o and a drain of %d ms gets %o', (options, drainMs, expected) => {
+  const facts = { startMs: 0, drainMs, peer: { workMs: undefined } }
+
+  expect(planShutdown(options, facts)).toMatchObject(expected)
+})

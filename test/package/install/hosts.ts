@@ -122,7 +122,11 @@ async function writeExample(project: Project, name: string, text: string): Promi
       '(cron.shutdown?.(5_000) ?? cron.getTasks().forEach((task) => task.stop()))',
     )
     // The first fires could come before the peers have found each other.
-    .replace(/, (peer|source) }\)]/, ', $1, join: { waitForSession: true } })]')
+    .replace(
+      /, (peer|source)(, join)? }\)]/,
+      (_, key: string, join?: string) =>
+        `, ${key}, join: { ${join === undefined ? '' : '...join, '}waitForSession: true } })]`,
+    )
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
   const { code } = await transform(source, { loader: 'ts', target: 'node20.19', tsconfigRaw })
   project.write(`${name}.mjs`, code)

@@ -1,11 +1,12 @@
 /** Ties an `App` and its peer to the lifecycle of a web framework. The Fastify plugin and the NestJS module use it. */
 import { CoordinationError } from '@conclave/core'
 import type { App, CloseOptions } from '@conclave/recipes'
-import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { checkCall, isRecord, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
-import { closeLimitsOf, join, type JoinOptions, type JoinSource } from '../join/join.ts'
+import { closeLimitsOf } from '../join/close-on-signals.ts'
+import { join, type JoinOptions, type JoinSource } from '../join/join.ts'
 import { ownedPeer } from '../join/owned-peer.ts'
 import { open } from '../open.ts'
 
@@ -61,6 +62,8 @@ export class HostedApp {
 
   /** Stops the app's tasks, then closes its peer. The peer closes even if a callback does not finish in time. */
   close(): Promise<void> {
+    // The framework has finished its requests, and a `drain` that closes the framework is waiting for this call.
+    this.app.closer().endDrain()
     if (this.#peer === undefined) return this.app.close(this.#closing)
     return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), this.#closing)
   }
@@ -90,6 +93,7 @@ export async function startApp(options: AdapterOptions, closing?: AbortSignal): 
     const app = await join(peer ?? (source as JoinSource), path, {
       waitForSession: false,
       ...joining,
+      closeOnSignals: withLimits(joining?.closeOnSignals, limits),
       signal,
     })
     return new HostedApp(app, peer, limits)
@@ -97,4 +101,12 @@ export async function startApp(options: AdapterOptions, closing?: AbortSignal): 
     await peer?.close()
     throw error
   }
+}
+
+/** Lets the limits of the option `close` also hold if a drain runs out of time, and so begins the close itself. */
+function withLimits(
+  given: JoinOptions['closeOnSignals'],
+  limits: CloseOptions,
+): JoinOptions['closeOnSignals'] {
+  return isRecord(given) && given['drain'] !== undefined ? { ...limits, ...given } : given
 }

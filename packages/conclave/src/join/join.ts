@@ -11,7 +11,6 @@ import {
   openerOf,
   type App,
   type AppOptions,
-  type CloseOptions,
   type OpeningOptions,
   type OwnedPeer,
   type SessionSource,
@@ -21,12 +20,7 @@ import {
   badSecretOption,
   checkCall,
   checkOptions,
-  durationOption,
-  flagOption,
-  isRecord,
   onAbort,
-  refuseUnknownKeys,
-  requireBag,
   systemClock,
 } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
@@ -39,8 +33,12 @@ import {
   resolveConnect,
   type ConnectOptions,
 } from '../session/remote/connect-options.ts'
+import {
+  closeOnSignalsOption,
+  closingOnSignals,
+  type CloseOnSignalsOptions,
+} from './close-on-signals.ts'
 import { isPeerOptions, sharePeer } from './owned-peer.ts'
-import { onStopSignal } from './stop-signals.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
 export interface JoinOptions extends AppOptions {
@@ -57,10 +55,10 @@ export interface JoinOptions extends AppOptions {
   readonly tls?: ConnectOptions['tls']
   /**
    * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application
-   * listens for that signal too. A second signal ends the process at once. Pass an object to set the options of
-   * `close()`. Default: false.
+   * listens for that signal too. A second signal ends the process at once. Pass an object to drain requests
+   * first, or to set the limits of `close()`. Default: false.
    */
-  readonly closeOnSignals?: boolean | Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
+  readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }
 
 /** The options of `share()`, a peer, the address of servers, or a function that opens a session. */
@@ -102,41 +100,17 @@ export async function join(
   options: JoinOptions = {},
 ): Promise<App> {
   checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals'], 'join()')
-  const limits = signalLimitsOf(options.closeOnSignals, source)
-  if (limits === undefined) return start(source, path, options)
-  const stopping = new AbortController()
-  let joined: App | undefined
-  const forget = onStopSignal(async () => {
-    stopping.abort()
-    // Close synchronously if possible, before the application's own listener can call `close()` without these limits.
-    await (joined ?? (await starting.catch(() => undefined)))?.closeOnSignal(limits)
-  })
-  const starting = start(source, path, options, stopping.signal)
-  starting.then((app) => {
-    joined = app
-    app.whenClosed(forget)
-  }, forget)
-  return starting
-}
-
-/** Returns the `close()` options for `closeOnSignals`, or `undefined` if that is off. Throws `BAD_OPTION`. */
-function signalLimitsOf(given: unknown, source: JoinSource): CloseOptions | undefined {
-  if (!isRecord(given) && !flagOption(given, 'closeOnSignals')) return undefined
-  if (typeof source === 'object' && !isPeerOptions(source)) {
+  const { closeOnSignals, clock } = options
+  const onSignals = closeOnSignalsOption(closeOnSignals)
+  if (onSignals === undefined) return start(source, path, options)
+  const ownsPeer = isPeerOptions(source)
+  if (typeof source === 'object' && !ownsPeer) {
     const advice =
       'the process would end with this peer still open; pass join() the options of share() in place of the peer'
-    throw badOption('closeOnSignals', given, advice)
+    throw badOption('closeOnSignals', closeOnSignals, advice)
   }
-  return isRecord(given) ? closeLimitsOf(given, 'closeOnSignals') : {}
-}
-
-/** Checks the options for a later `close()`: at the shutdown it is too late to correct them. Throws `BAD_OPTION`. */
-export function closeLimitsOf(given: unknown, key: string): CloseOptions {
-  const bag = requireBag(given, `the option ${key}`)
-  refuseUnknownKeys(bag, ['graceMs', 'timeoutMs'])
-  durationOption(bag['graceMs'] ?? 0, `${key}.graceMs`)
-  checkCall(bag)
-  return bag
+  const startUntil = (stopping: AbortSignal): Promise<App> => start(source, path, options, stopping)
+  return closingOnSignals(startUntil, onSignals, { clock, ownsPeer })
 }
 
 /** Opens a peer if `source` is peer options, and joins. Aborting `stopping` cancels the start cleanly. */

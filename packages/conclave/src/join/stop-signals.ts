@@ -1,5 +1,5 @@
 /**
- * The option `closeOnSignals`: closes apps on SIGTERM and SIGINT, and then ends the process. One pair of listeners
+ * Closes the apps that have `closeOnSignals` on SIGTERM and SIGINT, and then ends the process. One pair of listeners
  * serves all apps of the process, and exists only while one of them is open.
  */
 import { constants } from 'node:os'
@@ -19,39 +19,70 @@ const duplicateSignalMs = 100
 /** The error codes with which a shutdown rejects pending calls. */
 const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
-const closers = new Set<() => Promise<void>>()
+/** Closes one app. `hasListener` is true if the application listens for the signal too. */
+type Close = (hasListener: boolean) => Promise<void>
+
+const closers = new Set<Close>()
 let signalledMs: number | undefined
 let hasFailed = false
+/** Set once `process.exit` has been replaced. `request` has the argument of its first call. */
+let heldExit:
+  | {
+      readonly original: typeof process.exit
+      readonly callbacks: (() => void)[]
+      request?: [code: typeof process.exitCode]
+    }
+  | undefined
 
 /** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
-export function onStopSignal(close: () => Promise<void>): () => void {
+export function onStopSignal(close: Close): () => void {
   // Run first: the application's `once` listeners would otherwise be removed before `hasOwnListener` counts them.
   if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
   closers.add(close)
   return () => {
-    if (!closers.delete(close) || closers.size > 0 || signalledMs !== undefined) return
+    if (!closers.delete(close) || closers.size > 0) return
+    // After a signal, stay for a second one. But a listener that drains may end the process by raising the signal
+    // again, as NestJS does, and that must not pass for a duplicate.
+    if (signalledMs !== undefined && heldExit === undefined) return
     for (const signal of signals) process.off(signal, onSignal)
   }
+}
+
+/** Postpones a `process.exit()` until all apps have closed, and calls `onExit` instead. Only for use after a signal. */
+export function holdExit(onExit: () => void): void {
+  // oxlint-disable-next-line no-restricted-properties, typescript/unbound-method
+  const held = (heldExit ??= { original: process.exit, callbacks: [] })
+  held.callbacks.push(onExit)
+  Reflect.set(process, 'exit', (code: typeof process.exitCode) => {
+    held.request ??= [code]
+    for (const callback of held.callbacks) callback()
+  })
+}
+
+function releaseExit(): void {
+  if (heldExit !== undefined) Reflect.set(process, 'exit', heldExit.original)
 }
 
 /** Closes all apps at the first signal, and exits at once at a second one. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
-    void closeAll(!hasOwnListener(signal))
+    void closeAll(hasOwnListener(signal))
   } else if (systemClock.nowMs() - signalledMs > duplicateSignalMs) {
     process.off('exit', onEarlyExit)
     exit(128 + constants.signals[signal])
   }
 }
 
-async function closeAll(endsProcess: boolean): Promise<void> {
+async function closeAll(hasListener: boolean): Promise<void> {
   // Shutdown rejects pending calls. An unhandled rejection must not end the process before its peer has left the
   // ensemble cleanly.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
   if (holdsErrors) process.on('uncaughtException', onUncaught)
-  if (!endsProcess) process.once('exit', onEarlyExit)
-  for (const result of await Promise.allSettled(Array.from(closers, (close) => close()))) {
+  if (hasListener) process.once('exit', onEarlyExit)
+  for (const result of await Promise.allSettled(
+    Array.from(closers, (close) => close(hasListener)),
+  )) {
     if (result.status === 'fulfilled') continue
     warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))
     process.exitCode ??= 1
@@ -60,10 +91,13 @@ async function closeAll(endsProcess: boolean): Promise<void> {
   await nextTurn()
   process.off('uncaughtException', onUncaught)
   if (hasFailed) exit(1)
-  if (endsProcess) exit(process.exitCode)
+  if (!hasListener || heldExit?.request !== undefined)
+    exit(heldExit?.request?.[0] ?? process.exitCode)
+  releaseExit()
 }
 
 function exit(code: typeof process.exitCode): never {
+  releaseExit()
   // The application has asked for this with `closeOnSignals`.
   // oxlint-disable-next-line no-restricted-properties
   process.exit(code)

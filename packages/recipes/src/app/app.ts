@@ -4,14 +4,7 @@
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
-import {
-  callKeys,
-  checkCallOptions,
-  checkOptions,
-  defaultWorkMs,
-  durationOption,
-  isRecord,
-} from '@conclave/runtime'
+import { checkOptions } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Election } from '../election/election.ts'
@@ -60,8 +53,9 @@ import {
   type Schedules,
   type SchedulesOptions,
 } from './schedules.ts'
+import { Closer } from './closer.ts'
 import type { HeldLocks } from './several-locks.ts'
-import { shutDown, type CloseOptions, type OwnedPeer } from './shutdown.ts'
+import type { CloseOptions, OwnedPeer } from './shutdown.ts'
 import type {
   JobStats,
   RepeatedWork,
@@ -113,14 +107,12 @@ export class App<Peer = any> implements AsyncDisposable {
   /** The name of this process. */
   readonly id: string
   readonly #host: AppPeer<Peer>
+  readonly #closer: Closer
   readonly #reconnecting: ReconnectingSession
   readonly #locks: AppLocks
   readonly #tables: Tables
   readonly #localLimiters: LocalLimiters
   #topics: Topics | undefined
-  #closedOnSignal: Promise<void> | undefined
-  #closedWithPeer: Promise<void> | undefined
-  #onClosed: (() => void) | undefined
 
   /** @internal Call `join`. */
   constructor(
@@ -134,6 +126,7 @@ export class App<Peer = any> implements AsyncDisposable {
     this.path = path
     this.id = id
     this.#reconnecting = reconnecting
+    this.#closer = new Closer(reconnecting, host.owned)
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     this.#tables = new Tables(reconnecting)
     this.#localLimiters = new LocalLimiters(reconnecting, (name, options) =>
@@ -607,36 +600,17 @@ export class App<Peer = any> implements AsyncDisposable {
    * If `join` has opened the peer, this closes it too, and `timeoutMs` limits all of it. Default: 28,000.
    */
   async close(call: CloseOptions = {}): Promise<void> {
-    // Ignore the argument that `close` receives when it is used as a signal or event listener.
-    const given = isRecord(call) ? call : {}
-    const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
-    const { signal, graceMs = 0, timeoutMs } = checked
-    durationOption(graceMs, 'graceMs')
-    if (this.#closedOnSignal !== undefined && Object.keys(given).length === 0)
-      return this.#closedOnSignal
-    const { owned } = this.#host
-    if (owned !== undefined) return this.closeWith(owned, { signal, graceMs, timeoutMs })
-    const workMs = timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)
-    return shutDown(this.#reconnecting, { signal, graceMs, timeoutMs: workMs }).finally(
-      this.#onClosed,
-    )
+    return this.#closer.close(call)
   }
 
-  /** @internal Closes the app and this peer under one deadline. Only the options of the first call count. */
+  /** @internal Closes the app and this peer under one deadline. */
   closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
-    return (this.#closedWithPeer ??= shutDown(this.#reconnecting, options, peer).finally(
-      this.#onClosed,
-    ))
+    return this.#closer.closeWith(peer, options)
   }
 
-  /** @internal Closes for `closeOnSignals`. A later `close()` without options waits for this shutdown. */
-  closeOnSignal(limits: CloseOptions): Promise<void> {
-    return (this.#closedOnSignal = this.close(limits))
-  }
-
-  /** @internal Calls back when a `close()` has ended. */
-  whenClosed(callback: () => void): void {
-    this.#onClosed = callback
+  /** @internal For `closeOnSignals`. */
+  closer(): Closer {
+    return this.#closer
   }
 
   /** The same as `close()`. */

@@ -24,6 +24,18 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
   close(call: Call & { readonly timeoutMs: number }): Promise<void>
 }
 
+/** The first step of a shutdown on a signal, in which the application finishes its requests. */
+export interface DrainStep {
+  /** When the signal came. All deadlines count from then. */
+  readonly startMs: number
+  readonly drainMs: number
+  /** Resolves when the step has ended, for whatever reason. */
+  readonly over: Promise<void>
+  /** True if a call of `close()` means that the application has drained. Otherwise that call waits for the step. */
+  readonly endsAtClose: boolean
+  end(): void
+}
+
 /**
  * Shuts down the app, then the peer. Rejects with `TIMEOUT` if a callback is still running at the deadline. That
  * callback keeps its locks until it ends, or its session expires.
@@ -31,13 +43,22 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
 export async function shutDown(
   app: ReconnectingSession,
   options: CloseOptions,
-  peer?: OwnedPeer,
+  peer: OwnedPeer | undefined,
+  drain: DrainStep | undefined,
 ): Promise<void> {
   const [{ clock }, { signal, graceMs = 0 }] = [app, options]
   const until = (ms: number) => ({ signal, timeoutMs: Math.max(1, Math.round(ms - clock.now())) })
-  let facts: ShutdownFacts = { startMs: clock.now(), peer }
+  let facts: ShutdownFacts = {
+    startMs: drain?.startMs ?? clock.now(),
+    drainMs: drain?.drainMs,
+    peer,
+  }
 
-  // 1. Grace period: calls and runs may finish. Skip it if there is no quorum and only `lasting` callbacks are running,
+  // 1. The application drains its requests. Everything works, except that no job run starts.
+  if (drain !== undefined)
+    await resolves(app, drain.over, until(planShutdown(options, facts).drain))
+
+  // 2. Grace period: calls and runs may finish. Skip it if there is no quorum and only `lasting` callbacks are running,
   // such as a leader's, which never finish by themselves.
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
@@ -47,7 +68,7 @@ export async function shutDown(
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
 
-  // 2. All signals abort. Callbacks end and release what they own, accepted writes are flushed, and the session closes.
+  // 3. All signals abort. Callbacks end and release what they own, accepted writes are flushed, and the session closes.
   facts = { ...facts, abortMs: clock.now() }
   const { grace, flush, handles, callbacks } = planShutdown(options, facts)
   const closed = app.abort(flush - grace, Math.max(1, handles - grace))
@@ -56,13 +77,13 @@ export async function shutDown(
   await ended.catch(() => undefined)
   const hasRunningCallbacks = app.callbacks.length > 0
 
-  // 3. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
+  // 4. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
   // is killed while it is a voter can cost the quorum.
   facts = { ...facts, leaveMs: clock.now(), sessionTimeoutMs: app.currentSession?.timeoutMs }
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
 
-  // 4. Let a running callback finish while the session's lease still protects its locks.
+  // 5. Let a running callback finish while the session's lease still protects its locks.
   if (!hasRunningCallbacks || !(await resolves(app, app.callbacksEnded(), until(last.lease))))
     return ended
   if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return

@@ -16,6 +16,7 @@ export class Grace {
   /** The number of times that a call or a run has ended, or has begun to wait. */
   #changeCount = 0
   #over: Promise<void> | undefined
+  #hasBegun = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -24,7 +25,12 @@ export class Grace {
 
   /** True once the grace period has started. No job run may start after that. */
   get hasBegun(): boolean {
-    return this.#over !== undefined
+    return this.#hasBegun
+  }
+
+  /** Stops new job runs already, before `give` waits for the running ones. */
+  begin(): void {
+    this.#hasBegun = true
   }
 
   /** Runs a call or a job run, and counts it as in progress. `run` must span its first write to its last. */
@@ -55,6 +61,7 @@ export class Grace {
    * `cannotFinish` returns true, or at `untilMs`.
    */
   give(untilMs: number, cannotFinish: () => boolean): Promise<void> {
+    this.begin()
     this.#over ??= this.#wait(untilMs, cannotFinish)
     return this.#over
   }

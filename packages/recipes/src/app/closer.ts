@@ -1,0 +1,89 @@
+/**
+ * Decides which options a shutdown gets when `close()` is called several times, or after a stop signal. shutdown.ts has
+ * the steps.
+ */
+import {
+  callKeys,
+  checkCallOptions,
+  defaultWorkMs,
+  durationOption,
+  isRecord,
+} from '@conclave/runtime'
+import type { ReconnectingSession } from './reconnecting-session.ts'
+import { shutDown, type CloseOptions, type DrainStep, type OwnedPeer } from './shutdown.ts'
+
+export class Closer {
+  /** Called whenever a shutdown has ended. */
+  onClosed: (() => void) | undefined
+  readonly #app: ReconnectingSession
+  readonly #owned: OwnedPeer | undefined
+  /** The limits of `closeOnSignals`, from the stop signal on. */
+  #defaults: CloseOptions | undefined
+  #drain: DrainStep | undefined
+  /** Without a peer, each call has its own shutdown. The first one since the signal, and the one with the defaults. */
+  #firstSinceSignal: Promise<void> | undefined
+  #withDefaults: Promise<void> | undefined
+  #withPeer: Promise<void> | undefined
+
+  constructor(app: ReconnectingSession, owned: OwnedPeer | undefined) {
+    this.#app = app
+    this.#owned = owned
+  }
+
+  /** Notes a stop signal. It closes nothing yet, so that the application's own listeners can still use the app. */
+  onStopSignal(defaults: CloseOptions, drain: DrainStep | undefined): void {
+    this.#defaults = defaults
+    this.#drain = drain
+    if (drain !== undefined) this.#app.grace.begin()
+  }
+
+  /** Ends the drain step, if there is one. */
+  endDrain(): void {
+    this.#drain?.end()
+  }
+
+  /** Implements `App.close`. */
+  close(call: CloseOptions): Promise<void> {
+    // Ignore the argument that `close` receives when it is used as a signal or event listener.
+    const given = isRecord(call) ? call : {}
+    const { signal, graceMs, timeoutMs }: CloseOptions = checkCallOptions(given, [
+      ...callKeys,
+      'graceMs',
+    ])
+    if (graceMs !== undefined) durationOption(graceMs, 'graceMs')
+    if (this.#drain?.endsAtClose === true) this.#drain.end()
+    const defaults = this.#defaults
+    if (this.#owned !== undefined) {
+      return this.closeWith(this.#owned, {
+        signal,
+        graceMs: graceMs ?? defaults?.graceMs,
+        timeoutMs: timeoutMs ?? defaults?.timeoutMs,
+      })
+    }
+    if (defaults === undefined) return this.#closeAlone(given)
+    if (Object.keys(given).length > 0) {
+      const closed = this.#closeAlone(given)
+      this.#firstSinceSignal ??= closed
+      return closed
+    }
+    // A shutdown without `graceMs` would end the grace period that a listener has asked for, so wait for that one.
+    const close = (): Promise<void> => this.#closeAlone(defaults)
+    return (this.#withDefaults ??= this.#firstSinceSignal?.then(close, close) ?? close())
+  }
+
+  /** Closes the app and this peer under one deadline. Only the options of the first call count. */
+  closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
+    return (this.#withPeer ??= this.#shutDown(options, peer))
+  }
+
+  #closeAlone(given: CloseOptions): Promise<void> {
+    const { signal, graceMs } = given
+    // An explicit `undefined` means no limit.
+    const timeoutMs = given.timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)
+    return this.#shutDown({ signal, graceMs, timeoutMs })
+  }
+
+  #shutDown(options: CloseOptions, peer?: OwnedPeer): Promise<void> {
+    return shutDown(this.#app, options, peer, this.#drain).finally(this.onClosed)
+  }
+}
