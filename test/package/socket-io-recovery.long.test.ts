@@ -249,3 +249,21 @@ test.each(['has closed', 'still runs'])(
     expect([again.id, second!.io.sockets.sockets.size]).toEqual([socket.id, 0])
   },
 )
+
+test('copies of socket.emit that exceed their backlog cost no broadcast, and no client that has got them its recovery', async () => {
+  const { start, errors } = await socketIoReplicas()
+  const [busy, other] = [await start(recovering), await start(recovering)]
+  await untilMet(busy, other)
+  const [near, far] = [await member(busy), await member(other)]
+  const text = 'x'.repeat(400 * 1024)
+  for (let count = 0; count < 90; count += 1) near.socket.emit('dashboard', text)
+  busy.io.emit('n', text)
+  await nextEvent(near.client, 'n')
+  await busy.io.fetchSockets()
+  await Promise.all([nextEvent(far.client, 'flush'), flush(busy, near.client)])
+  await near.drop()
+  await moveTo(other, near.client)
+
+  expect([far.got.length, near.client.recovered]).toEqual([1, true])
+  expect(errors).toMatchObject([{ code: 'BUSY' }])
+})

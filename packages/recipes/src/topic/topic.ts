@@ -83,6 +83,15 @@ export class Topic<T = unknown> {
   }
 
   /**
+   * @internal Like `publish`, and in one order with it, but takes no room in the app's backlog. The caller must bound
+   * its own.
+   */
+  async publishUnmetered(message: T): Promise<string> {
+    const bytes = encodeMessage(message, this.path)
+    return this.#topics.publish(this.path, this.#retention, bytes, undefined, 0)
+  }
+
+  /**
    * Subscribes: `for await (const event of await topic.subscribe())`. Each message published after the promise resolves
    * is delivered once; a `gap` event reports any that were missed. The subscription continues across sessions, until
    * the loop is left or the app closes.

@@ -69,10 +69,11 @@ export class Topics {
     retention: Partial<Retention> | undefined,
     bytes: Uint8Array,
     call: Call | undefined,
+    backlogBytes = bytes.length + callBytes,
   ): Promise<string> {
     if (!this.#hasBegun) this.#begin()
     if (retention !== undefined) this.#queue.lane(path).writer.retain(retention)
-    return this.#queue.submit(path, `publish to ${path}`, bytes, bytes.length + callBytes, call)
+    return this.#queue.submit(path, `publish to ${path}`, bytes, backlogBytes, call)
   }
 
   async subscribe<T>(

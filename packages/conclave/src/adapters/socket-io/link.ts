@@ -34,6 +34,9 @@ export type Part = readonly [
 
 /** Messages are split into parts of this size, to stay below the topic's size limit. */
 const partBytes = 512 * 1024
+/** The most bytes for `recoveryAddress` that may be uncommitted, and what each part costs besides its bytes. */
+const maxRecoveryBytes = 32 * 1024 * 1024
+const pendingPartBytes = 256
 /** The longest wait for the ensemble when a server starts or closes. */
 export const maxWaitMs = 3_000
 
@@ -113,6 +116,7 @@ export class Link {
   #lastSent: Promise<unknown> = Promise.resolve()
   #leaving: Promise<void> | undefined
   #lastFailure: string | undefined
+  #recoveryBytes = 0
 
   constructor(
     app: App,
@@ -195,11 +199,27 @@ export class Link {
     const sent: Promise<boolean>[] = []
     for (let index = 0; index < count; index += 1) {
       const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
-      sent[index] = this.#topic
-        .publish([this.id, to, index, count, part])
-        .then(this.#onSent, this.#onFailed)
+      const message: Part = [this.id, to, index, count, part]
+      const publishing =
+        to === recoveryAddress ? this.#publishForRecovery(message) : this.#topic.publish(message)
+      sent[index] = publishing.then(this.#onSent, this.#onFailed)
     }
     return sent.reduce(async (earlier, last) => (await last) && earlier)
+  }
+
+  /** Publishes within a backlog of its own, so that recovery never takes the room of a broadcast. */
+  async #publishForRecovery(message: Part): Promise<string> {
+    const bytes = message[4].length + pendingPartBytes
+    if (this.#recoveryBytes + bytes > maxRecoveryBytes) {
+      const text = `${this.#recoveryBytes} bytes for Socket.IO's connection state recovery wait for the ensemble, and the limit is ${maxRecoveryBytes}: a client that loses its connection now may not recover; emit less to single sockets, or as volatile`
+      throw new CoordinationError('BUSY', text, { path: this.#topic.path })
+    }
+    this.#recoveryBytes += bytes
+    try {
+      return await this.#topic.publishUnmetered(message)
+    } finally {
+      this.#recoveryBytes -= bytes
+    }
   }
 
   /** Reads the topic and tracks the other servers for the duration of one session. Resumes at the last offset. */
