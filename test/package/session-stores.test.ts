@@ -118,3 +118,15 @@ test('with hashKeys, the id in the metadata of @fastify/session is not stored ei
   expect(await promisify(store.get.bind(store))('token-1')).toEqual(of('token-2'))
   expect(await storedText(app)).not.toContain('token-')
 })
+
+test('isSameSession finds a session among all, whether it is stored under its id or its digest', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await appOf(group)
+  const store = storeOf(app, { hashKeys: true })
+  await storeOf(app).set('old', { cookie: {}, user: 'old' })
+  for (const id of ['laptop', 'phone']) await store.set(id, { cookie: {}, user: id })
+  const all = await store.all()
+
+  for (const id of ['old', 'laptop', 'phone'])
+    expect(all.filter((one) => store.isSameSession(one.id, id))).toMatchObject([{ user: id }])
+})

@@ -5,7 +5,11 @@ import { promisify } from 'node:util'
 import fastifyCookie from '@fastify/cookie'
 import fastifySession from '@fastify/session'
 import { join, type App } from 'conclave/recipes'
-import { expressSessionStore, fastifySessionStore } from 'conclave/stores'
+import {
+  expressSessionStore,
+  fastifySessionStore,
+  type AwaitableSessionStore,
+} from 'conclave/stores'
 import { ensemble } from 'conclave/testing'
 import express from 'express'
 import session from 'express-session'
@@ -157,4 +161,25 @@ test('a replica that is cut off fails instead of trusting its copy', async () =>
   await expect(call('get', 'id')).rejects.toThrow('within 500 ms')
   expect(() => fastifySessionStore(app, 'sessions', { ttl: 1 } as never)).toThrow('ttlMs')
   expect(() => expressSessionStore(app as never, app, 'a')).toThrow('the module express-session')
+})
+
+test('a user ends their other sessions, and keeps the current one', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const store = expressSessionStore(session, app, 'sessions', {
+    hashKeys: true,
+  }) as AwaitableSessionStore<{ user: string }> & session.Store
+  const users = { laptop: 'ada', phone: 'ada', other: 'bob' }
+  for (const [id, user] of Object.entries(users)) await store.set(id, { user })
+  const request = { sessionID: 'laptop', session: { user: 'ada' } }
+  for (const { id, user } of await store.all()) {
+    const isCurrent = store.isSameSession(id, request.sessionID)
+    if (user === request.session.user && !isCurrent) await store.destroy(id)
+  }
+
+  expect(await Promise.all(Object.keys(users).map((id) => store.get(id)))).toEqual([
+    { user: 'ada' },
+    null,
+    { user: 'bob' },
+  ])
 })

@@ -2,11 +2,11 @@
  * A store for express-session, which is not imported. The store remembers each session as its request loaded it, so
  * that a late save cannot undo a logout.
  */
-import type { ServerResponse } from 'node:http'
 import { CoordinationError, showType } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../host-versions.ts'
-import { copyOfCookie, type Cookie, type Session } from './session-format.ts'
+import { HeldResponses } from './held-responses.ts'
+import { copyOfCookie, isSameSession, type Cookie, type Session } from './session-format.ts'
 import { Sessions, type Callback, type SessionStoreOptions } from './sessions.ts'
 
 /**
@@ -22,7 +22,7 @@ export interface AwaitableSessionStore<Data> {
   touch(id: string, session: Data): Promise<void>
   /** Removes a session. */
   destroy(id: string): Promise<void>
-  /** Reads all sessions. With `hashKeys`, `id` is a digest, which only `destroy` accepts. */
+  /** Reads all sessions. With `hashKeys`, `id` is a digest, which only `destroy` and `isSameSession` accept. */
   all(): Promise<(Data & Record<'id', string>)[]>
   /** Lists the ids of all sessions, or their digests. */
   ids(): Promise<string[]>
@@ -30,6 +30,11 @@ export interface AwaitableSessionStore<Data> {
   length(): Promise<number>
   /** Removes all sessions. */
   clear(): Promise<void>
+  /**
+   * Returns true if `listedId`, from `all` or `ids`, names the session `sessionId`, such as `request.sessionID`. With
+   * `hashKeys` the two differ.
+   */
+  isSameSession(listedId: string, sessionId: string): boolean
 }
 
 /** A session as a request has last read or saved it. */
@@ -64,6 +69,7 @@ export function expressSessionStore<Store extends object>(
   const createSession = store.createSession.bind(store)
   checkHostVersion('express-session')
   const loaded = new WeakMap<object, Loaded | undefined>()
+  const responses = new HeldResponses()
   const loadedAs = (id: string, session: Session): Loaded | undefined =>
     loaded.get(session)?.id === id ? loaded.get(session) : undefined
   const read = async (id: string): Promise<Session | null> => {
@@ -79,7 +85,7 @@ export function expressSessionStore<Store extends object>(
     const saving = before
       ? sessions.replace(id, session, before.expiresMs)
       : sessions.write(id, session)
-    loaded.set(session, { id, cookie, expiresMs: await saving.finally(holdHeaders(session)) })
+    loaded.set(session, { id, cookie, expiresMs: await responses.whileSaving(session, saving) })
   }
   const touch = async (id: string, session: Session): Promise<void> =>
     sessions.touch(id, copyOfCookie(session), loadedAs(id, session))
@@ -88,32 +94,18 @@ export function expressSessionStore<Store extends object>(
     createSession(request: unknown, data: object): object {
       const session = createSession(request, data)
       loaded.set(session, loaded.get(data))
+      responses.track(session)
       return session
     },
     get: (id: string, done?: Callback) => answer(read(id), done),
     set: (id: string, session: Session, done?: Callback) => answer(save(id, session), done),
     touch: (id: string, session: Session, done?: Callback) => answer(touch(id, session), done),
-    destroy: (id: string, done?: Callback) => answer(sessions.remove(id), done),
+    destroy: (id: string, done?: Callback) =>
+      answer(responses.whileDestroying(id, sessions.remove(id)), done),
     all: (done?: Callback) => answer(sessions.all(), done),
     ids: (done?: Callback) => answer(sessions.ids(), done),
     length: (done?: Callback) => answer(sessions.count(), done),
     clear: (done?: Callback) => answer(sessions.clear(), done),
+    isSameSession,
   })
-}
-
-/**
- * Holds back the response until the session is saved. express-session sends the headers while it saves, and a browser
- * follows a redirect at once, perhaps to another replica. So the socket buffers the response until the returned
- * function is called. The end of a response uncorks its socket by itself.
- */
-function holdHeaders(session: object): () => void {
-  const response = (session as { req?: { res?: Partial<ServerResponse> } }).req?.res
-  // The socket of HTTP/2 carries other requests too.
-  const canHold = response?.req?.httpVersionMajor === 1 && response.headersSent === false
-  const socket = canHold ? response.socket : undefined
-  if (typeof socket?.cork !== 'function') return () => undefined
-  socket.cork()
-  return () => {
-    if (response?.writableEnded !== true) socket.uncork()
-  }
 }

@@ -32,6 +32,11 @@ export function isDigest(key: string): boolean {
   return /^digest=[\w-]{43}$/.test(key)
 }
 
+/** Returns true if the session `id` can be stored under `key`. */
+export function isSameSession(key: string, id: string): boolean {
+  return key === digestOf(id) || key === id
+}
+
 /**
  * Returns the text to store. If `key` is a digest, encrypts the metadata of `@fastify/session`, which contains the id.
  */

@@ -1,0 +1,91 @@
+/**
+ * Holds back a response of express-session until its session is saved or destroyed. That package sends the headers while
+ * it writes, and a browser follows a redirect at once, perhaps to another replica.
+ */
+import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+
+/** How many holds each socket has, and what frees it. */
+const held = new WeakMap<Socket, { count: number; free(): void }>()
+
+export class HeldResponses {
+  /** The responses in flight, by the id of their session. `destroy` gets nothing but that id. */
+  readonly #byId = new Map<string, Set<ServerResponse>>()
+
+  /** Remembers the response of this session's request, until it has ended. */
+  track(session: object): void {
+    const { id } = session as { readonly id: string }
+    const response = responseOf(session)
+    if (response === undefined || socketOf(response) === undefined) return
+    const responses = this.#byId.get(id) ?? new Set()
+    if (responses.has(response)) return
+    this.#byId.set(id, responses.add(response))
+    const forget = (): void => {
+      if (responses.delete(response) && responses.size === 0) this.#byId.delete(id)
+    }
+    // Adapters for serverless platforms emit only one of the two.
+    response.once('finish', forget).once('close', forget)
+  }
+
+  /** Holds the response of this session's request until the write has settled. */
+  whileSaving<T>(session: object, write: Promise<T>): Promise<T> {
+    this.track(session)
+    return holdUntil(write, [responseOf(session)])
+  }
+
+  /** Holds the responses of all requests that have this session until the write has settled. */
+  whileDestroying<T>(id: string, write: Promise<T>): Promise<T> {
+    return holdUntil(write, [...(this.#byId.get(id) ?? [])])
+  }
+}
+
+function responseOf(session: object): ServerResponse | undefined {
+  return (session as { req?: { res?: ServerResponse } }).req?.res
+}
+
+/** Returns the socket of a response that can still be held. That of HTTP/2 carries other requests too. */
+function socketOf(response: Partial<ServerResponse> | undefined): Socket | undefined {
+  if (response?.req?.httpVersionMajor !== 1 || response.headersSent !== false) return undefined
+  const { socket } = response
+  return typeof socket?.cork === 'function' && !socket.destroyed ? socket : undefined
+}
+
+function holdUntil<T>(
+  write: Promise<T>,
+  responses: readonly (ServerResponse | undefined)[],
+): Promise<T> {
+  const releases = responses.flatMap((response) => socketOf(response) ?? []).map(hold)
+  return write.finally(() => {
+    for (const release of releases) release()
+  })
+}
+
+/** Makes the socket buffer what is written to it, until the returned function is called. */
+function hold(socket: Socket): () => void {
+  const state = held.get(socket) ?? { count: 0, free: cork(socket) }
+  held.set(socket, state)
+  state.count += 1
+  return () => {
+    state.count -= 1
+    if (state.count > 0) return
+    held.delete(socket)
+    state.free()
+  }
+}
+
+/**
+ * Corks the socket, and defers all calls of `uncork` until the returned function is called. Otherwise the end of the
+ * response would uncork it, as in `session.destroy(); response.redirect('/')`.
+ */
+function cork(socket: Socket): () => void {
+  // It is put back, and only called on its socket.
+  // oxlint-disable-next-line typescript/unbound-method
+  const { uncork } = socket
+  let count = 1
+  socket.cork()
+  socket.uncork = () => void (count += 1)
+  return () => {
+    socket.uncork = uncork
+    for (; count > 0; count -= 1) socket.uncork()
+  }
+}
