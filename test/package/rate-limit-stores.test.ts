@@ -118,3 +118,17 @@ test('after a block, a client gets its whole limit while the replicas still shar
   const page = await Promise.all(Array.from({ length: 20 }, () => isAllowed(0)))
   expect(page).not.toContain(false)
 })
+
+test('a refund without a quorum is reported, and does not reject: express-rate-limit 7 would not catch that', async () => {
+  await using group = await ensemble()
+  const errors: unknown[] = []
+  const onError = (error: unknown, work: string): number => errors.push([work, error])
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError })
+  const store = expressRateLimitStore(app, 'login', { exact: true })
+  store.init({ limit: 5, windowMs: 60_000 })
+  await store.increment('k')
+  group.partition([1])
+  await store.decrement('k')
+
+  expect(errors).toMatchObject([['limiter login', { code: 'TIMEOUT' }]])
+})

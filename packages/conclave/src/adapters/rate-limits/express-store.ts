@@ -20,7 +20,7 @@ export interface ExpressRateLimitStore {
   init(options: { readonly limit?: unknown; readonly windowMs: number }): void
   /** Counts a request. */
   increment(key: string): Promise<ExpressHits>
-  /** Refunds a request. */
+  /** Refunds a request. Never rejects: a failure goes to `onError` of `join`. */
   decrement(key: string): Promise<void>
   /** Reads the count; `undefined` if it is 0. */
   get(key: string): Promise<ExpressHits | undefined>
@@ -65,7 +65,14 @@ export function expressRateLimitStore(
       const slides = own.fixed === undefined && count.hits <= own.limit
       return expressHitsOf(isRefundable && slides ? { ...count, resetMs: own.perMs } : count)
     },
-    decrement: async (key) => hits.giveBack(key, rate()),
+    async decrement(key) {
+      // Versions 6 to 8.0 call this in a listener of the response and catch nothing, so a rejection would end the process.
+      try {
+        await hits.giveBack(key, rate())
+      } catch (error) {
+        app.reportError(error, `limiter ${name}`)
+      }
+    },
     async get(key) {
       const count = await hits.read(key, rate())
       return count.hits === 0 ? undefined : expressHitsOf(count)
