@@ -44,7 +44,8 @@ export class KeyvConclave {
   readonly #call: Call
   readonly #readOptions: ReadOptions
   readonly #pending = new PendingWrites()
-  readonly #clears = new Set<RunningClear>()
+  /** The latest `clear()` in progress of each namespace. */
+  readonly #clears = new Map<string | undefined, RunningClear>()
   #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
   #current: { readonly namespace: string | undefined; readonly map: SharedMap }
@@ -85,7 +86,8 @@ export class KeyvConclave {
 
   /** Returns one value for each key. */
   async getMany(keys: readonly string[]): Promise<unknown[]> {
-    return this.#readMany('get', keys).catch(this.#notifyAndThrow)
+    const values = await this.#readMany('get', keys).catch(this.#notifyAndThrow)
+    return values.map((value) => (hasExpired(value) ? undefined : value))
   }
 
   /** Returns true if the key is there, and has not expired. */
@@ -113,8 +115,7 @@ export class KeyvConclave {
     const ttlMs = leftMs && Math.min(Math.ceil(leftMs), maxTtlMs)
     if (ttlMs !== undefined && ttlMs <= 0) return this.delete(key).then(() => true)
     const map = this.#map
-    for (const clear of this.#clears) clear.beforeWrite(map, key)
-    const stored = map.set(key, value, { ...this.#call, ttlMs })
+    const stored = this.#write(key, value, () => map.set(key, value, { ...this.#call, ttlMs }))
     const writing: Promise<void> = stored.catch(async (error: unknown) => {
       // Skip the deletion if a later write of the key is in flight, because that replaces the old value.
       if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
@@ -144,8 +145,10 @@ export class KeyvConclave {
   /** Removes a key. Returns false if it was absent. */
   async delete(key: string): Promise<boolean> {
     const map = this.#map
-    for (const clear of this.#clears) clear.beforeWrite(map, key)
-    return this.#pending.track(key, map.delete(key, this.#call))
+    return this.#pending.track(
+      key,
+      this.#write(key, undefined, () => map.delete(key, this.#call)),
+    )
   }
 
   /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */
@@ -155,38 +158,41 @@ export class KeyvConclave {
     return this.#isKeyv6 ? (results as never) : results.every(Boolean)
   }
 
-  /** Removes the keys of this namespace. This instance hides them at once, so its other calls need not wait. */
+  /** Removes the keys of this namespace. This instance hides them at once, and its later writes wait for the end. */
   async clear(): Promise<void> {
-    const clear = new RunningClear(this.#map, this.#call)
-    this.#clears.add(clear)
-    try {
-      await this.#pending.settled()
-      await clear.run()
-    } finally {
-      this.#clears.delete(clear)
-    }
+    const [map, { namespace }] = [this.#map, this]
+    const clearing = this.#pending.settled().then(() => map.clear(this.#call))
+    const clear = new RunningClear(clearing, this.#clears.get(namespace))
+    this.#clears.set(namespace, clear)
+    // The queued writes begin in the microtasks right after this one, so no new write overtakes them.
+    await clear.ended
+    if (this.#clears.get(namespace) === clear) this.#clears.delete(namespace)
+    await clearing
   }
 
   /** Returns the keys of this namespace with their values. */
   async *iterator(): AsyncIterableIterator<[string, unknown]> {
-    await this.#pending.settled()
-    const [map, clears] = [this.#map, [...this.#clears]]
+    const clear = this.#clears.get(this.namespace)
+    if (clear === undefined) await this.#pending.settled()
     try {
-      for await (const entry of map.entries(this.#readOptions)) {
-        if (!clears.some((clear) => clear.hides(map, entry[0]))) yield entry
-      }
+      const entries = clear ? [...clear.values] : this.#map.entries(this.#readOptions)
+      for await (const entry of entries) if (!hasExpired(entry[1])) yield entry
     } catch (error) {
       this.#notifyAndThrow(error)
     }
   }
 
+  /** Begins a write, after the `clear()` that is in progress. `value` is `undefined` for a delete. */
+  #write<T>(key: string, value: unknown, write: () => Promise<T>): Promise<T> {
+    return this.#clears.get(this.namespace)?.enqueue(key, value, write) ?? write()
+  }
+
   #read(method: 'get' | 'has', key: string, options = this.#readOptions): Promise<unknown> {
-    const map = this.#map
-    const reading = this.#pending.after(key, () => map[method](key, options))
-    // A running clear turns the result into a miss. Read anyway: `#readMany` needs its first read to reach a quorum.
-    for (const clear of this.#clears)
-      if (clear.hides(map, key)) return reading.then(() => undefined)
-    return reading
+    const [map, clear] = [this.#map, this.#clears.get(this.namespace)]
+    if (clear === undefined) return this.#pending.after(key, () => map[method](key, options))
+    const value = clear.values.get(key)
+    // Read anyway, so that a read without a quorum fails as at other times.
+    return map.has(key, options).then(() => (method === 'get' ? value : value !== undefined))
   }
 
   /** Reads several keys. Only the first read needs a quorum, because later local reads are at least as fresh. */
@@ -213,6 +219,16 @@ export class KeyvConclave {
     }
     return this.#current.map
   }
+}
+
+/**
+ * Returns true if Keyv will find this entry expired. Keyv goes by the expiry that it has serialized with the value, which
+ * is a little earlier than the map's. In `getMany` and its iterator, Keyv 4 and 5.0 then call `delete` and catch nothing,
+ * so its failure would end the process.
+ */
+function hasExpired(entry: unknown): boolean {
+  const found = typeof entry === 'string' && /"expires":([\d.]+)}$/.exec(entry.slice(-40))
+  return found ? systemClock.now() > Number(found[1]) : false
 }
 
 function codeOf(error: unknown): unknown {

@@ -1,40 +1,21 @@
 /**
- * A `clear()` of the Keyv store that is in progress. It needs many writes, but appears instantaneous to the store's
- * other calls.
+ * A `clear()` of the Keyv store that is in progress. It needs many writes, and the store's later writes queue behind
+ * it. Reads need not wait, because the result is known: the map has nothing but what those writes store.
  */
-import type { Call } from '@conclave/core'
-import type { SharedMap } from '@conclave/recipes'
-
 export class RunningClear {
-  readonly #map: SharedMap
-  readonly #clear: ReturnType<SharedMap['beginClear']>
-  /** For each key that the store has written since the clear began: the removal of its old value. */
-  readonly #removals = new Map<string, Promise<unknown>>()
+  /** Resolves when this clear and the earlier ones have ended, even if they have failed. */
+  readonly ended: Promise<unknown>
+  /** The values of the writes that wait for the clear, by key. */
+  readonly values = new Map<string, unknown>()
 
-  constructor(map: SharedMap, call: Call) {
-    this.#map = map
-    this.#clear = map.beginClear(call)
+  constructor(clearing: Promise<void>, earlier: RunningClear | undefined) {
+    this.ended = Promise.allSettled([clearing, earlier?.ended])
   }
 
-  async run(): Promise<void> {
-    await this.#clear.run()
-    await Promise.all(this.#removals.values())
-  }
-
-  /** Returns true if a read of the key is a miss. */
-  hides(map: SharedMap, key: string): boolean {
-    return map === this.#map && !this.#removals.has(key)
-  }
-
-  /**
-   * Removes the key right away, so that the clear spares the new value, and the old value is gone even if the write
-   * fails.
-   */
-  beforeWrite(map: SharedMap, key: string): void {
-    if (!this.hides(map, key)) return
-    const removal = this.#clear.removeNow(key)
-    // `run` reports a failure.
-    removal.catch(() => undefined)
-    this.#removals.set(key, removal)
+  /** Begins a write after the clear. `value` is what it leaves under the key: `undefined` for a delete. */
+  enqueue<T>(key: string, value: unknown, write: () => Promise<T>): Promise<T> {
+    if (value === undefined) this.values.delete(key)
+    else this.values.set(key, value)
+    return this.ended.then(write)
   }
 }

@@ -2,6 +2,7 @@
  * `SharedMap`: a replicated key-value map with optional TTLs. table/ implements storage, expiry and exactly-once
  * writes.
  */
+import { AsyncResource } from 'node:async_hooks'
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import {
   callKeys,
@@ -128,9 +129,13 @@ export class SharedMap<T = unknown> {
   ): Promise<Next> {
     checkFunction(change, `update of ${this.#name}`)
     const ttlMs = writeTtlOf(options)
+    // The batch runs in the async context of whichever call began it.
+    const caller = new AsyncResource('conclave.update')
     const apply: Mutation<Next>['apply'] = (entry, time) => {
       const old = unexpired(entry, time)
-      const result = this.#refusePromise(change(this.#valueOf(old)))
+      const result = this.#refusePromise(
+        caller.runInAsyncScope(change, undefined, this.#valueOf(old)),
+      )
       if (result === undefined) return { entry: undefined, result }
       const next = this.#entryOf(result, ttlMs)
       if (old === undefined || ttlMs !== undefined) return { entry: next, result }
@@ -167,30 +172,13 @@ export class SharedMap<T = unknown> {
   /** Removes all keys that were written before the call. It takes several writes, and `timeoutMs` limits each. */
   async clear(call?: Call): Promise<void> {
     checkCallOptions(call)
-    await this.beginClear({ signal: call?.signal, timeoutMs: call?.timeoutMs }).run()
-  }
-
-  /**
-   * @internal Prepares a `clear`, which `run` performs. `removeNow` clears one key early and exempts it, so that later
-   * writes of it survive.
-   */
-  beginClear(call: Call): { removeNow(key: string): Promise<unknown>; run(): Promise<void> } {
     const what = `clear of ${this.#name}`
-    const spared = new Set<string>()
-    const run = async (): Promise<void> => {
-      const options = { ...call, read: 'linearizable' } as const
-      for await (const { unread } of this.#table.chunks(what, options, () => false)) {
-        const table = this.#table
-        const paths = unread.filter((path) => !spared.has(path))
-        await Promise.all(paths.map(async (path) => table.change(what, path, remove, call)))
-      }
+    const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
+    const options = { ...limits, read: 'linearizable' } as const
+    for await (const { unread } of this.#table.chunks(what, options, () => false)) {
+      const table = this.#table
+      await Promise.all(unread.map(async (path) => table.change(what, path, remove, limits)))
     }
-    const removeNow = (key: string): Promise<unknown> => {
-      checkKey(key, this.#name)
-      spared.add(this.#table.reader.layout.pathOf(key))
-      return this.delete(key, call)
-    }
-    return { run, removeNow }
   }
 
   /** @internal Returns the keys that have not expired, after all acknowledged writes. */
