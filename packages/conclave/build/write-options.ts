@@ -277,8 +277,9 @@ function sectionOf(name: string, use: string, node: ts.InterfaceDeclaration): st
 
 function render(): string {
   const interfaces = exportedInterfaces()
-  for (const name of interfaces.keys()) {
-    if (!listed.has(name)) problems.push(`${name}: add it to chapters`)
+  for (const [name, { members }] of interfaces) {
+    // An interface without members is another name for the one that it extends.
+    if (!listed.has(name) && members.length > 0) problems.push(`${name}: add it to chapters`)
   }
   const contents: string[] = []
   const parts: string[] = []

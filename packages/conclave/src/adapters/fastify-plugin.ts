@@ -4,12 +4,7 @@ import type { App } from '@conclave/recipes'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
-import {
-  hostedAppKeys,
-  startApp,
-  type AdapterOptions,
-  type HostedAppOptions,
-} from './hosted-app.ts'
+import { hostedAppKeys, startApp, type AdapterOptions } from './hosted-app.ts'
 
 /** Options of the plugin. */
 export interface FastifyAdapterOptions extends AdapterOptions {
@@ -17,8 +12,9 @@ export interface FastifyAdapterOptions extends AdapterOptions {
   readonly name?: string | undefined
 }
 
-/** The same options, with `source` as in `HostedAppOptions`. */
-export type ConclavePluginOptions = FastifyAdapterOptions & HostedAppOptions
+/** The same options. An interface, so that an application can declare options of its own in it. */
+// oxlint-disable-next-line typescript/no-empty-object-type
+export interface ConclavePluginOptions extends FastifyAdapterOptions {}
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -32,7 +28,7 @@ declare module 'fastify' {
  *
  * Closes after all requests, and after the plugins that were registered later.
  */
-export const conclave: FastifyPluginAsync<FastifyAdapterOptions> = async (fastify, options) => {
+export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastify, options) => {
   const { name = 'conclave' } = options
   if (fastify.hasDecorator(name)) {
     const message = `fastify.${name} exists already: set the option name to another value`

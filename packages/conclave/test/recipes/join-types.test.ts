@@ -2,6 +2,7 @@
 import type { SharedPeer } from 'conclave'
 import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
 import { join, type App, type OpeningOptions, type SessionSource } from 'conclave/recipes'
+import type { NestThrottlerStorage, nestThrottlerStorage } from 'conclave/stores'
 import { expectTypeOf, test } from 'vitest'
 
 const peer = { dir: 'data', ensemble: 'standalone' }
@@ -16,7 +17,6 @@ test('join knows the type of the peer only if it knows that of its source', () =
 test('the source of an adapter takes the options of a peer, and reads as a source of sessions', () => {
   type Read = { readonly source?: SessionSource | string | undefined }
   expectTypeOf<Pick<HostedAppOptions, 'source'>>().toExtend<Read>()
-  expectTypeOf<Pick<ConclavePluginOptions, 'source'>>().toExtend<Read>()
   expectTypeOf({ path: '/shop', source: peer }).toExtend<HostedAppOptions>()
   expectTypeOf({ path: '/shop', source: 7 }).not.toExtend<HostedAppOptions>()
   const options: HostedAppOptions = {
@@ -27,4 +27,24 @@ test('the source of an adapter takes the options of a peer, and reads as a sourc
     },
   }
   expectTypeOf(options.path).toBeString()
+})
+
+test('a type that is derived from the options of the plugin keeps the type of a source', () => {
+  const options: Omit<ConclavePluginOptions, 'path'> = {
+    source: (given) => {
+      expectTypeOf(given).toEqualTypeOf<OpeningOptions>()
+      throw new Error('never called')
+    },
+  }
+  expectTypeOf({ ...options, path: '/shop' }).toExtend<HostedAppOptions>()
+})
+
+test('a wrapper of the storage of the throttler passes its arguments on, and versions 4 and 5 omit some', () => {
+  type Storage = ReturnType<typeof nestThrottlerStorage>
+  const wrap = (inner: NestThrottlerStorage): Storage => ({
+    // oxlint-disable-next-line typescript/no-unsafe-argument
+    increment: (key, ttl, limit, block, name) => inner.increment(key, ttl, limit, block, name),
+  })
+  expectTypeOf(wrap).returns.toExtend<NestThrottlerStorage>()
+  expectTypeOf<[string, number]>().toExtend<Parameters<Storage['increment']>>()
 })

@@ -34,9 +34,12 @@ export interface AnyNestThrottlerStorage extends NestThrottlerStorage {
   increment(
     key: string,
     ttl: number,
-    limit?: number,
-    blockDuration?: number,
-    throttlerName?: string,
+    // With `any`, a wrapper can pass these on to a `NestThrottlerStorage`, which requires them.
+    /* oxlint-disable typescript/no-explicit-any */
+    limit?: any,
+    blockDuration?: any,
+    throttlerName?: any,
+    /* oxlint-enable typescript/no-explicit-any */
   ): Promise<ThrottlerHits>
 }
 
@@ -50,7 +53,13 @@ export function nestThrottlerStorage(
   checkHostVersion('@nestjs/throttler')
   let unitMs: number | undefined
   return {
-    async increment(given, ttl, givenLimit, blockDuration, throttlerName) {
+    async increment(
+      given,
+      ttl,
+      givenLimit?: number,
+      blockDuration?: number,
+      throttlerName?: string,
+    ) {
       // Versions 4 and 5 pass no limit, and compare the count themselves.
       if (givenLimit === undefined && throttlerName === undefined) {
         unitMs ??= unitOfTtlMs()
