@@ -10,9 +10,11 @@
  * it.
  */
 import { parseArgs } from 'node:util'
+import { answerHelp } from '../../support/usage.ts'
 import { loadRecipe, recipeNames } from './all-recipes.ts'
 import { runSeed, sessionKinds, type SessionKind } from './run-seed.ts'
 
+answerHelp(new URL(import.meta.url))
 const { values } = parseArgs({
   options: {
     recipe: { type: 'string' },
