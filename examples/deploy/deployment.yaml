@@ -42,6 +42,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       # A node that fails takes the data of its pods with it.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -56,6 +57,11 @@ spec:
           image: conclave:0.5.0
           # Not `command`, which would replace the image's init.
           args: [node, service.mjs]
+          # Conclave needs no writable place but /data. If your own code does, mount another emptyDir at /tmp.
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
             - { name: NODE_ENV, value: production }
             # Voters are spread over zones. With the node as the zone, they are spread over nodes.

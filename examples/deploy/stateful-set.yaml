@@ -93,6 +93,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -102,6 +103,10 @@ spec:
       containers:
         - name: peer
           image: conclave:0.5.0
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           ports:
             - { name: peers, containerPort: 2888 }
             - { name: clients, containerPort: 2181 }

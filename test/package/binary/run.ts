@@ -50,14 +50,28 @@ async function printsVersionAndHelp(): Promise<void> {
   const expectations = [
     ['--version', 0, /^conclave \d+\.\d+\.\d+\n$/],
     ['--help', 0, /^  serve \[flags\] /m],
-    ['serve', 1, /^conclave: .* from \/nowhere\/.*; set TMPDIR to .*\n$/],
   ] as const
   for (const [word, code, text] of expectations) {
     const one = conclave([word], { ...environment, TMPDIR: '/nowhere' })
     assert.equal(await one.ended, code)
     assert.match(one.text, text)
   }
-  say('prints its version, its flags, and an error if it cannot write its addon')
+  say('prints its version and its flags')
+}
+
+async function needsNoTemporaryFolder(): Promise<void> {
+  const env = { ...environment, TMPDIR: '/nowhere' }
+  const dir = join(scratch, 'only-place')
+  const one = conclave(['serve', '--port', '0', '--dir', dir], env)
+  await until('it serves', () => roleOf(one) === 'leader')
+  one.signal('SIGTERM')
+  assert.equal(await one.ended, 0)
+  const backup = conclave(['backup', join(scratch, 'backup'), '--dir', dir], env)
+  assert.equal(await backup.ended, 0, backup.text)
+  const nowhere = conclave(['serve', '--port', '0', '--dir', join(binary, 'data')], env)
+  assert.equal(await nowhere.ended, 1)
+  assert.match(nowhere.text, /^conclave: .*; set TMPDIR to .*\n$/)
+  say('needs no place but its directory, and prints an error if it cannot write its addon anywhere')
 }
 
 /**
@@ -191,6 +205,7 @@ async function run(): Promise<void> {
   mkdirSync(environment.TMPDIR)
   copyFileSync(fileURLToPath(new URL('../../../dist/conclave', import.meta.url)), binary)
   await printsVersionAndHelp()
+  await needsNoTemporaryFolder()
   await servesAlone()
   await refusesUnsafeAddon()
   await survivesItsLeaders()

@@ -65,6 +65,7 @@ export class Sandbox {
       mount --rbind /dev dev
       mount --types proc proc proc
       ${mounts.join('\n')}
+      ${container.securityContext?.readOnlyRootFilesystem ? 'mount --bind --read-only tmp tmp' : ''}
       exec chroot . ${asUser} tini -- ${container.image?.endsWith(':broken') ? 'false' : words.join(' ')}`
     const isolation = ['unshare', '--mount', '--uts', '--pid', '--kill-child']
     this.#launcher = spawn(

@@ -3,7 +3,8 @@
  * the lock's own files.
  *
  * LevelDB cannot open a database without writing to it. The snapshot is therefore opened in a temporary directory, with
- * symlinks to the tables, which are immutable, and copies of the other files, which are small.
+ * symlinks to the tables, which are immutable, and copies of the other files, which are small. If the system has no
+ * usable temporary directory, as in a container with a read-only root, the copy is in the data directory until `close`.
  */
 import { copyFile, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -35,6 +36,9 @@ import type { RecoveredLog } from '../wal/log.ts'
 import { readPages } from '../wal/page-reader.ts'
 import { recoveredOf } from '../wal/recovered-log.ts'
 import { recoverSegments, type RecoveredSegments } from '../wal/recovery.ts'
+
+/** The folder for the copy in the data directory. The name is fixed, so that the copies of killed processes do not pile up. */
+const copyName = '.snapshot-copy'
 
 /** A no-op observer: a stopped peer has no sessions to notify. */
 const noObserver: ApplyObserver = {
@@ -196,13 +200,21 @@ export class StoppedStore {
 
   async #openSnapshot({ state }: RecoveredSegments): Promise<LevelSnapshot<Replica>> {
     const name = state.snapshotDirectory ?? firstSnapshotName
-    this.#copy = await mkdtemp(join(tmpdir(), 'conclave-stopped-'))
-    await copyDatabase(join(this.path, 'snapshot', name), join(this.#copy, name))
-    this.#snapshot = await LevelSnapshot.open({
-      directory: this.#copy,
-      name,
-      createSink: () => new ReplicaBuilder(),
-    })
+    const openIn = async (directory: string): Promise<LevelSnapshot<Replica>> => {
+      this.#copy = directory
+      await copyDatabase(join(this.path, 'snapshot', name), join(directory, name))
+      return LevelSnapshot.open({ directory, name, createSink: () => new ReplicaBuilder() })
+    }
+    try {
+      this.#snapshot = await openIn(await mkdtemp(join(tmpdir(), 'conclave-stopped-')))
+    } catch (error) {
+      if (error instanceof CorruptionError) throw error
+      // The temporary directory may be missing, read-only or full. Any other cause fails again here.
+      const inside = join(this.path, copyName)
+      for (const folder of [this.#copy ?? inside, inside])
+        await rm(folder, { recursive: true, force: true })
+      this.#snapshot = await openIn(inside)
+    }
     return this.#snapshot
   }
 

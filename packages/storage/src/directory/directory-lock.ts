@@ -9,6 +9,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CoordinationError } from '@conclave/core/internal'
+import { loadLevel } from '../files/native-addon.ts'
 import { movedError } from '../files/place.ts'
 import { Database, DatabaseLockedError, NoLocksError } from '../snapshot/database.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
@@ -36,6 +37,7 @@ export async function takeLock(path: string): Promise<DirectoryLock> {
     // Check before opening the database: opening it would stop a running peer that has lost its file lock.
     const holders = (await readHolders(path)).map(holderIn)
     if (holders.some((one) => one !== null && isHeldBy(one, folder))) throw await lockedError(path)
+    await loadLevel(path)
     database = await openLock(path, folder)
     if (!claim.noteOpened()) throw movedError(path)
     return { claim, database }

@@ -1,7 +1,7 @@
 /** Loads LevelDB's native addon lazily, so that client-only applications also run on platforms without it. */
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
-import { isMainThread } from 'node:worker_threads'
+import { isMainThread, setEnvironmentData } from 'node:worker_threads'
 import { TextDecoder, TextEncoder } from 'node:util'
 import { CoordinationError } from '@conclave/core/internal'
 import type * as level from 'level'
@@ -9,8 +9,12 @@ import type * as level from 'level'
 /** Globals that `level` needs while it loads. Jest's jsdom environment lacks them. */
 const neededGlobals = Object.entries({ TextDecoder, TextEncoder })
 
-/** Loads `level`. Rejects with `STORAGE_FAILED`, and advice, if the native addon is missing. */
-export async function loadLevel(): Promise<typeof level> {
+/**
+ * Loads `level`. Rejects with `STORAGE_FAILED`, and advice, if the native addon is missing. `dir` is a data directory:
+ * the single executable unpacks its addon there if the temporary directory is unusable, also for later threads.
+ */
+export async function loadLevel(dir?: string): Promise<typeof level> {
+  if (dir !== undefined) setEnvironmentData('conclave:dir', dir)
   const missing = neededGlobals.filter(([name]) => !(name in globalThis))
   for (const [name, value] of missing) Reflect.set(globalThis, name, value)
   try {

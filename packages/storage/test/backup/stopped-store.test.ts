@@ -1,3 +1,4 @@
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   advanceZxid,
@@ -8,7 +9,7 @@ import {
   type Page,
   type PageEnd,
 } from '@conclave/core/internal'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { pageCodec } from '../../src/index.ts'
 import { StoppedStore } from '../../src/backup/stopped-store.ts'
 import { MapReplica, znode } from '../suite/replica.ts'
@@ -59,4 +60,23 @@ test('the zxid of a configuration that the log no longer has comes from one znod
   const found = await stopped.readLog()
   expect(await stopped.configurationZxidIn(found)).toBe(mzxid)
   await stopped.close()
+})
+
+test('without a temporary directory, the snapshot is copied within the data directory, which ends as it was', async () => {
+  const dir = join(temporaryDirectory(), 'peer')
+  const { store } = await openTestStore(dir)
+  await store.close()
+  const before = readdirSync(dir)
+  // What a killed process has left.
+  mkdirSync(join(dir, '.snapshot-copy/1'), { recursive: true })
+  writeFileSync(join(dir, '.snapshot-copy/1/CURRENT'), 'stale')
+  for (const name of ['TMPDIR', 'TEMP']) vi.stubEnv(name, join(dir, 'missing'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+
+  const stopped = await StoppedStore.open(dir)
+  const { replica } = await stopped.load(await stopped.readLog())
+  await stopped.close()
+
+  expect(replica.end).toEqual(noPage)
+  expect(readdirSync(dir)).toEqual(before)
 })

@@ -22,7 +22,7 @@ export async function openInThread(
   options: PeerOptions,
   readyThread?: Worker,
 ): Promise<ThreadBackend> {
-  const worker = readyThread ?? (await startThread(options.id, 'peer'))
+  const worker = readyThread ?? (await startThread(options.id, 'peer', options.dir))
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()
   const sharedState = new SharedPeerState()
@@ -70,9 +70,13 @@ export async function openInThread(
 }
 
 /** Starts a worker that loads the peer's code and waits for its options. The caller handles the worker's events. */
-export async function startThread(id: number, job: 'peer' | 'spare'): Promise<Worker> {
+export async function startThread(
+  id: number,
+  job: 'peer' | 'spare',
+  dir?: string,
+): Promise<Worker> {
   // Load LevelDB in this thread first: a load error keeps its advice, and the native addon outlives the worker.
-  await loadLevel()
+  await loadLevel(dir)
   try {
     return await startProgramThread(job, id)
   } catch (error) {
