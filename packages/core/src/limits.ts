@@ -190,7 +190,10 @@ export interface Timing {
    * 4,000 on a starved machine.
    */
   readonly silentPeerMs: number
-  /** Time that a write to the leader's disk may take until the leader steps down, in ms. Default: 2,000. */
+  /**
+   * Time that a write to the leader's disk may take until the leader steps down, in ms. After five times as long, the
+   * disk of any peer counts as hung. Default: 2,000.
+   */
   readonly diskStallMs: number
   /**
    * Time that an election waits for more votes when the voters do not all agree, in ms. Less than
@@ -208,3 +211,8 @@ export const defaultTiming: Timing = {
 
 /** If the wall clock gains more than this on the monotonic one, the machine slept. Core and driver must agree. */
 export const maxClockNoiseMs = 20
+
+/** Returns the time without any confirmed write after which a disk counts as hung, rather than slow. */
+export function diskHangMsOf({ diskStallMs }: Timing): number {
+  return 5 * diskStallMs
+}

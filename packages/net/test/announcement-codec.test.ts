@@ -53,3 +53,15 @@ test('an announcement with too many sightings is refused', () => {
 
   expect(() => decodeAnnouncement(bytes)).toThrow('sightings of an announcement is a list of 65')
 })
+
+test.each([full.healing, undefined])(
+  'the state of the log follows all that 0.5.0 reads',
+  (healing) => {
+    const older = { ...full, healing }
+    const one = { ...older, isDiskHung: true, isDamaged: false, jointVoters: [[1, 2, 255], [2]] }
+    const olderFields = encodeAnnouncement(older).subarray(3)
+
+    expect(encodeAnnouncement(one).subarray(3, 3 + olderFields.length)).toEqual(olderFields)
+    expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
+  },
+)

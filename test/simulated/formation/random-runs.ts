@@ -1,5 +1,5 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
-import { disasters, interruptions, type Healed } from './healing/disasters.ts'
+import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
 import { smallDeploys } from './small-deploys.ts'
@@ -23,15 +23,23 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes.
  * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
+ * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
  */
-export const runKinds = ['faults', 'operations', 'lags', 'healing', 'interruptions'] as const
+export const runKinds = [
+  'faults',
+  'operations',
+  'lags',
+  'healing',
+  'interruptions',
+  'setbacks',
+] as const
 export type RunKind = (typeof runKinds)[number]
 
 export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<Result> {
   // Few numbers, so that they are reused.
   const world = new World(seed, kind === 'faults' ? 9 : 20)
   const faults = faultKinds[seed % faultKinds.length] ?? churn
-  const runs = { faults, operations, lags: underLags, healing: disasters, interruptions }
+  const runs = { faults, operations, lags: underLags, healing: disasters, interruptions, setbacks }
   try {
     const ending = await runs[kind](world)
     world.checkHistories()

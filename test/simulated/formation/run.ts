@@ -1,7 +1,11 @@
 /**
- * `npm run sim:formation -- --seeds 2000 --first 1 --kind operations`: replicas with discovery, in virtual time.
- * Without `--kind`, each seed runs all kinds of random-runs.ts. With
- * `--trace`, prints all that happened. Exits with 1 if a run fails.
+ * `npm run sim:formation`: runs replicas with discovery under random faults in virtual time, and checks the invariants.
+ *
+ *   npm run sim:formation -- --seeds 2000 --first 1                     2,000 seeds from 1 on, each with every kind of run
+ *   npm run sim:formation -- --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
+ *
+ * The kinds are faults, operations, lags, healing, interruptions and setbacks: see random-runs.ts. Exits with 1 if a run
+ * fails, and prints the command that repeats it.
  */
 import { parseArgs } from 'node:util'
 import { runKinds, runSeed } from './random-runs.ts'

@@ -376,9 +376,12 @@ describe('random runs', () => {
     },
   )
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8])('connections that lag stop nobody: seed %i', async (seed) => {
-    expect((await runSeed(seed, 'lags')).failure).toBeUndefined()
-  })
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 730_202])(
+    'connections that lag stop nobody: seed %i',
+    async (seed) => {
+      expect((await runSeed(seed, 'lags')).failure).toBeUndefined()
+    },
+  )
 
   test.each(runKinds)('two runs of one seed are equal: %s', async (kind) => {
     expect((await runSeed(5, kind)).world.trace).toEqual((await runSeed(5, kind)).world.trace)

@@ -1,5 +1,6 @@
 /** The votes follow the replicas: down to one and up again, through rollouts, and away from the dead. */
 import { describe, expect, test } from 'vitest'
+import { viewOf } from './oracle.ts'
 import { Platform, plainHabits } from './platform.ts'
 import {
   addReady,
@@ -350,4 +351,28 @@ describe('few replicas', () => {
 
     expect(ensemblesIn(world)).toHaveLength(1)
   })
+})
+
+test('F21: a stale member is not elected by one that has a later configuration, and all name the missing voter', async () => {
+  const world = await settled(3)
+  const leader = world.leader!
+  const [stale, later] = followersIn(world) as [Replica, Replica]
+  const { id, configurationVersion } = statusOf(leader)
+  world.crash(stale)
+  world.delays.dataLagMs = 100
+  world.close(later).catch(() => undefined)
+  const hasLogged = (): boolean => statusOf(later).configurationVersion > configurationVersion
+  await world.until('the voters are about to shrink', hasLogged)
+  world.lose(leader)
+  world.crash(later)
+  world.delays.dataLagMs = 0
+
+  for (const replica of [stale, later]) await world.start(replica)
+  await world.add()
+  await world.advance(6_000)
+  const { acceptedEpoch } = viewOf(stale)
+  await world.advance(6_000)
+
+  expect(viewOf(stale).acceptedEpoch).toBe(acceptedEpoch)
+  expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${id} do not answer: start`)])
 })

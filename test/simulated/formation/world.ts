@@ -19,6 +19,7 @@ import {
 import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
 import { Delays } from './delays.ts'
 import { Oracle, viewOf } from './oracle.ts'
+import { Stall } from './stalls.ts'
 
 /** One disk, and the peers that run on it one after the other. */
 export type Replica = TestMember
@@ -60,6 +61,7 @@ export class World {
   readonly #recorders = new Map<string, Recorder>()
   readonly #services = new Map<Replica, string>()
   readonly #names = new Map<Replica, string>()
+  readonly #stalls = new Map<Replica, Stall>()
   readonly #silenced: [number, number][] = []
   #isWriting = true
   #callCount = 0
@@ -149,18 +151,20 @@ export class World {
       this.oracle.onDiscovered(asker, ports)
       return ports.map((one) => ({ host: memoryHost, port: one }))
     }
+    const stall = new Stall()
     const replica: Replica = new TestMember(
       this.#names.size + 1,
       { ...options, discovery },
       {
         ...parts,
         discover,
-        adapt,
+        adapt: (given) => stall.adapt(adapt?.(given) ?? given),
         warn: (code) => this.warnings.set(replica, [...(this.warnings.get(replica) ?? []), code]),
       },
     )
     this.#names.set(replica, `r${this.#names.size + 1}`)
     this.#services.set(replica, service)
+    this.#stalls.set(replica, stall)
     await this.start(replica, port)
     this.replicas = [...this.replicas, replica]
     return replica
@@ -204,6 +208,17 @@ export class World {
     this.lose(replica)
     const later = Array.from({ length: 10 }, (_, index) => this.#names.size + index + 1)
     for (const port of [...this.ports, ...later]) this.#network.silence(replica.place, port)
+  }
+
+  /** Makes each sync of a replica's log take this long. `Infinity` is a disk that hangs, and 0 ends the fault. */
+  stall(replica: Replica, syncMs: number): void {
+    this.note(`${this.nameOf(replica)} needs ${syncMs} ms for a sync`)
+    this.#stalls.get(replica)!.syncMs = syncMs
+  }
+
+  /** Returns true if `/readyz` of this replica passes. */
+  async isInService(replica: Replica): Promise<boolean> {
+    return (await replica.inside.started.backend.inspect({ about: 'health' })).isReady
   }
 
   /** Holds back all data between these replicas and the others. */

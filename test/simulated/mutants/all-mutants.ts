@@ -17,6 +17,7 @@ import { planMutants } from './catalogue/plans.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
+import { setbackMutants } from './catalogue/setbacks.ts'
 import { sharedDataMutants } from './catalogue/shared-data.ts'
 import { shortcutMutants } from './catalogue/shortcuts.ts'
 import { stateMutants } from './catalogue/state.ts'
@@ -44,6 +45,7 @@ export const allMutants: readonly Mutant[] = [
   ...formationMutants,
   ...healingMutants,
   ...interruptionMutants,
+  ...setbackMutants,
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,

@@ -16,13 +16,15 @@ import { lockTimeouts, lockWaits, readMetrics, type Metrics } from './metrics.ts
 export interface Health {
   /**
    * True from the peer's first readiness on, even during later elections. False once it closes or finds a second
-   * ensemble.
+   * ensemble, and while its disk hangs and a quorum commits without it.
    */
   readonly isReady: boolean
   /** True if the peer has stopped itself. Only opening it again helps. */
   readonly hasFailed: boolean
   /** True if discovery has found a second ensemble with a leader. */
   readonly hasRival?: boolean
+  /** True if the peer's disk hangs, and a quorum commits without it. */
+  readonly isLeftBehind?: boolean
   /** A human-readable reason why the peer is not ready. */
   readonly reason: string
 }
@@ -89,6 +91,11 @@ export async function readingsOf(
   }
 }
 
+/** Returns true if a running peer must get no traffic, even if it was ready before. */
+export function isOutOfService({ hasRival, isLeftBehind }: Health): boolean {
+  return hasRival === true || isLeftBehind === true
+}
+
 /** Returns the health of a peer that is closing or closed, or that has failed. */
 export function healthOfEnded(error: CoordinationError): Health {
   return { isReady: false, hasFailed: error.code !== 'PEER_CLOSED', reason: error.message }
@@ -97,7 +104,7 @@ export function healthOfEnded(error: CoordinationError): Health {
 /** Answers a query, in the peer's thread. `refusal` is the error of a peer that is closing, closed or failed. */
 export async function answerQuery(
   query: Query,
-  peer: Pick<Peer, 'status'>,
+  peer: Pick<Peer, 'status'> & { readonly isLeftBehind: boolean },
   driver: Driver,
   refusal: CoordinationError | undefined,
 ): Promise<QueryResults[keyof QueryResults]> {
@@ -109,6 +116,10 @@ export async function answerQuery(
     if (rival !== undefined) {
       const reason = `a second ensemble works at ${rival.address ?? 'a discovered address'}, so locks and jobs exist twice: stop the replicas of one of the two, and empty their directories`
       return { isReady: false, hasFailed: false, hasRival: true, reason }
+    }
+    if (peer.isLeftBehind) {
+      const reason = `a quorum commits without this peer, because ${status.diskFailure ?? 'its disk hangs'}`
+      return { isReady: false, hasFailed: false, isLeftBehind: true, reason }
     }
     const isReady = driver.measured.electionCount > 0
     return { isReady, hasFailed: false, reason: whyNotReady(status) }

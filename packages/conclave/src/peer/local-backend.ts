@@ -28,6 +28,7 @@ import type { DriverListener } from './driver/driver-listener.ts'
 import type { Entropy } from '../platform/entropy.ts'
 import { ExceededQuotas } from './exceeded-quotas.ts'
 import { checkSuccessor } from './hand-over.ts'
+import { describeHungDisk, isLeftBehind } from './hung-disk.ts'
 import { answerQuery, type QueryResults, type Query } from './inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
@@ -130,6 +131,10 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return this.#finalError ?? (this.#closing === undefined ? undefined : closedError(this.id))
   }
 
+  get isLeftBehind(): boolean {
+    return isLeftBehind(this.#view(), this.#others)
+  }
+
   get sessionOpener(): SessionOpener {
     return this.#requireParts().driver
   }
@@ -144,7 +149,9 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const isOver = this.#finalError !== undefined
     const listed = view.configuration?.members ?? this.#options.members
     const members = this.#addresses.shown(listed)
-    const alive = listed.filter(({ id }) => id === this.id || this.#others.seemsSynced(id))
+    const alive = listed.filter(({ id }) =>
+      id === this.id ? !view.isDiskHung : this.#others.seemsSynced(id),
+    )
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
     const ready = !isOver && isReady(status)
     const reason = this.#finalError?.message ?? status.reason
@@ -175,6 +182,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       digest: view.digest,
       damaged: status.damaged ?? undefined,
       purgeFailure: this.#purgeFailure,
+      ...(view.isDiskHung && !isOver && { diskFailure: describeHungDisk(this.#options.timing) }),
       members,
       configurationVersion: status.configurationVersion,
       configurationZxid: this.#parts?.core.replica.tree.get(configPath)?.mzxid ?? zeroZxid,
@@ -425,9 +433,11 @@ export class LocalBackend implements PeerBackend, DriverListener {
 
   /** Returns the status report that this peer sends to the others. */
   #report(): PeerReport {
-    const { behind } = this.#view()
+    const { behind, isDiskHung } = this.#view()
+    // Peers of every version count a `looking` voter as failed.
+    const role = isDiskHung ? 'looking' : this.role
     const loopDelayMs = this.#parts?.driver.measured.longestLoopDelay.value
-    return { id: this.id, linked: true, role: this.role, behind: behind ?? undefined, loopDelayMs }
+    return { id: this.id, linked: true, role, behind: behind ?? undefined, loopDelayMs }
   }
 
   #emit<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {

@@ -112,6 +112,9 @@ const ofEnsemble: readonly ReadMetric[] = [
     '1 while the lookup of the replicas fails.',
     ({ status }) => Number(status.discoveryFailure !== undefined),
   ),
+  gauge('conclave.disk.hung', '', '1 while the disk confirms no write of the log.', ({ status }) =>
+    Number(status.diskFailure !== undefined),
+  ),
   gauge(
     'conclave.silent_voters',
     '{voter}',

@@ -65,6 +65,11 @@ export class OtherPeers {
     return (this.#reportOf(peer).role ?? 'looking') !== 'looking'
   }
 
+  /** Returns true if a linked peer has recently reported that it leads. */
+  includeLeader(): boolean {
+    return [...this.#links.keys()].some((peer) => this.#reportOf(peer).role === 'leader')
+  }
+
   /** Returns the latest report of each member, including this peer's own, sorted by id. */
   reports(members: readonly Member[], own: PeerReport): readonly PeerReport[] {
     const others = members.filter(({ id }) => id !== own.id)

@@ -90,7 +90,7 @@ export interface PeerReport {
   readonly id: number
   /** False if there is no connection to the peer. */
   readonly linked: boolean
-  /** Its role; `undefined` if it is not known. */
+  /** Its role, or `looking` while its disk hangs; `undefined` if it is not known. */
   readonly role: Role | undefined
   /**
    * The number of txns that the leader has proposed and this peer has not applied; `undefined` if it is not known, or if
@@ -177,6 +177,11 @@ export interface Status {
    * the disk is full.
    */
   readonly purgeFailure: string | undefined
+  /**
+   * Set while this peer's disk hangs: writes wait, and none was confirmed for five times `timing.diskStallMs`. The peer
+   * then counts as failed in `failuresTolerated`.
+   */
+  readonly diskFailure?: string | undefined
   /** The members of the ensemble, as in this peer's log. */
   readonly members: readonly Member[]
   /** The version of `members`. It grows with each reconfiguration; 0 before the first leader. */

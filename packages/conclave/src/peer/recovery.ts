@@ -47,8 +47,8 @@ export interface Seeding {
   readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
   /** The new ensemble's id and first epoch. Only an automatic recovery sets them. */
   readonly chosen?: { readonly ensembleId: number; readonly epoch: number }
-  /** A notice for the operator about an automatic recovery. */
-  readonly restart?: RestartNote
+  /** Returns the notice for the operator, given the id of the new ensemble. */
+  readonly restart?: (ensembleId: number) => RestartNote
 }
 
 /** Makes the store the seed of a new ensemble, and closes it. Rejects like `recover`. */

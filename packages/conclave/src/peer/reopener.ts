@@ -12,7 +12,13 @@ import { cancellationError, cancelledBefore, onCancelled } from '../platform/can
 import { createEmitter } from '../platform/emitter.ts'
 import { CloseBudget } from './close-budget.ts'
 import { brokenPeer, closedError } from './driver/failures.ts'
-import { healthOfEnded, type Health, type Query, type QueryResults } from './inspection.ts'
+import {
+  healthOfEnded,
+  isOutOfService,
+  type Health,
+  type Query,
+  type QueryResults,
+} from './inspection.ts'
 import type { PeerBackend, PeerLifecycle } from './peer-backend.ts'
 import type { PeerEvents, Status } from './peer.ts'
 
@@ -230,8 +236,7 @@ export class Reopener implements PeerLifecycle {
       throw error
     })
     this.#wasReady ||= health.isReady
-    // `hasRival` means that discovery has found a second ensemble with a leader.
-    if (this.#isClosing() || health.hasFailed || health.hasRival === true) return health
+    if (this.#isClosing() || health.hasFailed || isOutOfService(health)) return health
     return { ...health, isReady: this.#wasReady }
   }
 

@@ -119,7 +119,7 @@ export class StoreReplacement {
     if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== dataLostCause)
       return
     backend.lastRestart = noteOf(
-      'the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. All of that data is lost',
+      `the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. The new ensemble is ${String(core.inspect().ensembleId)}. All of the former data is lost`,
     )
     warn(restartCode, backend.lastRestart.message)
     store.noteRestart(backend.lastRestart).catch((error: unknown) => {
@@ -160,12 +160,13 @@ export class StoreReplacement {
   /** Returns a change that makes this peer's data the start of a new ensemble. */
   #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
-    const restart = noteOf(
-      `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
-    )
+    const restart = (successorId: number): RestartNote =>
+      noteOf(
+        `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. The new ensemble is ${String(successorId)}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
+      )
     return async ({ path, identity }) => {
       const recovered = await seedFrom(new StoppedStore(path, identity), { ...seeding, restart })
-      this.#announce(restart, recovered.keptIn)
+      this.#announce(restart(recovered.ensembleId), recovered.keptIn)
       return { ...recovered, wasRunning: true }
     }
   }

@@ -7,6 +7,7 @@ import type { Status } from './peer.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
+  if (status.diskFailure !== undefined) return [named(status.diskFailure)]
   // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')

@@ -5,7 +5,7 @@
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { healthOfEnded, type Health, type Query } from '../peer/inspection.ts'
+import { healthOfEnded, isOutOfService, type Health, type Query } from '../peer/inspection.ts'
 import type { Status } from '../peer/peer.ts'
 import type { Metrics } from '../peer/metrics.ts'
 import { warn } from '../platform/warning.ts'
@@ -73,9 +73,8 @@ export class SharedInspection {
     try {
       const health = (await this.#ask({ about: 'health' }, { timeoutMs: answerMs })) as Health
       this.wasReady ||= health.isReady
-      // A reopened peer does not know that it was ready before, so rely on `wasReady`. A rival is a second ensemble
-      // with a leader, found by discovery.
-      const isReady = this.wasReady && health.hasRival !== true
+      // A reopened peer does not know that it was ready before, so rely on `wasReady`.
+      const isReady = this.wasReady && !isOutOfService(health)
       return { isReady, hasFailed: false, reason: health.reason }
     } catch (error) {
       if (this.#closed.aborted) return healthOfEnded(this.#closed.reason as CoordinationError)

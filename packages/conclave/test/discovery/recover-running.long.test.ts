@@ -90,6 +90,7 @@ test('a running survivor is recovered: its app, its waiting calls and its listen
 
   const { ensembleId, lastRestart } = peer.status()
   expect(ensembleId).toBe(recovered.ensembleId)
+  expect(lastRestart?.message).toContain(`The new ensemble is ${ensembleId}.`)
   expect(lastRestart?.message).toMatch(/Writes after zxid \d+:\d+ may be lost/)
   expect(warnings).toEqual([expect.stringContaining(lastRestart?.message ?? '')])
   const { values } = await readingsOf(inspected(peer))

@@ -7,6 +7,7 @@ import type { DirectoryId, EnsembleId } from '../ids.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { DiscoveredPeers, Heard } from './discovery/discovered-peers.ts'
+import { leaderlessMs } from './support/timing.ts'
 
 /** A committed configuration, and when this peer learned of it, in ms since 1970. */
 export interface Change {
@@ -46,6 +47,13 @@ export class ChosenEnsemble {
   get others(): readonly Heard[] {
     return this.#discovered.heard.filter(
       (one) => one.ensembleId !== 0 && one.ensembleId === this.id,
+    )
+  }
+
+  /** True if one of them has just announced that it has a leader. */
+  get hasLeader(): boolean {
+    return this.others.some(
+      (one) => one.leader !== 0 && this.#state.nowMs - one.atMs < leaderlessMs,
     )
   }
 

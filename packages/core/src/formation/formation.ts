@@ -19,9 +19,15 @@
  * "introduced" if the discovery of either lists the other.
  *
  * The committed configuration maps the id of each data directory to a server id.
- * Invariants F1 to F19: docs/internals/PROTOCOL.md.
+ * Invariants F1 to F21: docs/internals/PROTOCOL.md.
  */
-import { isBound, sameAddress, type Member, type MemberAddress } from '../ensemble/configuration.ts'
+import {
+  isBound,
+  sameAddress,
+  votersOf,
+  type Member,
+  type MemberAddress,
+} from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { Random } from '../random.ts'
 import type { Replica } from '../state/replica.ts'
@@ -129,6 +135,8 @@ export class Formation {
     const { directoryId, zone, name, founderCount } = this.#options
     const phase = this.#phase
     const { ready, leader } = this.#parts.zab.status
+    const { before, inForce } = configurations
+    const { isDiskHung } = this.#state
     const needsAdmission = this.#chosen.member === undefined || this.#chosen.id !== ensembleId
     return {
       directoryId,
@@ -144,7 +152,8 @@ export class Formation {
       last: history.end.last,
       leader: ready ? leader : 0,
       isStable: this.#reconciler?.isStable ?? false,
-      joins: needsAdmission && id === 0 ? this.#chosen.id : 0,
+      // A peer whose disk hangs could not sync, and would be admitted and removed again and again.
+      joins: needsAdmission && id === 0 && !isDiskHung ? this.#chosen.id : 0,
       isLeaving: phase.type === 'leaving' || phase.type === 'left',
       mayBind: this.#marks.get('mayBind') === true,
       hasSeenData: this.#marks.has('hasSeenData'),
@@ -155,6 +164,9 @@ export class Formation {
       reached: this.#reconciler?.reached ?? [],
       isNearDeadline: phase.type === 'leaving' && phase.departure.isNearDeadline(nowMs),
       healing: this.#autoRecovery?.announcedState(this.#hasData),
+      isDiskHung,
+      isDamaged: this.#state.damaged !== null,
+      jointVoters: before && inForce ? [votersOf(before.members), votersOf(inForce.members)] : [],
     }
   }
 
@@ -165,6 +177,7 @@ export class Formation {
       discoveryFailure: this.#discovered.lookupProblem,
       changes: this.#chosen.changes,
       otherEnsembles: otherEnsemblesAmong(this.#discovered.introduced, this.#state.ensembleId),
+      seesLeader: this.#chosen.hasLeader,
       isInOvertime: this.#isInOvertime,
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },

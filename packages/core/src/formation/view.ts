@@ -14,6 +14,8 @@ export interface FormationView {
     readonly address: string | undefined
     readonly hasLeader: boolean
   }[]
+  /** True if another peer of this ensemble has just announced that it has a leader. */
+  readonly seesLeader: boolean
   /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
   readonly isInOvertime: boolean
   /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */

@@ -43,6 +43,8 @@ export interface CoreView {
   /** The last zxid that was handed to the log, and the last one that is durable. */
   readonly lastLogged: Zxid
   readonly lastDurable: Zxid
+  /** True if appends have waited for long, and the disk has confirmed none (F20). */
+  readonly isDiskHung: boolean
   readonly lastCommitted: Zxid
   readonly lastApplied: Zxid
   /** The number of txns that the leader has proposed and this peer has not applied; `null` if it is unknown. */
@@ -163,6 +165,7 @@ export class PeerCore {
       currentEpoch,
       lastLogged: history.end.last,
       lastDurable: history.durable.last,
+      isDiskHung: this.#state.isDiskHung,
       lastCommitted,
       lastApplied: this.replica.end.last,
       behind: this.#router.behind,

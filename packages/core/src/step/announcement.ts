@@ -67,6 +67,33 @@ export interface Announcement {
   readonly isNearDeadline: boolean | undefined
   /** Only from a peer with `volumes=false`. */
   readonly healing?: HealingClaims | undefined
+  /** True if the sender's disk hangs (F20). Peers of 0.5.0 lack the fields from here on. */
+  readonly isDiskHung?: boolean | undefined
+  /** True if the sender's store was corrupt, and is not restored yet. It does not vote (Z19). */
+  readonly isDamaged?: boolean | undefined
+  /**
+   * While the sender's log has a configuration that is not known to be committed: the voters of the configuration before,
+   * and those of that one. The sender needs a majority of both (Z18).
+   */
+  readonly jointVoters?: readonly (readonly PeerId[])[] | undefined
+}
+
+/** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */
+export function compareLogs(a: LogPosition, b: LogPosition): number {
+  return a.epoch - b.epoch || a.last - b.last
+}
+
+type LogPosition = Pick<Announcement, 'epoch' | 'last'>
+
+/**
+ * Returns the voters that the sender needs for a quorum in addition to those that are `present`. That is none, unless a
+ * reconfiguration is pending in its log, of which peers with older logs know nothing.
+ */
+export function votersAwaitedBy(sender: Announcement, present: readonly PeerId[]): PeerId[] {
+  return (sender.jointVoters ?? []).flatMap((voters) => {
+    const absent = voters.filter((id) => !present.includes(id))
+    return 2 * absent.length >= voters.length ? absent : []
+  })
 }
 
 /** The state that replicas without volumes exchange to agree on the automatic recovery of a lost ensemble. */
@@ -89,7 +116,7 @@ export interface HealingClaims {
   readonly dataView?: number | undefined
   /** The sender's remaining hold time, which empty replicas adopt; `null` while recovery is blocked. */
   readonly leftMs?: number | null | undefined
-  /** True if the sender has neither data nor set-aside files of an earlier store. */
+  /** True if the sender has neither intact data nor set-aside files of an earlier store. */
   readonly isEmpty?: boolean | undefined
 }
 

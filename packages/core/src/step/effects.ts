@@ -15,6 +15,7 @@ import type { CallId } from './events.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { LogRecord } from './log-record.ts'
+import type { HoldRecord } from './recovered-state.ts'
 import type { Reopening } from './reopening.ts'
 import type { ZnodeReading } from '../state/read.ts'
 import type { Refusal, WriteResult } from '../state/request.ts'
@@ -194,6 +195,8 @@ export type FormationEffect =
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
   /** Try to record in the data directory that the peer had a leader at this time (`ledAtMs`). Not answered. */
   | { readonly type: 'persist-leader-time'; readonly wallMs: number }
+  /** Try to record this in the data directory (`held`). Not answered. */
+  | { readonly type: 'persist-hold'; readonly record: HoldRecord }
   /** Emit a warning for the operator. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** Stop this peer in this step, replace its store, and start it again. Not answered. */

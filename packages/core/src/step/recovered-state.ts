@@ -72,6 +72,8 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly hasSetAside?: boolean | undefined
   /** With `volumes: false`: the last recorded time at which this peer had a leader, in ms since 1970. */
   readonly ledAtMs?: number | undefined
+  /** With `volumes: false`: the recorded progress of a hold before a bootstrap. */
+  readonly held?: HoldRecord | undefined
   /** The name of the service. Replicas with different names never join each other. */
   readonly name: string | undefined
   /** True if discovery always returns the same addresses, whether replicas run there or not. */
@@ -82,4 +84,16 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly replaceAfterMs: number
   /** The highest server id that this peer assigns as leader. Simulations lower it to force the reuse of ids. */
   readonly maxId: PeerId
+}
+
+/** How far empty replicas have come with their hold, the wait before they begin a new ensemble in place of a lost one. */
+export interface HoldRecord {
+  /** A hash of their directory ids. */
+  readonly view: number
+  /** How long they have agreed in total. */
+  readonly heldMs: number
+  /** The listed addresses at which they have answered. */
+  readonly addresses: readonly string[]
+  /** The highest epoch that they have heard of (F18). */
+  readonly heardEpoch: number
 }

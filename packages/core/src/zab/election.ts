@@ -131,7 +131,11 @@ export class Election {
   onTick(): void {
     const { nowMs, allSynced } = this.#state
     this.#dropSilent()
-    if (!allSynced) return
+    if (!allSynced) {
+      // Other peers speak only when asked. Without their answers the links would break, which tell who else commits.
+      if (this.#state.isDiskHung && nowMs >= this.#nextVoteMs) this.#notifyAll(true)
+      return
+    }
     if (this.#vote === null && this.#votesAtAll()) this.#beginRound()
     // This peer's candidacy can also change without a link event or a message: its pause after a hand-over ends, or a
     // probe brings a configuration in which it is a quorum alone.
@@ -221,7 +225,16 @@ export class Election {
     if (vote.leader !== id && !this.#state.isLinked(vote.leader)) return false
     // Others may repeat a vote for this peer from before it lost its store (Z12).
     if (vote.leader === id && !sameVote(vote, this.#ownVote())) return false
-    return isBetterVote(vote, current)
+    return isBetterVote(vote, current) && !this.#wouldRefuse(vote)
+  }
+
+  /**
+   * Returns true if the candidate's history is older than this peer's, even if this peer cannot lead itself. The
+   * candidate would give up in discovery, and each attempt would use up an epoch (F21).
+   */
+  #wouldRefuse({ epoch, last }: Vote): boolean {
+    const { remembers, currentEpoch, history } = this.#state
+    return remembers && (currentEpoch - epoch || history.durable.last - last) > 0
   }
 
   /** Returns true if this peer counts the sender's vote. */

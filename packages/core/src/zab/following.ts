@@ -113,7 +113,11 @@ export class Following {
   }
 
   onTick(): void {
-    const { nowMs, silence } = this.#state
+    const { nowMs, silence, isDiskHung, history, options } = this.#state
+    // Pages stay in memory until they are durable.
+    if (isDiskHung && history.bytesAfter(history.durable.last) > options.limits.maxWindowBytes) {
+      this.#end('the disk hangs, and too many pages wait for it')
+    }
     if (silence.hasPassed(this.#lastHeardMs, nowMs)) {
       this.#end(
         this.#phase === 'broadcast'

@@ -21,6 +21,7 @@ import { Configurations } from '../ensemble/configurations.ts'
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
+import { diskHangMsOf } from '../limits.ts'
 import type { LogRecord } from '../step/log-record.ts'
 import type { Outbox } from '../step/outbox.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -90,6 +91,8 @@ export class ZabState {
   #configurationSeq = 0
   readonly #openAppends: OpenAppend[] = []
   #syncedSeq = 0
+  /** While appends are open: since when the disk has confirmed none, not counting pauses of this process. */
+  #diskSilentSinceMs = 0
   #expectedDigest: ExpectedDigest | null = null
   #installing: Installing | null = null
   #lastTransfer = 0
@@ -144,6 +147,7 @@ export class ZabState {
     // The first step is not late.
     if (this.#nowMs > 0) this.silence.tick(nowMs, lateMs)
     const paused = lateMs > this.options.timing.heartbeatMs
+    if (paused) this.#diskSilentSinceMs += lateMs
     this.#checksSilence = !(paused && this.#checksSilence)
     this.#nowMs = nowMs
     this.#appliedBytes = 0
@@ -231,6 +235,7 @@ export class ZabState {
   /** Appends records in order, and returns their `seq`. They take effect in memory at once, before they are durable. */
   append(...records: readonly LogRecord[]): number {
     const seq = this.outbox.append(...records)
+    if (this.allSynced) this.#diskSilentSinceMs = this.nowMs
     if (this.#openAppends.at(-1)?.seq !== seq) {
       this.#openAppends.push({ seq, sinceMs: this.nowMs })
     }
@@ -308,6 +313,7 @@ export class ZabState {
 
   onSynced(seq: number): void {
     this.#syncedSeq = seq
+    this.#diskSilentSinceMs = this.nowMs
     while ((this.#openAppends[0]?.seq ?? Infinity) <= seq) this.#openAppends.shift()
     this.history.onSynced(seq)
     this.#adoptInstalled(seq)
@@ -329,6 +335,13 @@ export class ZabState {
   get diskWaitMs(): number {
     const oldest = this.#openAppends[0]
     return oldest === undefined ? 0 : this.nowMs - oldest.sinceMs
+  }
+
+  /** True if appends wait, and the disk has confirmed none for much longer than a slow disk takes (F20). */
+  get isDiskHung(): boolean {
+    return (
+      !this.allSynced && this.nowMs - this.#diskSilentSinceMs > diskHangMsOf(this.options.timing)
+    )
   }
 
   linkUp(peer: PeerId, directoryId?: DirectoryId): void {

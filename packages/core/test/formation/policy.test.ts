@@ -37,6 +37,7 @@ function plan(
       silentMs: 0,
       syncedMs: 0,
       isCaughtUp: true,
+      isHung: false,
       reach: 'answered',
       leaving: null,
       claims: undefined,

@@ -51,11 +51,18 @@ function laterFields({
   reached,
   isNearDeadline,
   healing,
+  isDiskHung = false,
+  isDamaged = false,
+  jointVoters = [],
 }: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
-  return healing === undefined ? fields : [...fields, healingFields(healing)]
+  const recovery = healing === undefined ? null : healingFields(healing)
+  if (isDiskHung || isDamaged || jointVoters.length > 0) {
+    return [...fields, recovery, isDiskHung, isDamaged, jointVoters]
+  }
+  return recovery === null ? fields : [...fields, recovery]
 }
 
 /** Returns the fields with which peers agree on the automatic recovery ("healing") of a lost ensemble. */
@@ -91,6 +98,19 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     view: tuple.count('view'),
     ...readLaterFields(tuple),
     healing: readHealing(tuple.more ? tuple.tupleOrNull('healing') : null),
+    ...(tuple.more ? readLogState(tuple) : {}),
+  }
+}
+
+function readLogState(
+  tuple: Tuple,
+): Pick<Announcement, 'isDiskHung' | 'isDamaged' | 'jointVoters'> {
+  const readVoters = (sets: Tuple): number[] =>
+    sets.each('voters', (ids) => ids.peer('a voter'), maxPeerId)
+  return {
+    isDiskHung: tuple.boolean('isDiskHung'),
+    isDamaged: tuple.boolean('isDamaged'),
+    jointVoters: tuple.each('jointVoters', readVoters, 2),
   }
 }
 

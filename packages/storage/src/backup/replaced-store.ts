@@ -40,7 +40,7 @@ import type { LockedDirectory } from '../store/store.ts'
  */
 export async function replaceStore<R>(
   directory: LockedDirectory,
-  marksFor: (keptIn: string) => Partial<DirectoryIdentity>,
+  marksFor: (keptIn: string, built: R) => Partial<DirectoryIdentity>,
   clock: Clock,
   build: (dir: string) => Promise<R>,
 ): Promise<R & { readonly keptIn: string }> {
@@ -56,7 +56,7 @@ export async function replaceStore<R>(
     const found = await readIdentity(dir)
     assert(found !== null, 'a store has an identity')
     const name = folderName('recovered', await pooledFiles.list(path), clock)
-    await writeIdentity(dir, { ...found, ...marksFor(name) })
+    await writeIdentity(dir, { ...found, ...marksFor(name, built) })
     await switchTo(directory, name, null)
     return { ...built, keptIn: join(path, name) }
   } catch (error) {

@@ -23,7 +23,8 @@ export interface SeedOptions extends Pick<RestoredStoreOptions, 'chosen'> {
   /** A fresh directory id, so that the new store inherits no membership or votes from the old one. */
   readonly directoryId: DirectoryId
   readonly minEpoch: number
-  readonly restart?: RestartNote | undefined
+  /** Returns the notice for the operator, given the id of the new ensemble. */
+  readonly restart?: ((ensembleId: number) => RestartNote) | undefined
   readonly clock: Clock
 }
 
@@ -41,9 +42,9 @@ export async function seedStore(
     supersedes: [...(former.supersedes ?? []), former.ensembleId].slice(-maxSuperseded),
   }
   const members = [{ id: 1, role: 'voter', directoryId } as const]
-  return replaceStore(
+  return replaceStore<RestoredStore>(
     store,
-    () => ({ restart: restart ?? null }),
+    (_, { ensembleId }) => ({ restart: restart?.(ensembleId) ?? null }),
     clock,
     async (dir) => {
       const backup = await BackupReader.open(backupOf(store, state, clock.wallMs()))

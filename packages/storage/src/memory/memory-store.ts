@@ -65,6 +65,9 @@ export class MemoryStore<T> {
       noteLed: (ledAtMs) => {
         this.#identity &&= { ...this.#identity, ledAtMs }
       },
+      noteHold: (held) => {
+        this.#identity &&= { ...this.#identity, held }
+      },
       log,
       snapshot,
       recovered,

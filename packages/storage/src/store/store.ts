@@ -24,6 +24,7 @@ import {
   type DirectoryMark,
   type EnsembleId,
   type FormationOptions,
+  type HoldRecord,
   type PageCodec,
   type PageEnd,
   type PeerId,
@@ -39,6 +40,7 @@ import {
   type DirectoryIdentity,
   type RestartNote,
 } from '../directory/directory.ts'
+import { readHeldFor, writeHeldFor } from '../directory/held-for.ts'
 import { readLedAt, writeLedAt } from '../directory/led-at.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
 import { hasStore } from '../directory/store-switch.ts'
@@ -83,7 +85,7 @@ export interface StoreOptions<T> {
 /** The persistent discovery metadata of a data directory. */
 export type StoredIdentity = Pick<
   FormationOptions,
-  'directoryId' | 'listedId' | 'hasSetAside' | 'ledAtMs' | DirectoryMark
+  'directoryId' | 'listedId' | 'hasSetAside' | 'ledAtMs' | 'held' | DirectoryMark
 >
 
 export interface Store<T> {
@@ -93,6 +95,8 @@ export interface Store<T> {
   mark(mark: DirectoryMark): Promise<void>
   /** Stores, in the background, when the peer last had a leader. A failure leaves an earlier time, which is safe. */
   noteLed(wallMs: number): void
+  /** Stores, in the background, the progress of a hold. */
+  noteHold(record: HoldRecord): void
   readonly log: Log
   readonly snapshot: Snapshot<T>
   readonly recovered: RecoveredState<T>
@@ -221,13 +225,15 @@ async function openParts<T>(
     // Clean up only after the snapshot is verified, so that a corrupt store is quarantined with all its files.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
-    // Automatic recovery needs two more facts: whether the store that an earlier recovery replaced still exists, and
-    // when this peer last had a leader.
+    // Automatic recovery needs more facts: whether the store that an earlier recovery replaced still exists, when this
+    // peer last had a leader, and how long it has waited for a new ensemble.
     const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
     const ledAtMs = await readLedAt(directory)
+    const held = await readHeldFor(directory)
     const recoveryFacts = {
       ...(hasSetAside && { hasSetAside }),
       ...(ledAtMs !== undefined && { ledAtMs }),
+      ...(held !== undefined && { held }),
     }
     return new OpenStore(directory, { log, snapshot, recovered }, recoveryFacts)
   } catch (error) {
@@ -282,6 +288,9 @@ class OpenStore<T> implements DiskStore<T> {
   /** The part of the identity that is not in `conclave.json`. */
   readonly #recoveryFacts: Partial<StoredIdentity>
   #writingLedAt: Promise<void> | null = null
+  #writingHold = Promise.resolve()
+  /** The record that waits for the write in flight. A later one replaces it. */
+  #nextHold: HoldRecord | undefined
   #closed: Promise<void> | null = null
 
   constructor(
@@ -330,6 +339,18 @@ class OpenStore<T> implements DiskStore<T> {
     )
   }
 
+  noteHold(record: HoldRecord): void {
+    if (this.#closed !== null) return
+    const isQueued = this.#nextHold !== undefined
+    this.#nextHold = record
+    if (isQueued) return
+    this.#writingHold = this.#writingHold.then(() => {
+      const latest = this.#nextHold ?? record
+      this.#nextHold = undefined
+      return writeHeldFor(this.#directory, latest)
+    })
+  }
+
   get restart(): RestartNote | null {
     return this.#directory.identity.restart
   }
@@ -359,7 +380,7 @@ class OpenStore<T> implements DiskStore<T> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
-      await this.#writingLedAt
+      await Promise.all([this.#writingLedAt, this.#writingHold])
       await this.snapshot.close()
       return await work()
     } finally {

@@ -3,7 +3,7 @@
  * three replicas run and every listed address answers. Then all replicas must be one ensemble.
  */
 import type { World } from '../world.ts'
-import { factsOf } from './referee.ts'
+import { factsOf, hasIntactData } from './referee.ts'
 import { Service, type Pod } from './service.ts'
 
 /** The 30 s of agreement, after a probe has timed out and files were taken back, and before an election. */
@@ -36,6 +36,15 @@ export async function interruptions(world: World): Promise<Healed> {
   const run = new Run(world)
   await run.deploy()
   await run.interruption()
+  return run.end()
+}
+
+/** A short run with bad disks, or with replicas that stop and return. */
+export async function setbacks(world: World): Promise<Healed> {
+  world.writeMs = 1_500
+  const run = new Run(world)
+  await run.deploy()
+  await run.setback()
   return run.end()
 }
 
@@ -97,10 +106,28 @@ class Run {
     await this.#world.pick(interruptions)()
   }
 
+  async setback(): Promise<void> {
+    const setbacks = [
+      () => this.#stallDisks(),
+      () => this.#stallDisks(),
+      () => this.#stopInTurn(),
+      () => this.#corruptStore().then(() => this.#stopSurvivors()),
+      () =>
+        this.#loseMachines()
+          .then(() => this.#loseSurvivors())
+          .then(() => this.#probeLiveness()),
+    ]
+    await this.#world.pick(setbacks)()
+  }
+
   async end(): Promise<Healed> {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
     if (world.pick([true, false])) await this.#bringBack()
+    // Corrupt stores without any intact one wait for an operator, who replaces their pods.
+    if (!service.running.some(hasIntactData)) {
+      for (const pod of service.running) if (factsOf(pod).hasData) service.lose(pod)
+    }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.#replace()
     await world.until('DNS is right', () =>
@@ -291,7 +318,7 @@ class Run {
   async #stopSurvivors(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     await world.advance(world.random.integer(0, 33_000))
-    const survivors = service.running.filter((pod) => factsOf(pod).hasData)
+    const survivors = service.running.filter(hasIntactData)
     const keepsDisks = world.pick([true, false, false])
     const end = (pod: Pod): void => (keepsDisks ? service.unlist(pod) : service.lose(pod))
     await this.#watch(survivors.map((pod) => service.close(pod).then(() => end(pod))))
@@ -337,6 +364,60 @@ class Run {
     await this.#bringBackBehind([])
     await this.#watch([...closing, world.sleep(8_000)])
     world.heal()
+  }
+
+  /** Disks hang or are slow, and a pod may be replaced meanwhile. Only a disk that hangs may cost a pod its traffic. */
+  async #stallDisks(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const stalled = new Map(
+      this.#victims().map((pod) => [pod, world.pick([Infinity, Infinity, 1_000, 6_000])]),
+    )
+    for (const [{ replica }, syncMs] of stalled) {
+      world.stall(replica, syncMs)
+      await world.advance(world.pick([0, 0, 4_000]))
+    }
+    const pods = service.running
+    for (let count = world.random.integer(8, 25); count > 0; count -= 1) {
+      await world.advance(1_000)
+      for (const pod of pods.filter(({ replica }) => replica.isRunning)) {
+        if (await world.isInService(pod.replica)) continue
+        if (stalled.get(pod) !== Infinity)
+          throw new Error(`F20: port ${pod.port} is out of service`)
+        if (!world.covered.includes('a hung disk')) world.covered.push('a hung disk')
+      }
+    }
+    const leaving = world.shuffled(service.running).slice(0, world.random.integer(0, 1))
+    await this.#watch(leaving.map((pod) => service.close(pod).then(() => service.lose(pod))))
+    for (const { replica } of stalled.keys()) world.stall(replica, 0)
+  }
+
+  /** The pods are stopped one after the other, and keep their directories. Up to two of the earlier ones return first. */
+  async #stopInTurn(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const pods = world.shuffled(service.running)
+    for (const pod of pods) {
+      await this.#watch([service.close(pod)])
+      service.unlist(pod)
+      await world.advance(world.pick([0, 2_000]))
+    }
+    const early = world.shuffled(pods.slice(0, -1)).slice(0, world.random.integer(1, 2))
+    for (const pod of early) await service.start(pod)
+    await world.advance(service.dns.staleMs + 35_000)
+    if (service.reopenings.length > 0) throw new Error('F14: replicas that had left recover alone')
+    await this.#bringBack()
+  }
+
+  /** One pod returns from a crash with a corrupt store, and most others are lost. */
+  async #corruptStore(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const [corrupt, , ...others] = world.shuffled(service.running) as [Pod, ...Pod[]]
+    service.crash(corrupt)
+    corrupt.disk.isCorrupt = true
+    for (const pod of others.slice(world.random.integer(0, 1) * Number(others.length > 1)))
+      service.lose(pod)
+    await service.start(corrupt)
+    await this.#replace()
+    world.covered.push('a corrupt store')
   }
 
   /** Checks the invariants until the tasks have ended. */

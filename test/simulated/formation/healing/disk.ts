@@ -5,6 +5,7 @@ import {
   ReplicaBuilder,
   type Configuration,
   type DirectoryId,
+  type RecoveredState,
   type Reopening,
 } from '@conclave/core/internal'
 import { MemoryStore, pageCodec, type LogListener, type Store } from '@conclave/storage'
@@ -24,6 +25,8 @@ export class Disk {
   readonly #scheduleSync: (sync: () => void) => void
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
+  /** For the stores that replace a corrupt one: what the directory still knows of its ensemble. */
+  readonly #remains = new WeakMap<object, Pick<RecoveredState, 'ensembleId' | 'configuration'>>()
 
   constructor(scheduleSync: (sync: () => void) => void) {
     this.#scheduleSync = scheduleSync
@@ -39,7 +42,7 @@ export class Disk {
   }
 
   async open(listener: LogListener, newId: DirectoryId): Promise<Store<Replica>> {
-    if (this.isCorrupt) return this.#quarantine(listener)
+    if (this.isCorrupt) await this.#quarantine()
     const { order } = this
     this.order = null
     if (order?.type === 'recover') {
@@ -54,19 +57,23 @@ export class Disk {
       this.#kept = null
     }
     const store = await this.#store.open(listener, newId)
-    return { ...store, identity: { ...store.identity!, hasSetAside: this.hasSetAside } }
-  }
-
-  async #quarantine(listener: LogListener): Promise<Store<Replica>> {
-    const { identity, recovered } = await this.#store.open(deaf)
-    const { ensembleId, configuration } = recovered
-    this.isCorrupt = false
-    this.#store = this.#newStore()
-    const store = await this.#store.open(listener, identity!.directoryId)
+    const remains = store.recovered.configuration === null && this.#remains.get(this.#store)
     return {
       ...store,
-      recovered: { ...store.recovered, ensembleId, configuration, damaged: 'a bad checksum' },
+      identity: { ...store.identity!, hasSetAside: this.hasSetAside },
+      recovered: { ...store.recovered, ...remains },
     }
+  }
+
+  async #quarantine(): Promise<void> {
+    const { identity, recovered } = await this.#store.open(deaf)
+    const { ensembleId, configuration } =
+      recovered.configuration === null ? (this.#remains.get(this.#store) ?? recovered) : recovered
+    this.isCorrupt = false
+    this.order = null
+    this.#store = this.#newStore('a bad checksum')
+    this.#remains.set(this.#store, { ensembleId, configuration })
+    await this.#store.open(deaf, identity!.directoryId)
   }
 
   async #seed(
@@ -109,8 +116,9 @@ export class Disk {
     return seed
   }
 
-  #newStore(): MemoryStore<Replica> {
+  #newStore(damaged?: string): MemoryStore<Replica> {
     return new MemoryStore({
+      ...(damaged !== undefined && { damaged }),
       sinkFactory: () => new ReplicaBuilder(),
       emptyReplica: () => Replica.empty(),
       endOf: (replica) => replica.end,

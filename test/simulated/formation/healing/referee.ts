@@ -10,7 +10,9 @@ const skippedEpochs = 20
 
 export const factsOf = ({ replica }: Pod): Announcement => replica.inside.started.core.announce()
 export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.backend.isClosing
-const hasFiles = (pod: Pod): boolean => pod.disk.hasSetAside || factsOf(pod).hasData
+export const hasIntactData = (pod: Pod): boolean =>
+  factsOf(pod).hasData && factsOf(pod).healing?.isDamaged !== true
+const hasFiles = (pod: Pod): boolean => pod.disk.hasSetAside || hasIntactData(pod)
 const lineageOf = (one: Announcement): number[] => [
   ...(one.configuration?.supersedes ?? []),
   one.ensembleId,
@@ -58,9 +60,10 @@ export class Referee {
     if (dns.apart.length > 0 || dns.maxRecords < listed.length) this.isDiscoveryWhole = false
     if (dns.apart.length > 0) this.#apartMs = nowMs
     const isSilent = ({ replica }: Pod): boolean => !replica.isRunning || replica.isPaused
-    // A recovery does not wait again for a replica without data. A bootstrap does.
+    // A recovery does not wait again for a replica without data. A bootstrap does, unless its directory still exists.
     const hasSurvivor = running.some(hasFiles)
-    const isMissed = (pod: Pod): boolean => !hasSurvivor || hasFiles(pod)
+    const isMissed = (pod: Pod): boolean =>
+      hasFiles(pod) || (!hasSurvivor && !world.replicas.includes(pod.replica))
     const sides = this.sides.map((side) => side.filter((pod) => !isSilent(pod) && isMissed(pod)))
     const isPartitioned = sides.length > 0 && sides.every((side) => side.length > 0)
     const isAnyMissed = isPartitioned || listed.filter(isSilent).some(isMissed)

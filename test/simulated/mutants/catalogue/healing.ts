@@ -69,8 +69,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/recovery/plan.ts`,
-        from: 'b.epoch - a.epoch || b.last - a.last',
-        to: 'a.epoch - b.epoch || a.last - b.last',
+        from: 'return compareData(b, a) ||',
+        to: 'return compareData(a, b) ||',
       },
     ],
     found: failing(restarts, 'the newest log continues'),

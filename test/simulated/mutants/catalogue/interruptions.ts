@@ -172,7 +172,7 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/recovery/hold.ts`,
-        from: 'isClosing ? closingHoldMs : recoveryHoldMs',
+        from: 'isUrgent ? closingHoldMs : recoveryHoldMs',
         to: 'recoveryHoldMs',
       },
     ],
@@ -200,8 +200,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/recovery/automatic.ts`,
-        from: 'hasData && atMs > closingMs + fullStopMs',
-        to: 'hasData',
+        from: ' && one.atMs > closingMs + fullStopMs',
+        to: '',
       },
     ],
     found: failing(interruptions, 'two survivors'),
@@ -214,8 +214,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/recovery/hold.ts`,
-        from: 'recoveryHoldMs, this.#sessionExpiryMs',
-        to: 'recoveryHoldMs, isClosing ? 0 : this.#sessionExpiryMs',
+        from: 'agreementMs, this.#sessionExpiryMs',
+        to: 'agreementMs, isUrgent ? 0 : this.#sessionExpiryMs',
       },
     ],
     found: failing(interruptions, 'before the longest session'),
@@ -325,6 +325,11 @@ export const interruptionMutants: readonly Mutant[] = [
       {
         file: `${formation}/recovery/automatic.ts`,
         from: ' && healing?.isDamaged !== true',
+        to: '',
+      },
+      {
+        file: `${formation}/recovery/automatic.ts`,
+        from: ' && compareData(one, own) >= 0',
         to: '',
       },
     ],

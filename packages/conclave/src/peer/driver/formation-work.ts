@@ -21,7 +21,7 @@ export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {
   readonly transport: Transport | null
-  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed'>
+  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed' | 'noteHold'>
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly warn: Warn | undefined
   /** Stops the peer at once, and replaces its store. */
@@ -56,6 +56,9 @@ export function formationWork({
         return { type: 'directory-marked', mark: effect.mark }
       case 'persist-leader-time':
         store.noteLed(effect.wallMs)
+        return null
+      case 'persist-hold':
+        store.noteHold(effect.record)
         return null
       case 'warn':
         warn?.(effect.code, effect.message)

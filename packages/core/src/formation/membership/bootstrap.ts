@@ -86,8 +86,8 @@ export function survey(
 }
 
 /** Returns a view: a non-zero hash of the peers' directory ids. The ids are random, so a sum is enough. */
-export function viewOf(answers: readonly Answer[]): number {
-  const add = (sum: number, { directoryId }: Answer): number =>
+export function viewOf(answers: readonly Announcement[]): number {
+  const add = (sum: number, { directoryId }: Announcement): number =>
     (sum + Number.parseInt(directoryId.slice(0, 12), 16)) % 2 ** 48
   return answers.reduce(add, 0) + 1
 }

@@ -5,8 +5,8 @@
  *
  * Invariants: F4, only an observer that has caught up, is not leaving and is reachable gets a vote; F10, a departure
  * never costs the remaining voters their quorum; F11, if all are leaving, the voters wait for a successor (a new
- * replica) that is starting; F12, a voter that does not leave loses its vote only if it is seen to be gone, or after a
- * stabilization time.
+ * replica) that is starting; F12, a voter that does not leave loses its vote only if it is seen to be gone or unable to
+ * write, or after a stabilization time.
  */
 import {
   maxCauseLength,
@@ -37,6 +37,8 @@ export interface Condition {
   readonly syncedMs: number | null
   /** True if it is synced, and has what was committed a moment ago. */
   readonly isCaughtUp: boolean
+  /** True if it has announced that its disk hangs, and has fallen behind the quorum (F20). */
+  readonly isHung: boolean
   /** The result of probing the member's address. For a silent member, only probes since it fell silent count. */
   readonly reach: Reach
   readonly claims: AnnouncedState | undefined
@@ -189,6 +191,9 @@ class Plan {
         // Demote the voter: removing it would end its sessions, and its process may only be restarting.
         this.#members.set(voter.id, asObserver(voter))
         this.#promote(`instead of ${name}, which no longer runs at its address`)
+      } else if (conditionOf(voter).isHung) {
+        this.#members.set(voter.id, asObserver(voter))
+        this.#promote(`instead of ${name}, whose disk hangs`)
       }
     }
   }
@@ -204,7 +209,9 @@ class Plan {
     const isNearDeadline = departures.some((one) => one.isNearDeadline)
     if (departures.length === 0 || (this.#awaitsObserver && !isNearDeadline)) return
     const notLeaving = present.filter((voter) => conditionOf(voter).leaving === null)
-    const staying = notLeaving.filter((voter) => conditionOf(voter).syncedMs !== null)
+    const staying = notLeaving.filter(
+      (voter) => conditionOf(voter).syncedMs !== null && !conditionOf(voter).isHung,
+    )
     const whoStays = this.#whoStays(staying, notLeaving)
     if (whoStays === 'a-minority') {
       // Wait briefly before shrinking: the other voters may be about to leave too, if the whole service shuts down.
@@ -290,8 +297,8 @@ class Plan {
 
   /** Returns true if a member that is not usable yet may be soon, and so is worth waiting for. */
   #isAwaited(member: Member): boolean {
-    const { silentMs, reach } = this.#situation.conditionOf(member)
-    return silentMs < awaitedMs && (reach === 'answered' || reach === 'pending')
+    const { silentMs, reach, isHung } = this.#situation.conditionOf(member)
+    return !isHung && silentMs < awaitedMs && (reach === 'answered' || reach === 'pending')
   }
 
   #withAnnouncedChanges(

@@ -9,7 +9,7 @@
 import { isBound, memberWith, votersOf, type Configuration } from '../../ensemble/configuration.ts'
 import { quorumOf } from '../../ensemble/quorum.ts'
 import type { EnsembleId, PeerId } from '../../ids.ts'
-import type { Announcement } from '../../step/announcement.ts'
+import { compareLogs, votersAwaitedBy, type Announcement } from '../../step/announcement.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Neighbours } from '../discovery/neighbours.ts'
 import { nameOf } from '../support/notices.ts'
@@ -76,12 +76,20 @@ export function leaderObstacle(
     .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
   const present = [id, ...state.links, ...running.map((one) => one.id), ...idsWithoutVolumes]
   const voters = id === 0 ? votersOf(members) : state.voters
-  const missing = voters.filter((voter) => !present.includes(voter))
+  // A peer with a later configuration in its log elects nobody with an older log, and needs its own quorum (F21).
+  const blocked = [own, ...running].filter(
+    (one) => compareLogs(one, own) >= 0 && votersAwaitedBy(one, present).length > 0,
+  )
+  const voteless = [...blocked, ...[own, ...running].filter(({ isDamaged }) => isDamaged)]
+  const votelessIds = voteless.map((one) => one.id || memberWith(newest, one.directoryId)?.id)
+  const awaited = blocked.flatMap((one) => votersAwaitedBy(one, present))
+  const missing = [...new Set([...voters, ...awaited])].filter((one) => !present.includes(one))
+  const electors = present.filter((one) => !votelessIds.includes(one))
   return {
     type: 'leaderless',
     ensembleId,
     missing,
-    hasQuorum: (id === 0 ? quorumOf(members) : state.quorum).includes(present),
+    hasQuorum: (id === 0 ? quorumOf(members) : state.quorum).includes(electors),
     networkProblem:
       rival === undefined
         ? neighbours.networkProblemAmong(members.filter((one) => missing.includes(one.id)))

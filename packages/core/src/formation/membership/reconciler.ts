@@ -173,7 +173,13 @@ export class Reconciler {
       memberWith(configuration, own.directoryId)?.hasLeft === undefined &&
       configuration.members.some(({ role }) => role === 'observer')
     const healthy = { silentMs: 0, syncedMs: nowMs - this.#leadsSinceMs, isCaughtUp: true }
-    return { ...healthy, reach: 'answered', claims: own, leaving: lingers ? null : leaving }
+    return {
+      ...healthy,
+      isHung: false,
+      reach: 'answered',
+      claims: own,
+      leaving: lingers ? null : leaving,
+    }
   }
 
   #conditionOf(member: Member, learners: Learners): Condition {
@@ -183,10 +189,12 @@ export class Reconciler {
     const learner = learners.get(id)
     const claims = discovered.heardOf(directoryId)
     const reach = neighbours.reachOf(member, silentSinceMs)
+    const isCaughtUp = learner?.stage === 'synced' && learner.ackedUpTo >= this.#commits.older
     return {
       silentMs: silentSinceMs === undefined ? 0 : Math.max(1, state.nowMs - silentSinceMs),
       syncedMs: syncedSinceMs === undefined ? null : state.nowMs - syncedSinceMs,
-      isCaughtUp: learner?.stage === 'synced' && learner.ackedUpTo >= this.#commits.older,
+      isCaughtUp,
+      isHung: claims?.isDiskHung === true && !isCaughtUp,
       // A linked member is running, even if its address looks vacant.
       reach: reach === 'vacant' && state.isLinked(id) ? 'failed' : reach,
       claims,

@@ -9,6 +9,7 @@
  *
  *   plan.ts            whether the replicas may recover, and which replica does so
  *   hold.ts            the hold
+ *   held-time.ts       the part of a hold that outlasts a restart of empty replicas
  *   absences.ts        how unresponsive addresses affect the hold
  *   vote-clearance.ts  when a peer may vote after a start, or after agreeing to a recovery
  *   lineage.ts         which of two ensembles takes precedence
@@ -19,7 +20,6 @@
 import type { Configuration, MemberAddress } from '../../ensemble/configuration.ts'
 import type { Random } from '../../random.ts'
 import type { Announcement, HealingClaims } from '../../step/announcement.ts'
-import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { Reopening } from '../../step/reopening.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { awaitsIntroduction, foundersAmong, dataLostCause } from '../membership/bootstrap.ts'
@@ -35,13 +35,12 @@ import {
 import { voteBlockerOf, possibleServicePeers, type Abstention } from './vote-clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRecovery, recoveredIdOf } from './epochs.ts'
 import { Hold, type HoldParts, type PendingRecovery } from './hold.ts'
-import { beats } from './lineage.ts'
+import { beats, compareData } from './lineage.ts'
 import { isSeed } from './manual.ts'
 
 export interface AutoRecoveryParts extends HoldParts {
   readonly zab: Zab
   readonly random: Random
-  readonly options: FormationOptions
 }
 
 /** What the peer must do now: reopen its store (to recover, or to move its files), or bootstrap an ensemble. */
@@ -63,12 +62,13 @@ export class AutoRecovery {
   #nextPersistMs = -Infinity
   #isFirstStep = true
   /** The highest epoch that this peer has heard of, in any ensemble. */
-  #heardEpoch = 0
+  #heardEpoch: number
   #wallMs = 0
 
   constructor(parts: AutoRecoveryParts) {
     this.#parts = parts
     this.#hold = new Hold(parts)
+    this.#heardEpoch = parts.options.held?.heardEpoch ?? 0
     // A member starts by abstaining, because its ensemble may have been recovered while it was stopped. That applies
     // only if discovery manages the members (`isBound`: server ids are bound to data directories).
     this.#abstention = parts.state.isBound
@@ -93,7 +93,7 @@ export class AutoRecovery {
       clockEpoch: clockEpochOf(this.#wallMs),
       dataView: this.#hold.dataView,
       leftMs: this.pending?.inMs ?? null,
-      isEmpty: !hasData && options.hasSetAside !== true,
+      isEmpty: (!hasData || state.damaged !== null) && options.hasSetAside !== true,
     }
   }
 
@@ -133,8 +133,8 @@ export class AutoRecovery {
   }
 
   /**
-   * Returns true if this peer, shutting down since `closingMs`, has no leader and holds the last copy of the data that
-   * empty replicas could get (F19).
+   * Returns true if this peer, shutting down since `closingMs`, has no leader and holds the last copy of the newest data
+   * that other replicas could get (F19).
    */
   isLastCopy(own: Announcement, closingMs: number): boolean {
     const { state, discovered } = this.#parts
@@ -144,12 +144,15 @@ export class AutoRecovery {
     const staying = discovered.introduced.filter(
       ({ isLeaving, atMs }) => !isLeaving && state.nowMs - atMs < leaderlessMs,
     )
-    // Another replica keeps the data if it has a leader, or an intact store. In the second case it must have answered
-    // well after this shutdown began: replicas that are stopped together must not rely on each other.
-    const keepsData = ({ hasData, leader, atMs, healing }: Heard): boolean =>
-      leader !== 0 || (hasData && atMs > closingMs + fullStopMs && healing?.isDamaged !== true)
+    // Another replica keeps the data if it has a leader, or an intact store that is no older. In the second case it must
+    // have answered well after this shutdown began: replicas that are stopped together must not rely on each other.
+    const isIntact = ({ hasData, healing }: Heard): boolean =>
+      hasData && healing?.isDamaged !== true
+    const hasCopy = (one: Heard): boolean => isIntact(one) && compareData(one, own) >= 0
+    const keepsData = (one: Heard): boolean =>
+      one.leader !== 0 || (hasCopy(one) && one.atMs > closingMs + fullStopMs)
     if (staying.some(keepsData)) return false
-    return this.#hold.isRunning || staying.some(({ hasData }) => !hasData)
+    return this.#hold.isRunning || !staying.every(isIntact)
   }
 
   /**

@@ -3,22 +3,30 @@
  * lost ensemble.
  *
  * Each replica announces a hash of the replicas that it sees, and replicas agree if their hashes are equal. An "empty"
- * replica has no data. The "actor" is the replica that will start the new ensemble. A replica announces its
+ * replica has no data, or only a corrupt store. The "actor" is the replica that will start the new ensemble. A replica announces its
  * hashes and its countdown in the field `healing`.
  *
  * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
- * they agree.
+ * they agree. If all are empty, their restarts only pause the hold (held-time.ts).
  */
 import { memberWith, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
+import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { ZabState } from '../../zab/state.ts'
 import { Absences } from './absences.ts'
 import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import type { RecoveryBlocker } from '../support/obstacle.ts'
-import { closingHoldMs, freshProbeMs, recoveryHoldMs, sessionMarginMs } from '../support/timing.ts'
+import { HeldTime } from './held-time.ts'
+import {
+  agreementMs,
+  closingHoldMs,
+  freshProbeMs,
+  recoveryHoldMs,
+  sessionMarginMs,
+} from '../support/timing.ts'
 import { planRecovery, type RecoveryPlan } from './plan.ts'
 
 export interface HoldParts {
@@ -26,6 +34,7 @@ export interface HoldParts {
   readonly discovered: DiscoveredPeers
   readonly replica: () => Replica
   readonly voterCount: number
+  readonly options: FormationOptions
 }
 
 /** An automatic recovery that all replicas agree on. */
@@ -45,15 +54,19 @@ export class Hold {
   holdMs = recoveryHoldMs
   readonly #parts: HoldParts
   readonly #absences: Absences
+  readonly #held: HeldTime
   /** The other replicas of the last round. */
   #others: readonly Announcement[] = []
   #agreedSinceMs = Infinity
+  /** The time that these replicas had already agreed when the current agreement began. */
+  #earlierMs = 0
   #lastStepMs = -Infinity
   #sessionExpiryMs = 0
 
   constructor(parts: HoldParts) {
     this.#parts = parts
     this.#absences = new Absences(parts.discovered)
+    this.#held = new HeldTime(parts.state, parts.discovered, parts.options.held)
   }
 
   /** The addresses of the other replicas. They are probed even if a lookup returns a sample that omits them. */
@@ -68,6 +81,7 @@ export class Hold {
   /** Ends the hold, because there is a leader. */
   end(): void {
     this.#reset()
+    this.#held.clear()
     this.#others = []
   }
 
@@ -84,6 +98,7 @@ export class Hold {
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
+    this.#held.review()
     const { lookupProblem, lookupCount } = discovered
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
@@ -104,7 +119,9 @@ export class Hold {
     }
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const required = someHaveData ? replicas.filter((one) => !isEmpty(one)) : replicas
-    this.#setDataView(viewOf(required), own.isLeaving && someHaveData)
+    this.#setDataView(viewOf(required))
+    if (!this.isRunning) this.#earlierMs = someHaveData ? 0 : this.#held.msOf(replicas)
+    this.#setHoldMs('actor' in plan && plan.isUrgent)
     this.view = problems.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
     const dissenting = others.filter((one) => !this.#agrees(one))
     if (dissenting.some((one) => required.includes(one))) this.#agreedSinceMs = Infinity
@@ -113,6 +130,8 @@ export class Hold {
     if (dissenting[0] !== undefined)
       return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
+    const isRenewal = !someHaveData && replicas.some(({ hasSeenData }) => hasSeenData)
+    if (isRenewal) this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
     const endMs = this.#agreedSinceMs + Math.max(...holds)
     // An empty replica may have started in the middle of the hold, so it uses the actor's countdown.
@@ -140,14 +159,18 @@ export class Hold {
     return blocker
   }
 
-  #setDataView(dataView: number, isClosing: boolean): void {
+  #setDataView(dataView: number): void {
     if (dataView !== this.dataView) {
       this.#reset()
       this.dataView = dataView
       this.#sessionExpiryMs = this.#longestSessionMs()
     }
-    this.holdMs = Math.max(isClosing ? closingHoldMs : recoveryHoldMs, this.#sessionExpiryMs)
     this.#absences.noteEmpty(dataView)
+  }
+
+  #setHoldMs(isUrgent: boolean): void {
+    const leftMs = (isUrgent ? closingHoldMs : recoveryHoldMs) - this.#earlierMs
+    this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs)
   }
 
   #agrees({ healing }: Announcement): boolean {

@@ -8,7 +8,7 @@
  * Invariant F17: a recovered ensemble beats its ancestors. Where two lineages fork, the higher id wins.
  */
 import type { EnsembleId } from '../../ids.ts'
-import type { Announcement } from '../../step/announcement.ts'
+import { compareLogs, type Announcement } from '../../step/announcement.ts'
 
 type Descent = Pick<Announcement, 'ensembleId' | 'configuration'>
 
@@ -24,6 +24,11 @@ export function compareLineages(a: Descent, b: Descent): number | null {
   const childIn = (lineage: readonly EnsembleId[]): number =>
     lineage[lineage.indexOf(common) + 1] ?? 0
   return childIn(ofA) - childIn(ofB)
+}
+
+/** Returns a positive number if `a` has newer data than `b`: by lineage, and then by their logs, as in an election. */
+export function compareData(a: Announcement, b: Announcement): number {
+  return (compareLineages(a, b) ?? 0) || compareLogs(a, b)
 }
 
 /** Returns true if both have data, and the ensemble of `a` beats that of `b`. */

@@ -13,7 +13,7 @@ import {
 import { quorumOf } from '../../ensemble/quorum.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../../ids.ts'
 import { formatZxid, zeroZxid, type Zxid } from '../../zxid.ts'
-import type { Announcement } from '../../step/announcement.ts'
+import { compareLogs, votersAwaitedBy, type Announcement } from '../../step/announcement.ts'
 
 /** The maximum number of ancestors that the configuration of a recovered ensemble lists. */
 export const maxSuperseded = 16
@@ -61,19 +61,23 @@ export function recoveryRefusal(
 ): string | null {
   const { ensembleId, members } = survivor.configuration
   const voting = [survivor.id]
+  const present = [survivor.id, ...answers.map(([, other]) => other.id)]
   let newerLogRefusal: string | null = null
   for (const [address, other] of answers) {
     const at = formatAddress(address)
     if (other.configuration?.supersedes?.includes(ensembleId) === true) {
       return `${at} belongs to an ensemble that was already recovered from this one: empty this directory, and the replica joins it`
     }
-    if (other.ensembleId !== ensembleId) continue
+    if (other.ensembleId !== ensembleId || other.isDamaged === true) continue
     if (other.leader !== 0) return `the ensemble has a leader, as ${at} says: just start this peer`
     // A peer has no vote if the configuration gives its server id to another data directory.
     const isImpostor = isBoundToOther(survivor.configuration, other.id, other.directoryId)
-    if (!isImpostor && other.epoch > 0 && !voting.includes(other.id)) voting.push(other.id)
-    const isNewer = (other.epoch - survivor.epoch || other.last - survivor.last) > 0
-    if (isNewer) {
+    // Nor does it vote for this survivor if its log has a later configuration, whose quorum is lost (F21).
+    const order = compareLogs(other, survivor)
+    const isBlocked = order >= 0 && votersAwaitedBy(other, present).length > 0
+    const votes = !isImpostor && !isBlocked && other.epoch > 0
+    if (votes && !voting.includes(other.id)) voting.push(other.id)
+    if (order > 0) {
       newerLogRefusal = `${at} has a newer log, up to ${formatZxid(other.last)}: recover that replica instead`
     }
   }

@@ -11,12 +11,14 @@ import type { Quorum } from '../../ensemble/quorum.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { Answer } from '../membership/bootstrap.ts'
 import type { RecoveryBlocker } from '../support/obstacle.ts'
-import { compareLineages } from './lineage.ts'
+import { compareData, compareLineages } from './lineage.ts'
 
 export interface RecoveryPlan {
   readonly type: 'recover' | 'bootstrap'
   /** The replica that performs the recovery or bootstrap. */
   readonly actor: Announcement
+  /** True if every replica with the newest log is closing, so that the data is lost unless the hold is short (F19). */
+  readonly isUrgent: boolean
 }
 
 export interface RecoveryCandidates {
@@ -69,10 +71,16 @@ function planFromData(
     .flatMap(({ directoryId }) => memberWith(configuration, directoryId)?.id ?? [])
   if (actor === own && quorum.includes(voting)) return { type: 'quorum-running' }
   const stayed = configuration.members.filter(({ hasLeft }) => hasLeft === undefined)
-  const needed = Math.min(own.founderCount || voterCount, stayed.length)
+  // Few members mean that the service was scaled down, unless one that had left is back. Then it was stopped one by
+  // one, and those that stayed longer have newer data.
+  const hasReturned = ({ ensembleId, directoryId }: Announcement): boolean =>
+    ensembleId === actor.ensembleId && !stayed.some((one) => one.directoryId === directoryId)
+  const size = withData.some(hasReturned) ? Infinity : stayed.length
+  const needed = Math.min(own.founderCount || voterCount, size)
   const found = replicas.length + restartingCount
   if (found < needed) return { type: 'too-few-to-recover', found, needed }
-  return { type: 'recover', actor }
+  const isUrgent = survivors.every((one) => one.isLeaving || compareData(one, actor) < 0)
+  return { type: 'recover', actor, isUrgent }
 }
 
 /**
@@ -93,11 +101,9 @@ function planBootstrap({
   }
   const mismatched = listed.find((one) => one.founderCount !== founderCount)
   if (mismatched !== undefined) return { type: 'settings-mismatch', address: mismatched.address }
-  return { type: 'bootstrap', actor }
+  return { type: 'bootstrap', actor, isUrgent: false }
 }
 
-/** Orders replicas by lineage, and then by their logs, as an election does. */
 function newestFirst(a: Announcement, b: Announcement): number {
-  const byLog = (compareLineages(b, a) ?? 0) || b.epoch - a.epoch || b.last - a.last
-  return byLog || (a.directoryId < b.directoryId ? -1 : 1)
+  return compareData(b, a) || (a.directoryId < b.directoryId ? -1 : 1)
 }

@@ -122,7 +122,7 @@ export interface Leaderless {
   readonly ensembleId: EnsembleId
   /** The voters that answer neither on a link nor to a probe. */
   readonly missing: readonly PeerId[]
-  /** True if the voters that do answer form a quorum. */
+  /** True if the voters that answer, and are able to vote, form a quorum. */
   readonly hasQuorum: boolean
   /** A failure that could hide running voters, such as a firewall or a mismatched secret. */
   readonly networkProblem: string | null

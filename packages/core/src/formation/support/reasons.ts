@@ -51,6 +51,9 @@ function describeLeaderless({
   if (hasQuorum) {
     return `${name}, although a quorum of its voters runs: check that they can connect to each other`
   }
+  if (missing.length === 0) {
+    return `${name}, because too many voters have corrupt stores: run \`conclave recover --dir\` on the replica with the newest data`
+  }
   const silent = `${name}, and voters ${missing.join(', ')} do not answer`
   if (networkProblem !== null) return `${silent}: ${networkProblem}; ${lostQuorumAdvice}`
   return (

@@ -98,7 +98,7 @@ export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
 
 /** The hold: how long the replicas must agree before an automatic recovery. It outlasts Kubernetes' DNS cache. */
 export const recoveryHoldMs = 30_000
-/** The hold while a peer with data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
+/** The hold while the newest data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
 export const closingHoldMs = 20_000
 /**
  * A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall
@@ -107,6 +107,8 @@ export const closingHoldMs = 20_000
 export const briefStopMs = closingHoldMs - 2_000
 /** How often a peer with a leader persists the current time, to measure its downtime after a restart. */
 export const persistLeaderTimeMs = 3_000
+/** How often empty replicas persist the progress of their hold. A restart loses up to this much of it. */
+export const persistHoldMs = 1_000
 /** The hold also exceeds the longest session timeout by this margin. */
 export const sessionMarginMs = 2_000
 /**
