@@ -105,7 +105,10 @@ export interface Limits {
    * from the log. Default: 4,194,304.
    */
   readonly maxWindowBytes: number
-  /** Size of the pages that stay in the log after a snapshot has them, in bytes. Default: 67,108,864. */
+  /**
+   * Size of the pages that stay in the log after a snapshot has them, in bytes. Small pages are also limited by their
+   * number: 65,536, or one for each KiB if that is more. Default: 67,108,864.
+   */
   readonly maxRetainedBytes: number
   /**
    * Maximum size of the pages that the log keeps for one peer that is catching up, in bytes. A slower peer

@@ -10,6 +10,7 @@ import { healingMutants } from './catalogue/healing.ts'
 import { interruptionMutants } from './catalogue/interruptions.ts'
 import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
+import { memoryMutants } from './catalogue/memory.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
@@ -28,7 +29,7 @@ import type { Mutant } from './mutant.ts'
 
 /**
  * First those of the original list, by their ids; then those of our own rules; then those of the
- * checks.
+ * checks and of reused memory.
  */
 export const allMutants: readonly Mutant[] = [
   ...[...agreementMutants, ...stateMutants, ...mutantsBeyondSimulation, ...returnMutants].sort(
@@ -56,6 +57,7 @@ export const allMutants: readonly Mutant[] = [
   ...accessMutants,
   ...topicMutants,
   ...checkerMutants,
+  ...memoryMutants,
 ]
 
 function byId(a: Mutant, b: Mutant): number {

@@ -247,7 +247,7 @@ export class ApplicationSession implements Session {
   /** The fast path of `get` and `find`. A znode that the backend knows has a valid path, so no validation is needed. */
   #known(path: string, options: ReadOptions | undefined): Promise<ReadResult> | undefined {
     const known = options === undefined ? this.#backend.known(path) : undefined
-    return known && Promise.resolve({ data: new Uint8Array(known.data), stat: known.stat })
+    return known && Promise.resolve(known)
   }
 
   #read<Read extends SessionCall & { readonly path: string }>(

@@ -72,7 +72,7 @@ export interface SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   /**
-   * The fast path for reads: returns a znode if it is available synchronously, without copying its bytes. Unlike with
+   * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with
    * `peek`, `undefined` does not mean that the znode is missing.
    */
   known(path: string): ReadResult | undefined

@@ -16,7 +16,6 @@ import type { RecentChanges } from '../session/recent-changes.ts'
 import type { WatchEvent, WatchGroups } from '../session/watch-table.ts'
 import type { WireWatchEvent } from '../session/wire-watches.ts'
 import type { SessionRecord } from '../tree/snapshot.ts'
-import { keptData } from '../tree/lent-data.ts'
 import { statOf, type Znode } from '../tree/znode.ts'
 import type { Zxid } from '../zxid.ts'
 import type { Hosting } from './hosting.ts'
@@ -118,7 +117,7 @@ export class SessionNotifier implements ApplyObserver {
       type,
       path: znode.path,
       zxid,
-      data: isGone ? null : keptData(znode.data),
+      data: isGone ? null : znode.data,
       stat: isGone ? null : statOf(znode),
     }
     this.#eventCount += watches.length

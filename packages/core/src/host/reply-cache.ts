@@ -11,6 +11,7 @@ import type { Refusal } from '../state/request.ts'
 import type { Delivery } from '../step/effects.ts'
 import type { CallId } from '../step/events.ts'
 import type { Zxid } from '../zxid.ts'
+import { packResults, unpackResults, type PackedResults } from './packed-results.ts'
 
 /** A cached reply. Its `call` is replaced with the call id of the retry. */
 export type KeptAnswer = Extract<Delivery, { readonly type: 'reply' | 'refused' }>
@@ -26,30 +27,57 @@ export function refusedAnswer(
   return { type: 'refused', call, zxid, refusal, version }
 }
 
+/** The reply to a transaction. */
+interface PackedAnswer extends PackedResults {
+  readonly type: 'packed'
+  readonly zxid: Zxid
+  /** The data that the transaction has written. Its request was larger. */
+  readonly dataBytes: number
+}
+
 interface SessionAnswers {
   readonly session: SessionId
   /** By increasing request id. */
-  readonly answers: Fifo<{ readonly requestId: RequestId; readonly answer: KeptAnswer }>
+  readonly answers: Fifo<{
+    readonly requestId: RequestId
+    readonly answer: KeptAnswer | PackedAnswer
+  }>
+  /** The sum of `dataBytes`. */
+  dataBytes: number
+  /** Number of answers that were dropped before their turn in the eviction queue. */
+  droppedCount: number
 }
 
 /** Maximum number of answers of all sessions together. A client has at most 1,024 unanswered requests. */
 const maxAnswers = 16_384
+/** Maximum size of the results of transactions: 6 MiB, enough for 65,536 creates or sets that are unanswered at once. */
+const maxPackedNumbers = 12 * 65_536
+/** A client sends nothing while its unanswered requests have this size (`maxSentBytes`). */
+const clientWindowBytes = 4 * 1024 * 1024
 
 export class ReplyCache {
   readonly #sessions = new Map<SessionId, SessionAnswers>()
   /** The eviction queue: one entry per reply, oldest first. Entries of ended sessions stay until they are evicted. */
   readonly #oldest = new Fifo<SessionAnswers>()
+  #packedNumbers = 0
 
   /** Caches a reply. If the cache is full, evicts the oldest reply of any session. */
   keep(session: SessionId, requestId: RequestId, answer: KeptAnswer): void {
     let kept = this.#sessions.get(session)
     if (kept === undefined) {
-      kept = { session, answers: new Fifo() }
+      kept = { session, answers: new Fifo(), dataBytes: 0, droppedCount: 0 }
       this.#sessions.set(session, kept)
     }
-    kept.answers.push({ requestId, answer })
+    // The client could not have sent this request without the replies before its window.
+    for (; kept.dataBytes > clientWindowBytes; kept.droppedCount += 1) this.#dropFirst(kept)
+    const packed = pack(answer)
+    if (packed.type === 'packed') kept.dataBytes += packed.dataBytes
+    kept.answers.push({ requestId, answer: packed })
+    this.#packedNumbers += numberCountOf(packed)
     this.#oldest.push(kept)
-    if (this.#oldest.size > maxAnswers) this.#forgetOldest()
+    while (this.#oldest.size > maxAnswers || this.#packedNumbers > maxPackedNumbers) {
+      this.#forgetOldest()
+    }
   }
 
   /** Returns the answer to a request, or `undefined` if it is not kept. */
@@ -60,21 +88,50 @@ export class ReplyCache {
       return undefined
     const found = answers.at(requestId - first.requestId)
     // Catching up by snapshot leaves a gap in the cached ids. The index then misses later replies, which count as lost.
-    return found?.requestId === requestId ? found.answer : undefined
+    return found?.requestId === requestId ? unpack(found.answer) : undefined
   }
 
   /** Forgets the answers of a session that has ended or moved to another peer. */
   forget(session: SessionId): void {
-    this.#sessions.get(session)?.answers.clear()
+    const answers = this.#sessions.get(session)?.answers
+    for (const { answer } of answers ?? []) this.#packedNumbers -= numberCountOf(answer)
+    answers?.clear()
     this.#sessions.delete(session)
   }
 
   #forgetOldest(): void {
     const kept = this.#oldest.shift()
     if (kept === undefined) return
-    kept.answers.shift()
+    if (kept.droppedCount > 0) kept.droppedCount -= 1
+    else this.#dropFirst(kept)
     if (kept.answers.size === 0 && this.#sessions.get(kept.session) === kept) {
       this.#sessions.delete(kept.session)
     }
   }
+
+  #dropFirst(kept: SessionAnswers): void {
+    const answer = kept.answers.shift()?.answer
+    this.#packedNumbers -= numberCountOf(answer)
+    if (answer?.type === 'packed') kept.dataBytes -= answer.dataBytes
+  }
+}
+
+function pack(answer: KeptAnswer): KeptAnswer | PackedAnswer {
+  if (answer.type !== 'reply' || answer.result.type !== 'transaction') return answer
+  const { results } = answer.result
+  let dataBytes = 0
+  for (const one of results) {
+    if (one.type === 'create' || one.type === 'set') dataBytes += one.stat.dataLength
+  }
+  return { type: 'packed', zxid: answer.zxid, dataBytes, ...packResults(results) }
+}
+
+function unpack(answer: KeptAnswer | PackedAnswer): KeptAnswer {
+  if (answer.type !== 'packed') return answer
+  const result = { type: 'transaction', results: unpackResults(answer) } as const
+  return { type: 'reply', call: 0, zxid: answer.zxid, result }
+}
+
+function numberCountOf(answer: KeptAnswer | PackedAnswer | undefined): number {
+  return answer?.type === 'packed' ? answer.numbers.length : 0
 }

@@ -31,8 +31,11 @@ export interface NewZnode {
   readonly owner: PendingSession | null
 }
 
-/** Above this number of cached znodes, those without outstanding changes are evicted. */
-const maxCached = 4_096
+/**
+ * Above this number of cached znodes, those without outstanding changes are evicted. In a larger cache they would live
+ * long enough to reach the old generation.
+ */
+const maxCached = 1_024
 
 export class OutstandingChanges {
   readonly #tree: Tree

@@ -3,23 +3,25 @@
  * on another peer, or after a restart. Both the number of changes and their data bytes are limited. A watch that needs
  * an evicted change is notified of the gap.
  *
- * Every change of every txn is recorded, so recording allocates no objects: numbers and data are copied into ring
- * buffers.
+ * Every change of every txn is recorded, so recording allocates no objects: numbers are copied into a ring buffer.
+ * Data stays in the tree, and is copied only when a later txn replaces or deletes it.
  *
  * Invariants: W6, a watch that resumes after a zxid gets exactly the changes after it; W9, a watch gets no change that
- * its session may not read.
+ * its session may not read; D7, a change keeps its data when the tree reuses that memory.
  */
 import { isAllowed, permissions, type Acl, type Identity } from '../access/acl.ts'
+import { ByteQueue } from '../byte-queue.ts'
 import type { SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
 import { parentOf } from '../tree/path.ts'
-import { cversionOf, type Stat, type Znode } from '../tree/znode.ts'
+import { cversionOf, type DataKeeper, type Stat, type Znode } from '../tree/znode.ts'
 import type { Zxid } from '../zxid.ts'
 import type { WatchDepth, WatchEvent } from './watch-table.ts'
 
 /** The numbers stored for each change, in this order. */
 const fields = {
   zxid: 0,
+  /** The position of the copied data in the queue. */
   dataAt: 1,
   /** -1 for absent data. */
   dataLength: 2,
@@ -33,13 +35,14 @@ const fields = {
   aversion: 10,
   owner: 11,
   numChildren: 12,
+  /** The end of the queue at the time of the change. No data of this or a later change lies before it. */
+  queueEnd: 13,
 } as const
-const fieldCount = 13
+const fieldCount = 14
 
 const firstCapacity = 256
-const firstArenaBytes = 16 * 1024
 
-export class RecentChanges {
+export class RecentChanges implements DataKeeper {
   readonly #maxChanges: number
   readonly #maxBytes: number
   /** The zxid of the last forgotten change, or of the snapshot that was loaded. */
@@ -47,19 +50,19 @@ export class RecentChanges {
   /** The position of the oldest change. Its slot in the ring buffers is this position modulo `#capacity`. */
   #first = 0
   #count = 0
+  /** The number of changes ever recorded, as an int32 that wraps. A znode's `keeperIndex` is that before its change. */
+  #notedCount = 0
   #capacity = 0
   #numbers = new Float64Array(0)
   #types: WatchEvent['type'][] = []
   #paths: string[] = []
   #acls: Acl[] = []
-  /** The ring buffer for the data of all changes. */
-  #arena = new Uint8Array(0)
-  /**
-   * The start of the oldest data and the end of the newest. Modulo the arena's length they are
-   * offsets.
-   */
-  #dataFirst = 0
-  #dataEnd = 0
+  /** The znode of each change whose data is still in the tree. */
+  #znodes: (Znode | null)[] = []
+  /** The data of the other changes. */
+  readonly #data = new ByteQueue()
+  /** The size of the data of all changes, wherever it is. */
+  #dataBytes = 0
 
   constructor(limits: Pick<Limits, 'maxRecentChanges' | 'maxRecentBytes'>, horizon: Zxid) {
     this.#maxChanges = limits.maxRecentChanges
@@ -80,7 +83,9 @@ export class RecentChanges {
   forgetAll(horizon: Zxid): void {
     this.#horizon = horizon
     this.#count = 0
-    this.#dataFirst = this.#dataEnd
+    this.#data.dropBefore(this.#data.end)
+    this.#dataBytes = 0
+    this.#znodes = []
     this.#paths = []
     this.#acls = []
     this.#types = []
@@ -89,8 +94,8 @@ export class RecentChanges {
 
   /** Records a change that was just applied. Call this in the order of the changes. */
   note(type: WatchEvent['type'], znode: Znode, zxid: Zxid): void {
-    const data = type === 'deleted' ? null : znode.data
-    const bytes = data?.length ?? 0
+    const hasData = type !== 'deleted' && znode.place !== null
+    const bytes = hasData ? znode.dataLength : 0
     if (bytes > this.#maxBytes) {
       this.forgetAll(zxid)
       return
@@ -99,7 +104,6 @@ export class RecentChanges {
       this.#forgetFirst()
     }
     if (this.#count === this.#capacity) this.#growChanges()
-    if (this.#dataBytes + bytes > this.#arena.length) this.#growArena(bytes)
     const slot = (this.#first + this.#count) % this.#capacity
     this.#count += 1
     this.#types[slot] = type
@@ -107,10 +111,28 @@ export class RecentChanges {
     this.#acls[slot] = znode.acl
     const at = slot * fieldCount
     this.#numbers[at + fields.zxid] = zxid
-    this.#numbers[at + fields.dataAt] = this.#dataEnd
-    this.#numbers[at + fields.dataLength] = data === null ? -1 : bytes
+    this.#numbers[at + fields.queueEnd] = this.#data.end
+    this.#numbers[at + fields.dataLength] = hasData ? bytes : -1
     if (type !== 'deleted') this.#noteStat(at, znode)
-    if (data !== null) this.#putData(data)
+    this.#dataBytes += bytes
+    this.#znodes[slot] = bytes > 0 ? znode : null
+    if (bytes > 0) {
+      znode.keeper = this
+      znode.keeperIndex = this.#notedCount
+    }
+    this.#notedCount = (this.#notedCount + 1) | 0
+  }
+
+  /** Copies the data of a znode's last change, unless that change is forgotten. */
+  keepData(znode: Znode): void {
+    znode.keeper = null
+    const age = (this.#notedCount - znode.keeperIndex) | 0
+    if (age < 1 || age > this.#count) return
+    const slot = (this.#first + this.#count - age) % this.#capacity
+    if (this.#znodes[slot] !== znode) return
+    this.#znodes[slot] = null
+    const data = znode.borrowData() as Uint8Array
+    this.#numbers[slot * fieldCount + fields.dataAt] = this.#data.push(data)
   }
 
   /**
@@ -135,10 +157,6 @@ export class RecentChanges {
     return events
   }
 
-  get #dataBytes(): number {
-    return this.#dataEnd - this.#dataFirst
-  }
-
   /** Returns the index of the first change after a zxid. */
   #firstAfter(since: Zxid): number {
     let low = 0
@@ -156,9 +174,13 @@ export class RecentChanges {
     const path = this.#paths[slot] as string
     const zxid = this.#number(slot, fields.zxid) as Zxid
     if (type === 'deleted') return { type, path, zxid, data: null, stat: null }
+    return { type, path, zxid, data: this.#dataAt(slot), stat: this.#statAt(slot) }
+  }
+
+  #dataAt(slot: number): Uint8Array | null {
     const length = this.#number(slot, fields.dataLength)
-    const data = length < 0 ? null : this.#takeData(this.#number(slot, fields.dataAt), length)
-    return { type, path, zxid, data, stat: this.#statAt(slot) }
+    if (length < 0) return null
+    return this.#znodes[slot]?.data ?? this.#data.copy(this.#number(slot, fields.dataAt), length)
   }
 
   #noteStat(at: number, znode: Znode): void {
@@ -198,8 +220,10 @@ export class RecentChanges {
   #forgetFirst(): void {
     const slot = this.#first % this.#capacity
     this.#horizon = this.#number(slot, fields.zxid) as Zxid
-    this.#dataFirst += Math.max(this.#number(slot, fields.dataLength), 0)
-    // Allow the path and the ACL to be garbage-collected.
+    this.#dataBytes -= Math.max(this.#number(slot, fields.dataLength), 0)
+    this.#data.dropBefore(this.#number(slot, fields.queueEnd))
+    // Allow these to be garbage-collected.
+    this.#znodes[slot] = null
     this.#paths[slot] = ''
     this.#acls[slot] = null
     this.#first += 1
@@ -213,6 +237,7 @@ export class RecentChanges {
     const types: WatchEvent['type'][] = []
     const paths: string[] = []
     const acls: Acl[] = []
+    const znodes: (Znode | null)[] = []
     for (let index = 0; index < this.#count; index += 1) {
       const from = (this.#first + index) % this.#capacity
       const own = this.#numbers.subarray(from * fieldCount, (from + 1) * fieldCount)
@@ -220,6 +245,7 @@ export class RecentChanges {
       types.push(this.#types[from] as WatchEvent['type'])
       paths.push(this.#paths[from] as string)
       acls.push(this.#acls[from] as Acl)
+      znodes.push(this.#znodes[from] ?? null)
     }
     this.#first = 0
     this.#capacity = capacity
@@ -227,43 +253,7 @@ export class RecentChanges {
     this.#types = types
     this.#paths = paths
     this.#acls = acls
-  }
-
-  /** Makes room for `bytes` more. Doubles the arena if the limit allows it. */
-  #growArena(bytes: number): void {
-    const needed = Math.max(this.#dataBytes + bytes, 2 * this.#arena.length, firstArenaBytes)
-    const former = this.#arena
-    const arena = new Uint8Array(Math.min(needed, this.#maxBytes))
-    let at = this.#dataFirst
-    while (at < this.#dataEnd) {
-      const from = at % former.length
-      const to = at % arena.length
-      const most = Math.min(former.length - from, arena.length - to, this.#dataEnd - at)
-      arena.set(former.subarray(from, from + most), to)
-      at += most
-    }
-    this.#arena = arena
-  }
-
-  #putData(data: Uint8Array): void {
-    const at = this.#dataEnd % Math.max(this.#arena.length, 1)
-    const before = this.#arena.length - at
-    this.#dataEnd += data.length
-    if (data.length <= before) {
-      this.#arena.set(data, at)
-      return
-    }
-    this.#arena.set(data.subarray(0, before), at)
-    this.#arena.set(data.subarray(before), 0)
-  }
-
-  #takeData(from: number, length: number): Uint8Array {
-    const data = new Uint8Array(length)
-    const at = from % Math.max(this.#arena.length, 1)
-    const before = Math.min(this.#arena.length - at, length)
-    data.set(this.#arena.subarray(at, at + before))
-    data.set(this.#arena.subarray(0, length - before), before)
-    return data
+    this.#znodes = znodes
   }
 }
 

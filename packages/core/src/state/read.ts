@@ -2,8 +2,6 @@
  * Local reads, answered from memory. They see exactly the state at `replica.end` (C3); the host of a
  * session ensures that it never reads an older state than before (C4). Without permission to read, they
  * throw `NO_AUTH`. Whether a znode exists is no secret.
- *
- * Data is not copied. Copy it before an application gets it, or document that it is shared.
  */
 import {
   isAllowed,
@@ -18,7 +16,7 @@ import { quotaPaths, type Quota } from '../tree/quotas.ts'
 import { statOf, type Stat, type Znode } from '../tree/znode.ts'
 import type { Replica } from './replica.ts'
 
-/** A znode as it was read. `data` belongs to the tree: never write to it. */
+/** A znode as it was read. `data` is a copy. */
 export interface ZnodeReading {
   readonly data: Uint8Array | null
   readonly stat: Stat

@@ -16,7 +16,6 @@ import { SessionTable } from '../session/session-table.ts'
 import { FrozenCheckpoint } from '../tree/checkpoint.ts'
 import type { Checkpoint, SessionRecord } from '../tree/snapshot.ts'
 import { Tree } from '../tree/tree.ts'
-import { isLent } from '../tree/lent-data.ts'
 import { statOf, type Znode } from '../tree/znode.ts'
 import { type Page } from './page.ts'
 import { noPage, type PageEnd } from '../zxid.ts'
@@ -32,7 +31,7 @@ export interface ApplyObserver {
    * are not built.
    */
   onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean
-  /** Called after each change of a znode. A deleted znode has its last state. Do not keep or change it. */
+  /** Called after each change of a znode. A deleted znode has its last stat. Do not keep or change it. */
   onChanged(type: 'created' | 'changed' | 'deleted', znode: Znode, zxid: Zxid): void
   /**
    * Called after each txn and all its changes. `result` is `null` if it was not wanted or does not
@@ -48,8 +47,6 @@ export class Replica {
   readonly sessions: SessionTable
   #end: PageEnd
   #configuration: Configuration | null
-  /** While a page is applied: the znodes whose data is a view into the page, and must be copied at its end. */
-  readonly #borrowers = new Set<Znode>()
 
   constructor(
     tree: Tree,
@@ -95,9 +92,13 @@ export class Replica {
     return this.tree.dirty.size + this.sessions.dirty.size
   }
 
+  /** Size of the data that the next checkpoint will have. */
+  get dirtyBytes(): number {
+    return this.tree.dirty.bytes
+  }
+
   /**
-   * Applies the next page, and takes ownership of the data buffers in `txns`. If this throws, the page is applied in
-   * part: do not use the replica again.
+   * Applies the next page. If this throws, the page is applied in part: do not use the replica again.
    */
   apply(page: Page, txns: readonly Txn[], observer: ApplyObserver): void {
     assert(
@@ -111,8 +112,7 @@ export class Replica {
     for (let index = 0; index < txns.length; index += 1) {
       this.#applyTxn(txns[index] as Txn, advanceZxid(page.first, index), observer)
     }
-    this.tree.endPage(this.#borrowers)
-    this.#borrowers.clear()
+    this.tree.endPage()
     this.sessions.settle()
     // Only now, for the whole page: a checkpoint must never contain half a page (D4, ZOOKEEPER-3127).
     this.#end = { last: page.last, crc: page.crc }
@@ -209,7 +209,6 @@ export class Replica {
   #changeTree(txn: TreeTxn, zxid: Zxid, timeMs: number, observer: ApplyObserver): Znode {
     const znode = this.tree.apply(txn, zxid, timeMs)
     const owner = znode.ephemeralOwner
-    if ('data' in txn && isLent(txn.data)) this.#borrowers.add(znode)
     switch (txn.type) {
       case 'create':
         if (owner !== noSession) this.sessions.addEphemeral(owner, znode.path)

@@ -24,8 +24,8 @@ export class FrozenCheckpoint implements Checkpoint {
     this.#sessions = sessions
   }
 
-  take(max: number): readonly SnapshotRecord[] {
-    const records = this.#znodes.take(max)
+  take(max: number, borrows = false): readonly SnapshotRecord[] {
+    const records = this.#znodes.take(max, borrows && max === 1)
     if (records.length < max) records.push(...this.#sessions.take(max - records.length))
     return records
   }

@@ -24,7 +24,7 @@ export interface Dirtyable {
 const minCompacted = 1_024
 
 export class DirtySet<Item extends Dirtyable> {
-  readonly #recordOf: (item: Item) => SnapshotRecord
+  readonly #recordOf: (item: Item, borrows?: boolean) => SnapshotRecord
   /** Starts at 2, so that an item that has never changed (0) is not mistaken for one of the previous generation. */
   #generation = 2
   /** Changed items, in order of first change. `remove` replaces an item with its tombstone, `drop` with `null`. */
@@ -32,9 +32,11 @@ export class DirtySet<Item extends Dirtyable> {
   #droppedCount = 0
   #frozen: (Item | SnapshotRecord | null)[] = []
   #takenCount = 0
+  /** The size of the changed items' data. Their owner counts it, and a freeze resets it. */
+  bytes = 0
 
-  /** `recordOf` returns the record of an item as it is now. */
-  constructor(recordOf: (item: Item) => SnapshotRecord) {
+  /** `recordOf` returns the record of an item as it is now. `borrows` is that of `Checkpoint.take`. */
+  constructor(recordOf: (item: Item, borrows?: boolean) => SnapshotRecord) {
     this.#recordOf = recordOf
   }
 
@@ -77,6 +79,7 @@ export class DirtySet<Item extends Dirtyable> {
     if (this.#droppedCount > 0) this.#compact()
     this.#frozen = this.#changed
     this.#changed = []
+    this.bytes = 0
     this.#generation += 1
   }
 
@@ -84,14 +87,14 @@ export class DirtySet<Item extends Dirtyable> {
    * Takes up to `max` frozen records, each as it was at the freeze. A path that was deleted and created
    * again has a record for each, in this order.
    */
-  take(max: number): SnapshotRecord[] {
+  take(max: number, borrows = false): SnapshotRecord[] {
     const frozen = this.#frozen
     const end = Math.min(this.#takenCount + max, frozen.length)
     // Preallocate: many callers take one record at a time, and V8 would grow an empty array to 17 slots.
     const taken = new Array<SnapshotRecord>(end - this.#takenCount)
     for (let index = this.#takenCount; index < end; index += 1) {
       const one = frozen[index] as Item | SnapshotRecord
-      taken[index - this.#takenCount] = 'dirtyIndex' in one ? this.#recordOf(one) : one
+      taken[index - this.#takenCount] = 'dirtyIndex' in one ? this.#recordOf(one, borrows) : one
       // Allow it to be garbage-collected.
       frozen[index] = null
     }

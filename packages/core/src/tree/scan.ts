@@ -15,7 +15,7 @@ import { statOf, type Stat, type Znode } from './znode.ts'
 /** The depth of a scan: the znode alone, with its children, or the whole subtree. */
 export type ScanDepth = 'node' | 'children' | 'subtree'
 
-/** A znode as it was at the scan's zxid. `data` belongs to the tree: do not write to it. */
+/** A znode as it was at the scan's zxid. `data` is a copy. */
 export interface ScannedZnode {
   readonly path: string
   readonly data: Uint8Array | null

@@ -65,6 +65,9 @@ export interface SnapshotSummary {
  */
 export interface Checkpoint {
   readonly summary: SnapshotSummary
-  /** Takes up to `max` more records; empty after the last one. */
-  take(max: number): readonly SnapshotRecord[]
+  /**
+   * Takes up to `max` more records; empty after the last one. With `borrows`, take one record and encode it at once:
+   * its data is not copied (`Znode.borrowData`).
+   */
+  take(max: number, borrows?: boolean): readonly SnapshotRecord[]
 }

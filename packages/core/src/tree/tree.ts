@@ -18,6 +18,7 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import { noSession } from '../ids.ts'
 import type { TreeTxn } from './tree-txn.ts'
 import { formatZxid, type Zxid } from '../zxid.ts'
+import { DataPool } from './data-pool.ts'
 import type { Digest } from './digest.ts'
 import { DirtySet } from './dirty-set.ts'
 import { isChild, parentOf } from './path.ts'
@@ -26,17 +27,17 @@ import { Quotas } from './quotas.ts'
 import { neverReaped, Reapables } from './reapables.ts'
 import { Rows } from './rows.ts'
 import { TreeScans } from './scan.ts'
-import { keptData } from './lent-data.ts'
 import { configPath, configurationText, isSystemPath, systemRecords } from './system-znodes.ts'
 import { TreeDigest } from './tree-digest.ts'
 import type { ZnodeRecord } from './snapshot.ts'
-import { nextCreateCount, nextVersion, recordOf, Znode } from './znode.ts'
+import { nextCreateCount, nextVersion, recordWith, Znode } from './znode.ts'
 import { staleness, znodeRowLength } from './znode-row.ts'
 import { TransientMap } from '../transient.ts'
 
 export class Tree {
   readonly #znodes = new TransientMap<string, Znode>()
   readonly #rows = new Rows(znodeRowLength)
+  readonly #data = new DataPool()
   readonly #digest = new TreeDigest(this.#rows)
   readonly #acls = new AclPool()
   #bytes = 0
@@ -60,13 +61,16 @@ export class Tree {
   })
 
   /** The znodes that have changed since the last checkpoint. In a new tree that is all of them. */
-  readonly dirty = new DirtySet<Znode>((znode) => ({ type: 'znode', znode: recordOf(znode) }))
+  readonly dirty = new DirtySet<Znode>((znode, borrows) => ({
+    type: 'znode',
+    znode: recordWith(znode, borrows === true ? znode.borrowData() : znode.data),
+  }))
 
   /** Returns a tree with only the system znodes. */
   static empty(): Tree {
     const tree = new Tree()
     for (const record of systemRecords()) {
-      tree.#insert(Znode.of(record, tree.#rows))
+      tree.#insert(Znode.of(record, tree.#rows, tree.#data))
       if (record.path.length > 1) tree.link(record.path)
     }
     tree.settle()
@@ -106,8 +110,8 @@ export class Tree {
   }
 
   /**
-   * Applies one change. Returns the changed znode, or a deleted one in its last state, which can be read until
-   * the page ends. The tree owns the data from now on.
+   * Applies one change. Returns the changed znode, or a deleted one with its last stat, which can be read until
+   * the page ends. Copies the data.
    */
   apply(txn: TreeTxn, zxid: Zxid, timeMs: number): Znode {
     switch (txn.type) {
@@ -161,7 +165,9 @@ export class Tree {
     this.#beforeChange(znode)
     this.#digest.removeData(znode, lengthOf(data))
     this.#bytes += lengthOf(data) - znode.dataLength
-    znode.data = data
+    this.dirty.bytes += lengthOf(data) - znode.dataLength
+    znode.keeper?.keepData(znode)
+    this.#data.write(znode, data)
   }
 
   /** Counts the znodes at and below a path, and the bytes of their data. Visits each of them. */
@@ -177,7 +183,7 @@ export class Tree {
     return { count, bytes }
   }
 
-  /** Deletes a znode without children, and returns it in its last state. Read it before the page ends. */
+  /** Deletes a znode without children, and returns it with its last stat. Read that before the page ends. */
   delete(path: string, zxid: Zxid): Znode {
     const znode = this.#existing(path, zxid)
     if (znode.numChildren > 0)
@@ -191,9 +197,12 @@ export class Tree {
     if (generation === this.dirty.generation && znode.czxid >= since) this.dirty.drop(znode)
     else this.dirty.remove(znode, { type: 'znode-gone', path })
     this.#acls.release(znode.acl)
+    znode.keeper?.keepData(znode)
+    this.#data.free(znode)
     this.#znodes.delete(path)
     if (this.#lastParent === znode) this.#lastParent = undefined
     this.#bytes -= path.length + znode.dataLength
+    this.dirty.bytes -= znode.dataLength
     parent.removeChild(znode)
     parent.pzxid = zxid
     if (znode.reap !== neverReaped) this.reapables.forget(znode)
@@ -214,7 +223,7 @@ export class Tree {
     }
     const { generation } = this.dirty
     if (generation !== this.#firstCreate.generation) this.#firstCreate = { generation, zxid }
-    const znode = Znode.created(txn, zxid, timeMs, this.#rows)
+    const znode = Znode.created(txn, zxid, timeMs, this.#rows, this.#data)
     this.#touch(parent, staleness.stat)
     this.#insert(znode)
     parent.createCount = parentCreateCount
@@ -240,7 +249,7 @@ export class Tree {
   #insert(znode: Znode): void {
     const { path } = znode
     this.onChange?.(path)
-    this.dirty.mark(znode)
+    this.#markDirty(znode)
     this.#register(znode)
     this.#digest.add(znode)
   }
@@ -258,7 +267,7 @@ export class Tree {
    * Returns false if its parent is not loaded yet: then call `link` later.
    */
   load(record: ZnodeRecord): boolean {
-    const znode = Znode.of(record, this.#rows)
+    const znode = Znode.of(record, this.#rows, this.#data)
     const { path } = znode
     this.#register(znode)
     this.#digest.addLoaded(znode, record.data)
@@ -305,6 +314,11 @@ export class Tree {
   #beforeChange(znode: Znode): void {
     this.onChange?.(znode.path)
     if (this.scans.size > 0) this.scans.keep(znode)
+    this.#markDirty(znode)
+  }
+
+  #markDirty(znode: Znode): void {
+    if (znode.dirtyGeneration !== this.dirty.generation) this.dirty.bytes += znode.dataLength
     this.dirty.mark(znode)
   }
 
@@ -313,12 +327,8 @@ export class Tree {
     return this.#digest.staleCount
   }
 
-  /**
-   * Finishes a page of txns. `borrowers` are the znodes whose data is still a view into the page, and get their own
-   * copy. The digest is updated last, because it frees the rows of deleted znodes, which may include borrowers.
-   */
-  endPage(borrowers: Iterable<Znode>): void {
-    for (const znode of borrowers) znode.data = keptData(znode.data)
+  /** Finishes a page of txns. Its deleted znodes cannot be read afterwards. */
+  endPage(): void {
     this.#digest.endPage()
   }
 

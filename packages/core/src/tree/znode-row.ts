@@ -23,17 +23,20 @@ export const dataHashAt = 17
 export const hashAt = 19
 /** One of `staleness`. */
 export const staleAt = 21
-/** Where the data begins in its buffer. */
+/** See `DataHolder`. */
 export const dataAt = 22
 export const dataLengthAt = 23
+export const slotAt = 24
 /** The znode's index in its parent's `children`. */
-export const childIndexAt = 24
+export const childIndexAt = 25
 /** See `Dirtyable`. */
-export const dirtyGenerationAt = 25
-export const dirtyIndexAt = 26
+export const dirtyGenerationAt = 26
+export const dirtyIndexAt = 27
+/** See `DataKeeper`. */
+export const keeperIndexAt = 28
 
 /** Length of the row that each znode has. */
-export const znodeRowLength = 27
+export const znodeRowLength = 29
 
 /**
  * Which part of a znode's cached hash is out of date: nothing, its stat, or its data too. A deleted

@@ -5,7 +5,7 @@
 import type { Acl } from '../access/acl.ts'
 import type { SessionId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
-import { maxInObjectBytes, lastStoredBuffer, storeInSlab, storeLoaded } from './data-copy.ts'
+import { borrow, copy, DataPool, type DataHolder } from './data-pool.ts'
 import { hashAcl, hashPath, type Digest, type Hasher } from './digest.ts'
 import type { Dirtyable } from './dirty-set.ts'
 import { nameOf } from './path.ts'
@@ -26,12 +26,14 @@ import {
   dirtyIndexAt,
   hashAt,
   hashedCount,
+  keeperIndexAt,
   mtimeAt,
   mzxidAt,
   newRow,
   ownerAt,
   pzxidAt,
   reapAt,
+  slotAt,
   staleAt,
   staleness,
   versionAt,
@@ -65,10 +67,14 @@ export interface Stat {
   readonly numChildren: number
 }
 
+/** Refers to the current data of znodes without a copy, and must be told before that data changes. */
+export interface DataKeeper {
+  keepData(znode: Znode): void
+}
+
 type CreateTxn = TreeTxn & { readonly type: 'create' }
 
 const span = 2 ** 32
-const noBytes = new Uint8Array()
 const noRow = new Int32Array()
 
 /**
@@ -76,7 +82,7 @@ const noRow = new Int32Array()
  * `Int32Array` outside the JavaScript heap, so that the garbage collector need not scan and copy them for millions of
  * znodes.
  */
-export class Znode implements ZnodeRecord, Dirtyable {
+export class Znode implements ZnodeRecord, Dirtyable, DataHolder {
   readonly path: string
   acl: Acl
   /**
@@ -84,8 +90,10 @@ export class Znode implements ZnodeRecord, Dirtyable {
    * their paths.
    */
   children: Znode[] | null = null
-  /** The buffer of the data. A `Uint8Array` object is larger than most data, so it is made anew for each read. */
-  #buffer: ArrayBufferLike | null = null
+  /** This, `dataAt`, `slot` and `dataLength` belong to `DataPool`, which stores the data. */
+  place: DataHolder['place'] = null
+  /** Notified before the data is replaced or deleted. Only the keeper writes this and `keeperIndex`. */
+  keeper: DataKeeper | null = null
   #block: Int32Array
   readonly #row: number
 
@@ -97,11 +105,11 @@ export class Znode implements ZnodeRecord, Dirtyable {
     this.#row = row
   }
 
-  /** Makes a znode from its record, and copies the data. Its row is taken from `rows`. */
-  static of(record: ZnodeRecord, rows = new Rows(znodeRowLength, 1)): Znode {
+  /** Makes a znode from its record, and copies the data into `pool`. Its row is taken from `rows`. */
+  static of(record: ZnodeRecord, rows = new Rows(znodeRowLength, 1), pool = new DataPool()): Znode {
     const row = newRow(rows)
     const znode = new Znode(record.path, record.acl, rows.block, row)
-    znode.#store(record.data, storeLoaded)
+    pool.write(znode, record.data)
     znode.#putWide(czxidAt, record.czxid)
     znode.#putWide(mzxidAt, record.mzxid)
     znode.#putWide(pzxidAt, record.pzxid)
@@ -116,10 +124,10 @@ export class Znode implements ZnodeRecord, Dirtyable {
   }
 
   /** Builds the znode that a txn creates. Unlike `of`, needs no intermediate record. */
-  static created(txn: CreateTxn, zxid: Zxid, timeMs: number, rows: Rows): Znode {
+  static created(txn: CreateTxn, zxid: Zxid, timeMs: number, rows: Rows, pool: DataPool): Znode {
     const row = newRow(rows)
     const znode = new Znode(txn.path, txn.acl, rows.block, row)
-    znode.data = txn.data
+    pool.write(znode, txn.data)
     znode.#putWide(czxidAt, zxid)
     znode.#putWide(mzxidAt, zxid)
     znode.#putWide(pzxidAt, zxid)
@@ -154,32 +162,42 @@ export class Znode implements ZnodeRecord, Dirtyable {
     this.#put(at + 1, Math.floor(integer / span))
   }
 
+  /** A copy of the data; `null` once the znode is deleted. */
   get data(): Uint8Array | null {
-    if (this.#buffer === null) return null
-    const length = this.dataLength
-    return length === 0 ? noBytes : new Uint8Array(this.#buffer, this.#number(dataAt), length)
+    return copy(this)
   }
 
-  /** Copies small data into a shared buffer (slab), to save memory. Keeps larger data without copying it. */
-  set data(data: Uint8Array | null) {
-    if (data === null || data.length <= maxInObjectBytes) {
-      this.#store(data, storeInSlab)
-    } else {
-      this.#put(dataLengthAt, data.length)
-      this.#put(dataAt, data.byteOffset)
-      this.#buffer = data.buffer
-    }
-  }
-
-  #store(data: Uint8Array | null, store: typeof storeLoaded): void {
-    this.#put(dataLengthAt, data === null ? 0 : data.length)
-    this.#put(dataAt, data === null ? 0 : store(data))
-    this.#buffer = data === null ? null : lastStoredBuffer()
+  /**
+   * Returns the data without copying it. Encode, hash or copy the bytes at once: they change with the next write to the
+   * tree, or the next call of this method on any znode (D7).
+   */
+  borrowData(): Uint8Array | null {
+    return borrow(this)
   }
 
   /** The length of the data in bytes; 0 if the data is `null`. */
   get dataLength(): number {
     return this.#number(dataLengthAt)
+  }
+
+  set dataLength(length: number) {
+    this.#put(dataLengthAt, length)
+  }
+
+  get dataAt(): number {
+    return this.#number(dataAt)
+  }
+
+  set dataAt(at: number) {
+    this.#put(dataAt, at)
+  }
+
+  get slot(): number {
+    return this.#number(slotAt)
+  }
+
+  set slot(slot: number) {
+    this.#put(slotAt, slot)
   }
 
   get czxid(): Zxid {
@@ -273,6 +291,14 @@ export class Znode implements ZnodeRecord, Dirtyable {
     this.#put(dirtyIndexAt, index)
   }
 
+  get keeperIndex(): number {
+    return this.#number(keeperIndexAt)
+  }
+
+  set keeperIndex(index: number) {
+    this.#put(keeperIndexAt, index)
+  }
+
   /** Removes the znode's hash from a digest. */
   subtractFrom(digest: Digest): void {
     digest.subtract(this.#number(hashAt), this.#number(hashAt + 1))
@@ -290,7 +316,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
   hash(hasher: Hasher, data?: Uint8Array | null): void {
     if (this.stale === staleness.data) {
       hashPath(hasher, this.path)
-      hasher.bytes(data === undefined ? this.data : data)
+      hasher.bytes(data === undefined ? this.borrowData() : data)
       this.#put(dataHashAt, hasher.low)
       this.#put(dataHashAt + 1, hasher.high)
     } else {
@@ -353,11 +379,15 @@ export function cversionOf(znode: Znode): number {
   return (2 * znode.createCount - znode.numChildren) | 0
 }
 
-/** Returns the znode's current state as a snapshot record. The record shares the data, which is immutable. */
+/** Returns the znode's current state as a snapshot record, with a copy of the data. */
 export function recordOf(znode: Znode): ZnodeRecord {
+  return recordWith(znode, znode.data)
+}
+
+export function recordWith(znode: Znode, data: Uint8Array | null): ZnodeRecord {
   return {
     path: znode.path,
-    data: znode.data,
+    data,
     czxid: znode.czxid,
     mzxid: znode.mzxid,
     pzxid: znode.pzxid,

@@ -4,8 +4,8 @@
  *
  * The log consists of pages (batches of txns). A `PageEnd` is a position in the log: the last zxid and CRC of a page.
  *
- * A checkpoint begins after a number of changed records, a number of log bytes, or some time, or when a backup asks for
- * one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
+ * A checkpoint begins after a number or size of changed records, a number of log bytes, or some time, or when a backup
+ * asks for one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
  * while a checkpoint is due, only durable pages are applied.
  *
  * The log keeps every page after the snapshot, some pages before it (for learners and for lost replies), and all pages
@@ -15,6 +15,9 @@ import type { Replica } from '../state/replica.ts'
 import type { Zxid } from '../zxid.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
+
+/** Changed data after which a checkpoint is due. The store holds a checkpoint in memory, about three times over. */
+const maxDirtyBytes = 1024 * 1024
 
 export class Checkpoints {
   readonly #state: ZabState
@@ -91,6 +94,7 @@ export class Checkpoints {
     if (replica.end.last === this.#written.last) return false
     if (this.#isRequested) return true
     if (replica.dirtyCount >= checkpointZnodes) return true
+    if (replica.dirtyBytes >= maxDirtyBytes) return true
     if (history.totalBytes - this.#begunBytes >= checkpointLogBytes) return true
     return nowMs - this.#begunMs >= checkpointMs
   }

@@ -10,9 +10,17 @@ import { assert } from '../assert.ts'
 import { epochOf, formatZxid, makeZxid, maxCounter, type Zxid } from '../zxid.ts'
 import { type Page } from '../state/page.ts'
 import { noPage, samePageEnd, type PageEnd } from '../zxid.ts'
+import { PageArchive } from './page-archive.ts'
 
 /** Maximum number of epochs that a learner reports. Real histories differ in far fewer. */
 const maxEpochEnds = 64
+
+/**
+ * Each page of the log takes about 130 bytes of memory, here and in the log's index, and the page of a lock is no
+ * larger. So the number of retained pages has a limit too.
+ */
+const bytesPerKeptPage = 1_024
+const minKeptPages = 65_536
 
 interface Entry extends PageEnd {
   /** Bytes of all pages appended since this object was created, up to and including this one. */
@@ -24,6 +32,8 @@ export class History {
    * First the page end at which the log starts, then the end of each page. Never empty; zxids rise.
    */
   #entries: Entry[]
+  /** The pages of the window that precede `#window`. */
+  readonly #archive = new PageArchive()
   /** The newest pages, up to `end`, without gaps. */
   #window: Page[]
   #windowBytes = 0
@@ -111,6 +121,9 @@ export class History {
     const at = this.#indexOf(to.last)
     assert(at >= 0, 'Z13: a truncate goes to a page end of the history')
     this.#entries.length = at + 1
+    const archived = this.#archive.takeAll()
+    this.#window = [...archived, ...this.#window]
+    for (const page of archived) this.#windowBytes += page.bytes.length
     while ((this.#window.at(-1)?.last ?? 0) > to.last) {
       this.#windowBytes -= this.#window.pop()?.bytes.length ?? 0
     }
@@ -122,6 +135,7 @@ export class History {
   /** Notes that append `seq` replaces the whole history by a snapshot at `at`. */
   install(at: PageEnd, seq: number): void {
     this.#entries = [{ ...at, totalBytes: this.totalBytes }]
+    this.#archive.trim(0)
     this.#window = []
     this.#windowBytes = 0
     this.#durable = noPage
@@ -184,7 +198,8 @@ export class History {
       else high = middle
     }
     const first = this.#window[low]
-    return first?.previousLast === after ? this.#window.slice(low) : undefined
+    if (first?.previousLast === after) return this.#window.slice(low)
+    return this.#archive.pagesAfter(after)?.concat(this.#window)
   }
 
   /** Returns the page after `after`. It is always in memory if it is not applied yet. */
@@ -193,33 +208,34 @@ export class History {
   }
 
   /**
-   * Drops the oldest applied pages from memory, down to `maxBytes`. To drop in bulk, does nothing until the window
-   * exceeds that size by an eighth.
+   * Archives the applied pages, and drops the oldest of them from memory, down to `maxBytes`. To drop in bulk, waits
+   * until the window exceeds that size by an eighth.
    */
   trimWindow(applied: Zxid, maxBytes: number): void {
-    if (this.#windowBytes <= maxBytes + maxBytes / 8) return
     let count = 0
-    let bytes = this.#windowBytes
     for (const page of this.#window) {
-      if (bytes <= maxBytes || page.last > applied) break
-      bytes -= page.bytes.length
+      if (page.last > applied) break
+      this.#archive.push(page)
+      this.#windowBytes -= page.bytes.length
       count += 1
     }
-    if (count === 0) return
-    this.#window.splice(0, count)
-    this.#windowBytes = bytes
+    if (count > 0) this.#window.splice(0, count)
+    if (this.#archive.bytes + this.#windowBytes <= maxBytes + maxBytes / 8) return
+    this.#archive.trim(maxBytes - this.#windowBytes)
   }
 
   /**
    * Returns how far the log may be purged: the last page end at or before `limit` that leaves at
-   * least `keepBytes` of pages after it.
+   * least `keepBytes` of pages after it, or the most pages that are kept.
    */
   purgeable(limit: Zxid, keepBytes: number): PageEnd {
     const most = this.totalBytes - keepBytes
-    const count = Math.min(
-      this.#upperBound(limit),
+    const keepPages = Math.max(minKeptPages, Math.ceil(keepBytes / bytesPerKeptPage))
+    const excess = Math.max(
       this.#countWhile(({ totalBytes }) => totalBytes <= most),
+      this.#entries.length - keepPages,
     )
+    const count = Math.min(this.#upperBound(limit), excess)
     return this.#entries[count - 1] ?? this.start
   }
 

@@ -1,6 +1,8 @@
 /** Clients that count their requests, and send unanswered ones again after their connection broke. */
 import { describe, expect, test } from 'vitest'
 import type { Delivery, SessionId, WriteRequest, Zxid } from '../../src/internal.ts'
+import type { OperationResult } from '../../src/state/request.ts'
+import type { Stat } from '../../src/tree/znode.ts'
 import { ReplyCache, type KeptAnswer } from '../../src/host/reply-cache.ts'
 import { create, set } from '../leader/requests.ts'
 import { TestPeers, wordsOf, type TestPeer } from './test-peers.ts'
@@ -127,6 +129,56 @@ describe('cached replies', () => {
     expect(kept.find(busy, 1)).toEqual(answer(2))
     expect(kept.find(busy, 16_384)).toEqual(answer(16_385))
     expect(kept.find(busy, 16_385)).toBeUndefined()
+  })
+
+  const statOf = (dataLength: number): Stat => {
+    const [czxid, mzxid, pzxid] = [2 ** 50, 2, 3] as [Zxid, Zxid, Zxid]
+    const counts = { version: -6, cversion: 7, aversion: 8, numChildren: 11 }
+    const ephemeralOwner = 9 as SessionId
+    return { czxid, mzxid, pzxid, ctime: 4, mtime: 5, ...counts, ephemeralOwner, dataLength }
+  }
+  const committed = (results: readonly OperationResult[]): KeptAnswer => {
+    return { type: 'reply', call: 0, zxid: 7 as Zxid, result: { type: 'transaction', results } }
+  }
+  const sets = (count: number, bytes: number): KeptAnswer =>
+    committed(Array.from({ length: count }, () => ({ type: 'set', stat: statOf(bytes) })))
+  const keptIds = (kept: ReplyCache, session: SessionId, upTo: number): number[] =>
+    Array.from({ length: upTo }, (_, at) => at + 1).filter((id) => kept.find(session, id))
+
+  test('the results of a transaction are returned as they were kept', () => {
+    const kept = new ReplyCache()
+    const reply = committed([
+      { type: 'check' },
+      { type: 'create', path: '/a', stat: statOf(1) },
+      { type: 'delete' },
+      { type: 'set', stat: statOf(2) },
+      { type: 'set-acl', stat: statOf(3) },
+      { type: 'create', path: '/b', stat: statOf(4) },
+    ])
+
+    kept.keep(1 as SessionId, 1, reply)
+
+    expect(kept.find(1 as SessionId, 1)).toEqual(reply)
+  })
+
+  test('the results of transactions are limited by their number', () => {
+    const kept = new ReplyCache()
+
+    for (let id = 1; id <= 100; id += 1) kept.keep(1 as SessionId, id, sets(8_192, 0))
+
+    expect(keptIds(kept, 1 as SessionId, 100)).toEqual([93, 94, 95, 96, 97, 98, 99, 100])
+  })
+
+  test('a reply that its client must have received is forgotten, and takes no other with it', () => {
+    const kept = new ReplyCache()
+    const [large, busy] = [1 as SessionId, 2 as SessionId]
+
+    for (let id = 1; id <= 10; id += 1) kept.keep(large, id, sets(1, 1_000_000))
+    // The client may send a sixth write only after a reply, because five exceed its 4 MiB.
+    expect(keptIds(kept, large, 10)).toEqual([6, 7, 8, 9, 10])
+    for (let id = 1; id <= 16_380; id += 1) kept.keep(busy, id, answer(id))
+
+    expect(keptIds(kept, large, 10)).toEqual([7, 8, 9, 10])
   })
 
   test('a session that has ended leaves none', () => {

@@ -122,12 +122,12 @@ describe('local reads', () => {
     expect(findStat(replica, '/a', [])).toEqual(reading.stat)
   })
 
-  test('data is not copied', () => {
+  test('D7: each read has its own copy of the data', () => {
     const replica = replicaWithChildren()
     const [first, second] = [1, 2].map(() => getZnode(replica, '/a', []).data)
 
     expect(first).toEqual(data)
-    expect(first?.buffer).toBe(second?.buffer)
+    expect(first?.buffer).not.toBe(second?.buffer)
   })
 
   test('children are sorted by UTF-16 units', () => {

@@ -1,8 +1,7 @@
 /** Long data is a view of the page or frame that it arrived in, until the page is applied. */
 import { describe, expect, test } from 'vitest'
 import { noSession, Replica, type Txn } from '../../src/internal.ts'
-import { copyOfData } from '../../src/tree/data-copy.ts'
-import { isLent, keptData, lendData } from '../../src/tree/lent-data.ts'
+import { lendData } from '../../src/tree/lent-data.ts'
 import { create, set } from '../leader/requests.ts'
 import { TestPeers } from '../host/test-peers.ts'
 import { pageOf } from '../state/random-history.ts'
@@ -16,22 +15,11 @@ describe('lent data', () => {
     const short = lendData(memory, 300, 556)
 
     expect([...long, ...short]).toEqual([...memory.slice(300, 557), ...memory.slice(300, 556)])
-    expect([isLent(long), isLent(short), isLent(null)]).toEqual([true, false, false])
     expect(long.buffer).toBe(memory.buffer)
     expect(short.buffer).not.toBe(memory.buffer)
   })
 
-  test('keptData copies what is lent, and nothing else', () => {
-    const own = copyOfData(memory, 0, 5_000)
-
-    expect(keptData(own)).toBe(own)
-    expect(keptData(null)).toBeNull()
-    const kept = keptData(lendData(memory, 10, 1_010))
-    expect(kept).toStrictEqual(memory.slice(10, 1_010))
-    expect(kept?.buffer.byteLength).toBe(1_000)
-  })
-
-  test('a replica copies the last data of each znode at the end of its page', () => {
+  test('a replica keeps no view of a page', () => {
     const replica = Replica.empty()
     const unasked = { timeMs: 1_790_000_000_000, session: noSession, requestId: 0 }
     const dataOf = (number: number): Uint8Array => lendData(memory, number, number + 1_000)

@@ -175,14 +175,14 @@ describe('tree', () => {
     expect(statOf(tree.get('/a')!).dataLength).toBe(0)
   })
 
-  test('a deleted znode is returned in its last state', () => {
+  test('a deleted znode is returned with its last stat', () => {
     const tree = treeOf(create('/a', 1), {
       ...{ type: 'set', path: '/a', data: new Uint8Array([7]), version: 1 },
     })
 
     const deleted = tree.apply({ type: 'delete', path: '/a' }, at(3), 9_000)
 
-    expect(deleted).toMatchObject({ path: '/a', data: new Uint8Array([7]), mzxid: at(2) })
+    expect([deleted.path, deleted.dataLength, deleted.mzxid]).toEqual(['/a', 1, at(2)])
     expect(tree.get('/a')).toBeUndefined()
     expect(tree.size).toBe(4)
   })
@@ -258,7 +258,7 @@ describe('tree', () => {
     const many = Tree.empty()
     for (let index = 1; index <= 10_000; index += 1) {
       many.apply(create(`/${String(index)}`, index), at(index), 0)
-      many.endPage([])
+      many.endPage()
       expect(many.staleCount).toBeLessThanOrEqual(4_096)
     }
     const few = treeOf(create('/a', 1))
@@ -266,12 +266,12 @@ describe('tree', () => {
       // A znode that is set many times is hashed once, and only its last data counts.
       const data = new Uint8Array(version % 2 === 0 ? 200_000 : 0)
       few.apply({ type: 'set', path: '/a', data, version }, at(1 + version), 0)
-      few.endPage([])
+      few.endPage()
       expect(few.staleCount).toBe(2)
     }
     const large = new Uint8Array(300_000)
     few.apply({ type: 'set', path: '/a', data: large, version: 101 }, at(200), 0)
-    few.endPage([])
+    few.endPage()
 
     expect(few.staleCount).toBe(0)
     for (const tree of [many, few]) expect(tree.digest.hex).toBe(digestOf(tree.znodes(), []))

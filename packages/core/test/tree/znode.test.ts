@@ -1,6 +1,7 @@
 /** A znode returns exactly the fields that were written to it. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { DataPool } from '../../src/tree/data-pool.ts'
 import { noSession } from '../../src/ids.ts'
 import { neverReaped } from '../../src/tree/reapables.ts'
 import type { ZnodeRecord } from '../../src/tree/snapshot.ts'
@@ -63,9 +64,10 @@ describe('znode', () => {
   test('written fields replace the old ones', () => {
     fc.assert(
       fc.property(anyRecord, anyRecord, (before, after) => {
-        const znode = Znode.of(before)
+        const pool = new DataPool()
+        const znode = Znode.of(before, undefined, pool)
 
-        znode.data = after.data
+        pool.write(znode, after.data)
         znode.mzxid = after.mzxid
         znode.pzxid = after.pzxid
         znode.mtime = after.mtime

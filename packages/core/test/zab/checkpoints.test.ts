@@ -33,6 +33,16 @@ describe('a checkpoint', () => {
     expect(ensemble.leader().disk.snapshot?.words).toEqual(['a'])
   })
 
+  test('begins after 1 MiB of changed data', () => {
+    const ensemble = founded()
+
+    for (let count = 0; count < 17; count += 1) ensemble.propose('a'.repeat(60_000))
+    expect(ensemble.leader().disk.snapshot).toBeNull()
+
+    ensemble.propose('b'.repeat(60_000))
+    expect(ensemble.leader().disk.snapshot?.words).toHaveLength(18)
+  })
+
   test('begins after `checkpointMs`, if anything has changed', () => {
     const ensemble = founded({ limits: { checkpointMs: 1_000 } })
     ensemble.run(3_000)

@@ -148,6 +148,18 @@ describe('the pages in memory', () => {
     expect(history.pagesAfter(b.last)).toEqual([c, d, e])
   })
 
+  test('D7: are returned unchanged after they are applied, also after a truncate', () => {
+    const history = historyOf(...pages)
+    history.trimWindow(d.last, Infinity)
+    const lent = history.pagesAfter(a.last)
+
+    history.truncate(c, 9)
+    expect(history.pagesAfter(a.last)).toEqual([b, c])
+    history.trimWindow(c.last, 0)
+
+    expect(lent).toEqual([b, c, d, e])
+  })
+
   test('are dropped only when there is enough to drop', () => {
     const history = historyOf(...pages)
     const bytes = pages.reduce((sum, page) => sum + page.bytes.length, 0)
@@ -159,6 +171,15 @@ describe('the pages in memory', () => {
 })
 
 describe('purging the log', () => {
+  test('leaves at most 65,536 small pages, but every page after the limit', () => {
+    const ends = Array.from({ length: 70_000 }, (_, at) => ({ last: makeZxid(1, at + 1), crc: at }))
+    const history = new History(noPage, ends, [], 70_000 * 100)
+
+    expect(history.purgeable(history.end.last, 2 ** 26).last).toBe(makeZxid(1, 70_000 - 65_536))
+    expect(history.purgeable(makeZxid(1, 9), 2 ** 26).last).toBe(makeZxid(1, 9))
+    expect(history.purgeable(history.end.last, 2 ** 27).last).toBe(noPage.last)
+  })
+
   test('leaves at least the bytes that must be kept', () => {
     const history = historyOf(...pages)
     const kept = d.bytes.length + e.bytes.length

@@ -81,6 +81,7 @@ export class WordReplica {
   readonly words: string[]
   end: PageEnd
   dirtyCount = 0
+  dirtyBytes = 0
   readonly configuration = null
 
   constructor({ words, end }: WordSnapshot = { words: [], end: noPage }) {
@@ -90,6 +91,7 @@ export class WordReplica {
 
   freeze(): WordCheckpoint {
     this.dirtyCount = 0
+    this.dirtyBytes = 0
     return { summary: { end: this.end }, snapshot: { words: [...this.words], end: this.end } }
   }
 
@@ -170,6 +172,7 @@ export class WordMachine implements StateMachine {
     this.replica.words.push(...wordsOf(page))
     this.replica.end = { last: page.last, crc: page.crc }
     this.replica.dirtyCount += 1
+    this.replica.dirtyBytes += page.bytes.length
     return this.#options.eventsPerPage ?? 0
   }
 

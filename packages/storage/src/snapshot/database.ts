@@ -9,9 +9,10 @@
  * That is safe: the remaining data is verified against its digest and its position in the log (ADR 0011).
  */
 import { dirname } from 'node:path'
-import { isError, messageOf } from '@conclave/core/internal'
+import { assert, isError, messageOf } from '@conclave/core/internal'
 import type { Level } from 'level'
 import { syncDirectory } from '../files/files.ts'
+import { LevelBatches, type NativeBatch } from './level-batches.ts'
 import { LevelFolder, type LentFolder } from './level-folder.ts'
 import { dropUnfinishedEdit } from './level-manifest.ts'
 import { assertTables } from './level-table.ts'
@@ -36,6 +37,12 @@ type LevelSnapshotHandle = ReturnType<ByteLevel['snapshot']>
 
 /** Maximum number of bytes that one call of an iterator loads, except for one large value. */
 const readAheadBytes = 256 * 1024
+
+/**
+ * The size from which LevelDB moves its buffer into a table. Any thread of Node's pool may fill that buffer, and glibc
+ * keeps each thread's peak. So the default of 4 MiB would cost more than 30.
+ */
+const writeBufferBytes = 1024 * 1024
 
 /** Changes that are written all or not at all. Call `discard` if they are not written. */
 export interface DatabaseBatch {
@@ -65,6 +72,7 @@ export class Database {
   readonly #level: ByteLevel
   readonly #folder: LevelFolder
   readonly #tableSizes: TableSizes
+  readonly #batches: LevelBatches
   readonly #borrowers = new Set<Borrower>()
 
   /** Internal: use `open`, `openLock` or `openLent`. */
@@ -72,6 +80,7 @@ export class Database {
     this.directory = directory
     this.#level = level
     this.#folder = folder
+    this.#batches = new LevelBatches(level)
     this.#tableSizes = new TableSizes(directory, folder.path)
   }
 
@@ -148,22 +157,40 @@ export class Database {
   }
 
   batch(): DatabaseBatch {
-    const batch = this.#level.batch()
+    let batch: NativeBatch | undefined = this.#batches.take()
+    let bytes = 0
+    const open = (): NativeBatch => {
+      assert(batch !== undefined, 'a batch is not used after it is written or discarded')
+      return batch
+    }
+    const release = async (): Promise<void> => {
+      const released = batch
+      batch = undefined
+      if (released !== undefined) await this.#batches.release(released, bytes)
+    }
     return {
-      put: (key, value) => void batch.put(key, value),
-      delete: (key) => void batch.del(key),
+      put: (key, value) => {
+        open()._put(key, value)
+        bytes += key.length + value.length
+      },
+      delete: (key) => {
+        open()._del(key)
+        bytes += key.length
+      },
       write: async (isDurable) => {
-        // The declared options lack `sync`, which the database itself reads.
-        const options: { sync: boolean } = { sync: isDurable }
-        await batch.write(options).catch((error: unknown) => {
+        try {
+          await this.#batches.write(open(), isDurable)
+        } catch (error) {
           if (isError(error)) error.message = this.#folder.withRealPath(error.message)
           throw error
-        })
+        } finally {
+          await release()
+        }
         // LevelDB may have created a new log file, and does not sync the directory. On macOS this call is also the only
         // one that flushes the disk's cache, since libuv uses `F_FULLFSYNC`.
         if (isDurable) await syncDirectory(this.#folder.path)
       },
-      discard: () => batch.close(),
+      discard: release,
     }
   }
 
@@ -214,6 +241,7 @@ async function openLevel(
     const level: ByteLevel = new Level(folder.path, {
       ...encodings,
       compression: false,
+      writeBufferSize: writeBufferBytes,
       ...options,
     })
     await level.open()

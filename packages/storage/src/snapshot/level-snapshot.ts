@@ -99,7 +99,7 @@ const znodes = new ZnodeEntryPacker()
 function fillSlice(batch: DatabaseBatch, checkpoint: Checkpoint, records: number): boolean {
   let bytes = 0
   for (let count = 0; count < records && bytes < sliceBytes; count += 1) {
-    const [record] = checkpoint.take(1)
+    const [record] = checkpoint.take(1, true)
     if (record === undefined) return false
     const change = znodes.pack(record) ?? recordChange(record)
     putChange(batch, change)

@@ -89,8 +89,9 @@ class SocketWire implements Wire {
     this.#soon(() => {
       const frames = this.#frames
       this.#frames = []
+      if (this.#socket.destroyed) return
       // Concatenating is cheaper than one stream write per frame.
-      if (!this.#socket.destroyed) this.#socket.write(Buffer.concat(frames))
+      this.#socket.write(frames.length === 1 ? frame : Buffer.concat(frames))
     })
   }
 

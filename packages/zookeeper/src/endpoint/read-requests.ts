@@ -244,7 +244,7 @@ function writeZnode(
 ): void {
   switch (opcode) {
     case opcodes.getData:
-      writeGetDataResponse(writer, znode.data, statOf(znode))
+      writeGetDataResponse(writer, znode.borrowData(), statOf(znode))
       return
     case opcodes.exists:
       writeStat(writer, statOf(znode))

@@ -51,15 +51,17 @@ export class FrameSplitter {
     const chunk = this.#chunk
     const at = this.#taken
     const available = chunk.length - at
+    let whole = Infinity
     if (available >= prefixBytes) {
       const length = this.#checked(chunk.readInt32BE(at))
+      whole = prefixBytes + length
       if (length <= available - prefixBytes) {
         this.#taken = at + prefixBytes + length
         reader.reset(chunk, at + prefixBytes, this.#taken)
         return true
       }
     }
-    this.#appendPartial(available)
+    this.#appendPartial(available, whole)
     return false
   }
 
@@ -69,7 +71,7 @@ export class FrameSplitter {
     const held = this.#partialFrame
     if (held === null || this.#partialBytes < prefixBytes) return false
     const whole = prefixBytes + this.#checked(held.readInt32BE(0))
-    this.#appendPartial(whole - this.#partialBytes)
+    this.#appendPartial(whole - this.#partialBytes, whole)
     if (this.#partialBytes < whole) return false
     reader.reset(this.#partialFrame ?? held, prefixBytes, whole)
     this.#partialFrame = null
@@ -77,14 +79,14 @@ export class FrameSplitter {
     return true
   }
 
-  /** Appends up to `count` bytes of the current chunk to the partial frame. */
-  #appendPartial(count: number): void {
+  /** Appends up to `count` bytes of the current chunk to the partial frame, whose `whole` length may be known. */
+  #appendPartial(count: number, whole = Infinity): void {
     const part = Math.min(count, this.#chunk.length - this.#taken)
     if (part <= 0) return
     const needed = this.#partialBytes + part
     let held = this.#partialFrame
     if (held === null || held.length < needed) {
-      const most = prefixBytes + this.#maxBytes
+      const most = Math.min(whole, prefixBytes + this.#maxBytes)
       const larger = Buffer.allocUnsafeSlow(
         Math.max(needed, Math.min(most, Math.max(minBufferBytes, 2 * needed))),
       )

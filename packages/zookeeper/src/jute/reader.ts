@@ -7,24 +7,27 @@
  * Every length is checked: a field that is longer than the rest of its frame throws `MalformedError`.
  * Extra bytes after a record are ignored, as in ZooKeeper, because later versions append fields.
  */
-import { copyOfData, decodeSurrogates } from '@conclave/core/internal'
+import { copyOfData, decodeSurrogates, lendData } from '@conclave/core/internal'
 import type { Long } from './long.ts'
 import { MalformedError } from './malformed-error.ts'
 
 const span = 2 ** 32
 /** If the high half is between -safeHigh and safeHigh, a long is a safe integer. */
 const safeHigh = 2 ** 21
+const minLendingFrameBytes = 4 * 1024
 
 export class JuteReader {
   #bytes: Buffer = Buffer.alloc(0)
   #position = 0
   #end = 0
+  #frameBytes = 0
 
   /** Starts to read `bytes` from `start` to `end`. They must not change while they are read. */
   reset(bytes: Buffer, start = 0, end = bytes.length): void {
     this.#bytes = bytes
     this.#position = start
     this.#end = end
+    this.#frameBytes = end - start
   }
 
   /** Number of bytes that are not read yet. */
@@ -88,6 +91,18 @@ export class JuteReader {
     if (length < 0) return null
     const at = this.#advance(length)
     return copyOfData(this.#bytes.subarray(at, at + length))
+  }
+
+  /**
+   * Reads the data of a write, which is needed only until the tree has copied it. Returns a view if the frame is at
+   * least 1/16 of a socket's read, which limits the memory that a waiting write retains.
+   */
+  writtenData(): Uint8Array | null {
+    if (this.#frameBytes < minLendingFrameBytes) return this.buffer()
+    const length = this.#length()
+    if (length < 0) return null
+    const at = this.#advance(length)
+    return lendData(this.#bytes, at, at + length)
   }
 
   /**

@@ -90,7 +90,7 @@ export class JuteWriter {
     }
     const { length } = value
     // A UTF-16 unit has at most three bytes in UTF-8.
-    this.#reserve(4 + 3 * length)
+    this.reserve(4 + 3 * length)
     const at = this.#position
     const written = this.#putAscii(at + 4, value)
     const bytes = written < 0 ? this.#slab.write(value, at + 4, 'utf8') : written
@@ -140,13 +140,14 @@ export class JuteWriter {
   }
 
   #advance(count: number): number {
-    this.#reserve(count)
+    this.reserve(count)
     const at = this.#position
     this.#position = at + count
     return at
   }
 
-  #reserve(count: number): void {
+  /** Makes room for `count` more bytes. Saves copies before a long frame that has many fields. */
+  reserve(count: number): void {
     if (count <= this.#slab.length - this.#position) return
     const pending = this.#position - this.#start
     const needed = pending + count

@@ -97,6 +97,9 @@ export type MultiPart =
   | { readonly opcode: typeof opcodes.check; readonly request: CheckRequest }
 
 export function writeMultiRequest(writer: JuteWriter, parts: readonly MultiPart[]): void {
+  let dataBytes = 0
+  for (const { request } of parts) dataBytes += 'data' in request ? (request.data?.length ?? 0) : 0
+  writer.reserve(dataBytes)
   for (const part of parts) {
     writeMultiHeader(writer, part.opcode)
     switch (part.opcode) {

@@ -48,7 +48,7 @@ export function writeCreateRequest(writer: JuteWriter, request: CreateRequest): 
 export function readCreateRequest(reader: JuteReader): CreateRequest {
   return {
     path: reader.string(),
-    data: reader.buffer(),
+    data: reader.writtenData(),
     acl: readAcl(reader),
     flags: reader.int(),
   }
@@ -66,7 +66,7 @@ export function writeCreateTtlRequest(writer: JuteWriter, request: CreateTtlRequ
 export function readCreateTtlRequest(reader: JuteReader): CreateTtlRequest {
   return {
     path: reader.string(),
-    data: reader.buffer(),
+    data: reader.writtenData(),
     acl: readAcl(reader),
     flags: reader.int(),
     ttlMs: reader.long(),
@@ -134,7 +134,7 @@ export function writeSetDataRequest(writer: JuteWriter, request: SetDataRequest)
 }
 
 export function readSetDataRequest(reader: JuteReader): SetDataRequest {
-  return { path: reader.string(), data: reader.buffer(), version: reader.int() }
+  return { path: reader.string(), data: reader.writtenData(), version: reader.int() }
 }
 
 // Replaces the access control list of a znode.

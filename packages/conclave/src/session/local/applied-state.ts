@@ -24,7 +24,7 @@ import type { Change, CoordinationError, Depth, ReadResult } from '@conclave/cor
 import { publicAcl } from '../../options/call-arguments.ts'
 import type { ReadAnswers } from '../session-backend.ts'
 import { readQuota } from '../session-quotas.ts'
-import { copiedReading, publicStat, sharedReading } from './session-results.ts'
+import { publicReading, publicStat } from './session-results.ts'
 import { beginningOf } from './watch-beginning.ts'
 
 /** The result type of each read: the public reads, plus those that sessions use internally. */
@@ -78,8 +78,10 @@ export interface LaterBeginning {
 
 export interface AppliedState {
   readonly lastApplied: Zxid
-  /** Returns a znode if it is available synchronously and these identities may read it. Its bytes are not copied. */
+  /** Returns a copy of a znode if it is available synchronously and these identities may read it. */
   known(path: string, identities: readonly Identity[]): ReadResult | undefined
+  /** Like `known`, but other reads may share the bytes. */
+  peek(path: string, identities: readonly Identity[]): ReadResult | undefined
   /** Answers a read. Throws or rejects as documented at `Session`. */
   answer<Type extends ReadType>(
     read: StateRead<Type>,
@@ -108,7 +110,7 @@ type Answer<Type extends ReadType> = (
 ) => StateAnswers[Type]
 
 const answers: { readonly [Type in ReadType]: Answer<Type> } = {
-  get: (replica, { path }, identities) => copiedReading(getZnode(replica, path, identities)),
+  get: (replica, { path }, identities) => publicReading(getZnode(replica, path, identities)),
   find: (replica, { path }, identities) => find(replica, path, identities),
   findAll: (replica, { paths = [] }, identities) =>
     paths.map((path) => find(replica, path, identities)),
@@ -137,7 +139,7 @@ function find(
   identities: readonly Identity[],
 ): ReadResult | undefined {
   const reading = findZnode(replica, path, identities)
-  return reading && copiedReading(reading)
+  return reading && publicReading(reading)
 }
 
 /** Gives access to the replica. Each read asks again, since a snapshot replaces the replica. */
@@ -162,7 +164,11 @@ export class ReplicaState implements AppliedState {
   known(path: string, identities: readonly Identity[]): ReadResult | undefined {
     const znode = this.#source.replica.tree.get(path)
     if (znode === undefined || !mayRead(znode, identities)) return undefined
-    return sharedReading({ data: znode.data, stat: statOf(znode) })
+    return publicReading({ data: znode.data, stat: statOf(znode) })
+  }
+
+  peek(path: string, identities: readonly Identity[]): ReadResult | undefined {
+    return this.known(path, identities)
   }
 
   answer<Type extends ReadType>(

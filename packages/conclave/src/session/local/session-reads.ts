@@ -67,7 +67,7 @@ export class SessionReads {
 
   /** Reads a znode synchronously. Unlike `known`, ignores pending writes, and asks the peer on a cache miss. */
   peek(path: string): ReadResult | undefined {
-    const known = this.#host.state.known(path, this.#identities.list)
+    const known = this.#host.state.peek(path, this.#identities.list)
     if (known !== undefined) return known
     checkPath(path, this.#host.limits)
     return this.#host.state.answerNow({ type: 'find', path }, this.#identities.list)

@@ -42,14 +42,9 @@ export function publicStat(stat: ZnodeStat): Stat {
   }
 }
 
-/** Returns a read result with a copy of the data. */
-export function copiedReading(reading: ZnodeReading): ReadResult {
-  return { data: new Uint8Array(reading.data ?? noBytes), stat: publicStat(reading.stat) }
-}
-
-/** Returns a read result that shares its bytes with the tree. */
-export function sharedReading(reading: ZnodeReading): ReadResult {
-  return { data: reading.data ?? noBytes, stat: publicStat(reading.stat) }
+/** Returns a read result, which takes over the reading's data. */
+export function publicReading(reading: ZnodeReading): ReadResult {
+  return { data: reading.data ?? new Uint8Array(), stat: publicStat(reading.stat) }
 }
 
 /** Returns the change that a watch reports, with a copy of the data. */

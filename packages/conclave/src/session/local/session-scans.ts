@@ -16,7 +16,7 @@ import type { SessionHost } from './session-host.ts'
 import type { SessionIdentities } from './session-identities.ts'
 import type { SessionLife } from '../session-life.ts'
 import type { SessionReads } from './session-reads.ts'
-import { copiedReading } from './session-results.ts'
+import { publicStat } from './session-results.ts'
 import { WalkScan } from '../walk-scan.ts'
 
 /** A znode of a scan, and the zxid of the state in which it was found. */
@@ -119,7 +119,13 @@ export class SessionScans {
 }
 
 function publicZnode({ path, at, ...reading }: FoundAt): ScannedZnode {
-  return { path, zxid: at, ...copiedReading(reading) }
+  // Data from the peer's thread belongs to Node's realm, which is not the application's under Jest.
+  return {
+    path,
+    zxid: at,
+    data: new Uint8Array(reading.data ?? []),
+    stat: publicStat(reading.stat),
+  }
 }
 
 function nextTurn(): Promise<void> {

@@ -14,7 +14,7 @@ import {
   type ZnodeReading,
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
-import { copiedReading, publicChange } from './session-results.ts'
+import { publicChange, publicReading } from './session-results.ts'
 
 export interface BeginningRequest {
   readonly replica: Replica
@@ -59,14 +59,15 @@ function initialChanges(
     }
   }
   collect(path, levelsBelow[depth])
-  return snapshotChanges(found, replica.lastApplied)
+  return snapshotChanges(found.reverse(), replica.lastApplied)
 }
 
+/** Yields the znodes from the last to the first, and lets go of each one's data. */
 function* snapshotChanges(
-  found: readonly (readonly [path: string, reading: ZnodeReading])[],
+  found: (readonly [path: string, reading: ZnodeReading])[],
   zxid: Zxid,
 ): Generator<Change, undefined> {
-  for (const [path, reading] of found) {
-    yield { type: 'snapshot', path, zxid, ...copiedReading(reading) }
+  for (let next = found.pop(); next !== undefined; next = found.pop()) {
+    yield { type: 'snapshot', path: next[0], zxid, ...publicReading(next[1]) }
   }
 }

@@ -84,6 +84,11 @@ export class ThreadState implements AppliedState {
   }
 
   known(path: string, identities: readonly Identity[]): ReadResult | undefined {
+    const cached = this.peek(path, identities)
+    return cached && { data: new Uint8Array(cached.data), stat: cached.stat }
+  }
+
+  peek(path: string, identities: readonly Identity[]): ReadResult | undefined {
     if (!isAnonymous(identities) || this.#unansweredCount > 0) return undefined
     this.#source.see()
     return this.#cache.znode(path)
