@@ -96,9 +96,12 @@ export interface WorkDependencies {
 
 /**
  * Detecting a callback that stops its own task needs async tracing, which slows all promises. Turn it off once the
- * task's `stop` function is garbage collected.
+ * task's `stop` function is garbage collected. The reference is weak, because the supervisor can reach that function
+ * through `onError`, and neither would ever be freed.
  */
-const unreachable = new FinalizationRegistry<Supervisor>((supervisor) => supervisor.trace(false))
+const unreachable = new FinalizationRegistry<WeakRef<Supervisor>>((supervisor) =>
+  supervisor.deref()?.trace(false),
+)
 
 export class RepeatedWork {
   readonly name: string
@@ -152,7 +155,7 @@ export class RepeatedWork {
     const stop = (): Promise<void> => this.stop()
     this.#dependencies.interruptions.onBackgroundStarted(this.#stopping)
     this.supervisor.trace(true)
-    unreachable.register(stop, this.supervisor)
+    unreachable.register(stop, new WeakRef(this.supervisor))
     return { name: this.name, stop, [Symbol.asyncDispose]: stop }
   }
 
