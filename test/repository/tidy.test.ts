@@ -2,8 +2,9 @@
  * Checks the rules of the repository: versions, references, and what every file must have. Each test lists all
  * errors at once. The linter has the rules for code.
  */
+import { execFileSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
-import { listFiles, ownPackage, readManifest, readText } from '../support/source-files.ts'
+import { listFiles, ownPackage, readManifest, readText, root } from '../support/source-files.ts'
 
 const files = listFiles()
 const inPackages = files.filter((path) => /^packages\/[^/]+\/src\/.+\.ts$/.test(path))
@@ -13,6 +14,12 @@ describe('files', () => {
     const silent = inPackages.filter((path) => !/^(#!.*\n)?\/\*\*/.test(readText(path)))
 
     expect(silent).toEqual([])
+  })
+
+  test('a shell script is checked out with LF, also on Windows', () => {
+    const asked = ['check-attr', 'eol', 'examples/deploy/start-peer.sh']
+
+    expect(execFileSync('git', asked, { cwd: root, encoding: 'utf8' })).toMatch(/eol: lf$/m)
   })
 
   test('every decision record that is cited exists', () => {

@@ -77,3 +77,14 @@ test('a dry run finds a missing parent, and a load keeps the order of a queue', 
   expect([dry.code, dry.notes]).toEqual([1, expect.stringContaining('the parent of /queue/a/b')])
   expect((await ask('create', '/queue/item-', '--sequential')).out).toBe('/queue/item-0000000008\n')
 })
+
+test('a redirected dump is ASCII, so that no code page of a shell changes it', async () => {
+  const { session } = shared()
+  await session.create('/zürich', 'Grüße, 20 € 😀')
+  const { out: input } = await ask('dump', '/zürich')
+  await session.delete('/zürich')
+  await load({ input })
+
+  expect(input).toMatch(/^[ -~\n]+$/)
+  expect(Buffer.from((await session.get('/zürich')).data).toString()).toBe('Grüße, 20 € 😀')
+})

@@ -96,8 +96,22 @@ test('the error of a JSON file does not quote its secret', async () => {
   const folder = await folderWith({ 'a.json': '{ "secret": hunter2 }' })
 
   await expect(readJsonFile(join(folder, 'a.json'))).rejects.toThrow(
-    /a\.json: Unexpected token in JSON; fix the JSON$/,
+    /a\.json:1: Unexpected token in JSON; fix the JSON$/,
   )
+})
+
+test.each([
+  ['a word without quotes', '{\n  "id": 1,\n  "dir": data,\n  "port": 1\n}\n', 3],
+  ['single quotes', '{\r\n  "dir": \'data\'\r\n}\r\n', 2],
+  ['a last comma in a list', '{\n  "id": 1,\n\n  "a": [1,],\n  "b": x\n}', 4],
+  ['a word that is cut short', '{\n  "a": tru\n}', 2],
+  ['a comment', '// ours\n{}', 1],
+  ['a missing comma', '{\n  "id": 1\n  "dir": "data"\n}', 3],
+  ['a missing end', '{\n  "id": 1,\n  "dir":\n\n', 3],
+])('the error of a JSON file with %s names its line', async (_, text, line) => {
+  const folder = await folderWith({ 'a.json': text })
+
+  await expect(readJsonFile(join(folder, 'a.json'))).rejects.toThrow(`a.json:${line}: `)
 })
 
 test('the name of a JSON file may end with .JSON', async () => {

@@ -155,14 +155,40 @@ function parse(file: string, text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    const at = /position (\d+)/.exec(reasonOf(error))?.[1]
-    const line = at === undefined ? '' : `:${String(text.slice(0, Number(at)).split('\n').length)}`
     // Strip V8's excerpt of the invalid text, which could contain the secret.
     const reason = reasonOf(error).replace(
       /^Unexpected token .* is not valid JSON$/s,
       'Unexpected token in JSON',
     )
-    throw new UsageError(`${file}${line}: ${reason}; fix the JSON`)
+    throw new UsageError(
+      `${file}:${String(lineOfMistake(text, reasonOf(error)))}: ${reason}; fix the JSON`,
+    )
+  }
+}
+
+/** Returns the line at which `JSON.parse` has failed with this message. V8 gives no position for an unexpected token. */
+function lineOfMistake(text: string, message: string): number {
+  const lines = text.trimEnd().split('\n')
+  if (!hasUnexpectedToken(text)) {
+    const at = /position (\d+)/.exec(message)?.[1] ?? text.length
+    return Math.min(text.slice(0, Number(at)).split('\n').length, lines.length)
+  }
+  // Bisect for the fewest lines that have the token. Fewer lines are only incomplete.
+  let [without, having] = [0, lines.length]
+  while (having - without > 1) {
+    const count = Math.floor((without + having) / 2)
+    if (hasUnexpectedToken(`${lines.slice(0, count).join('\n')}\n`)) having = count
+    else without = count
+  }
+  return having
+}
+
+function hasUnexpectedToken(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return false
+  } catch (error) {
+    return reasonOf(error).startsWith('Unexpected token')
   }
 }
 

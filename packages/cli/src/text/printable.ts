@@ -22,6 +22,11 @@ export function jsonLine(value: unknown): string {
   return `${text.replace(unsafe, (one) => `\\u${hex(one, 4)}`)}\n`
 }
 
+/** Returns JSON with escapes for all characters outside ASCII, so that it means the same in every code page. */
+export function asciiJson(json: string): string {
+  return json.replace(/[\u0080-\uffff]/g, (one) => `\\u${hex(one, 4)}`)
+}
+
 const shortEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\t': '\\t', '\r': '\\r' }
 
 function escapeOf(one: string): string {

@@ -5,7 +5,7 @@ import type { Unreadable } from 'conclave/backup'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileResponsive } from '../../frame/silence.ts'
-import { jsonLine, onOneLine } from '../../text/printable.ts'
+import { asciiJson, jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { progressOn, sourceFrom } from './backup-file.ts'
 
@@ -39,7 +39,8 @@ makes load fail too.`,
         for await (const lines of dumpFrom(reader, pathFrom(given), { ...options, signal })) {
           signal.throwIfAborted()
           output.isBegun = true
-          await screen.write(lines)
+          // Windows PowerShell decodes what it redirects or pipes with the console's code page.
+          await screen.write(screen.isTerminal ? lines : asciiJson(Buffer.from(lines).toString()))
         }
       })
     } catch (error) {
