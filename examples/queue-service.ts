@@ -86,8 +86,10 @@ const followUps = app.schedules<Order>(
 server.post<{ Params: { item: string } }>('/orders/:item', async (request, reply) => {
   const order = { id: randomUUID(), item: request.params.item }
   const place = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
-    await followUps.set(order.item, new Date(Date.now() + followUpMs), { data: order, signal })
+    // This write accepts the order. A failure after it must not refuse the order, whose mail is on its way.
     await mail('confirmation', order)
+    const due = new Date(Date.now() + followUpMs)
+    await followUps.set(order.item, due, { data: order, signal }).catch(console.error)
   }
   try {
     await app.lock(`item/${order.item}`, place, { timeoutMs: 10_000 })

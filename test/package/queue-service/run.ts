@@ -1,6 +1,7 @@
 /** Runs examples/queue-service.ts in three processes, with a PostgreSQL of its own. Exits with 1 if a check fails. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { Client } from 'pg'
 import { Ensemble, type Member } from '../../support/processes/ensemble.ts'
 import { bundled } from '../../support/processes/one-file.ts'
 import { until } from '../../support/processes/waiting.ts'
@@ -93,10 +94,24 @@ try {
   await until('a request at one replica counts at another', isLimitShared, deadlineMs)
   console.log('ok: the rate limit is shared')
 
+  const database = new Client(postgres.address)
+  await database.connect()
+  await database
+    .query(
+      `alter table bullmq.job add check (name <> 'confirmation' or data::text not like '%eel%')`,
+    )
+    .finally(() => database.end())
+  assert.equal((await order(2, 'eel')).status, 500)
+  await (await order(2, 'figs')).text()
+  await expectMails(streams, ['figs'])
+
   await (await order(1, 'rice', cookie)).text()
   assert.equal(await replicas.member(1).close(), 0)
   await expectMails(streams.slice(1), ['rice'])
   console.log('ok: the work of a replica that stops continues in the others')
+
+  assert.ok(streams.every(({ text }) => !text.includes('eel')))
+  console.log('ok: an order that the queue refuses gets no mail')
 
   for (const member of replicas.up) assert.equal(await member.close(), 0)
   const mails = members.flatMap((member) => member.process.text.match(/^mail: .*/gm) ?? [])
