@@ -2,8 +2,9 @@
  * The clock of a peer, its store, its links and its sessions. They do not read the time from the platform, but
  * get a `Clock`, so that tests can control the time.
  */
-import { setImmediate } from 'node:timers'
+import { performance as realPerformance } from 'node:perf_hooks'
 import { maxClockNoiseMs } from '@conclave/core/internal'
+import { startImmediate, startTimeout } from './real-timers.ts'
 
 export interface Clock {
   /** Milliseconds on a monotonic clock. It may stop while the machine sleeps. */
@@ -35,6 +36,8 @@ const maxTimerMs = 2 ** 31 - 1
 
 /** `performance.now()` starts at 0 in each thread. With this offset, all threads of a process agree. */
 let threadStartMs = Number(process.hrtime.bigint()) / 1e6 - performance.now()
+/** What the global `performance` is ahead of Node's own. Test environments such as jsdom bring another. */
+const globalAheadMs = performance.now() - realPerformance.now()
 
 /**
  * Aligns this thread's monotonic clock with another thread's, given that thread's current `wallMs() - nowMs()`. Only
@@ -44,15 +47,26 @@ export function alignClock(wallAheadMs: number): void {
   if ('Bun' in globalThis) threadStartMs = Date.now() - wallAheadMs - performance.now()
 }
 
-/** The clock of the machine. Its timers keep the process running until the peer is closed. */
+/**
+ * The clock of the machine. Its timers keep the process running until the peer is closed. Its time follows a test's fake
+ * timers, so that these can drive an inline peer.
+ */
 export const systemClock: Clock = {
   nowMs: () => threadStartMs + performance.now(),
   wallMs: () => Date.now(),
-  after(ms, callback) {
-    const timer = setTimeout(callback, Math.min(Math.ceil(ms), maxTimerMs))
-    return () => clearTimeout(timer)
-  },
-  soon(callback) {
-    setImmediate(callback)
-  },
+  after: (ms, callback) => startTimeout(globalThis, Math.min(Math.ceil(ms), maxTimerMs), callback),
+  soon: startImmediate,
+}
+
+/** `undefined` if a fake was in its place at load time. */
+const realDate = String(Date.now).includes('[native code]') ? Date : undefined
+
+/**
+ * The clock of a session whose peer runs in another thread or process. Its time ignores fake timers, because that
+ * peer's does: a frozen clock would send no heartbeats, and one that is ahead would find every lease expired.
+ */
+export const realClock: Clock = {
+  ...systemClock,
+  nowMs: () => threadStartMs + globalAheadMs + realPerformance.now(),
+  wallMs: () => (realDate ?? Date).now(),
 }

@@ -1,7 +1,14 @@
 /** Utilities that the packages outside the pure core share: clocks, abort signals, option checks and decoding. */
 export { createAskingController, createController, onAbort } from './abort-signals.ts'
 export { withCaller } from './caller-stack.ts'
-export { alignClock, sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'
+export {
+  alignClock,
+  realClock,
+  sleptMs,
+  systemClock,
+  type Clock,
+  type CancelTimer,
+} from './clock.ts'
 export {
   readAddress,
   readConfiguration,
@@ -31,6 +38,7 @@ export {
   type Bag,
 } from './option-checks.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
+export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
 export { shortAscii } from './short-ascii.ts'
 export {
   briefStepMs,

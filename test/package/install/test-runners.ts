@@ -7,12 +7,13 @@ import { asCommonJs, run, type Project } from './project.ts'
 /** Peers of both kinds, in a directory that is to be made, with what a test environment may have replaced. */
 const ofPeers = `
 import { mkdtempSync } from 'node:fs'
-import { join } from 'node:path'
+import { resolve } from 'node:path'
 import { CoordinationError, open } from 'conclave'
+import { join } from 'conclave/recipes'
 
 for (const thread of ['worker', 'inline']) {
   test(thread, async () => {
-    const dir = join(mkdtempSync(join(process.cwd(), 'run-')), 'new', thread)
+    const dir = resolve(mkdtempSync('run-'), 'new', thread)
     for (const run of ['first', 'second']) {
       const peer = await open({ id: 1, dir, ensemble: 'standalone', thread })
       await peer.ready()
@@ -26,6 +27,20 @@ for (const thread of ['worker', 'inline']) {
     }
   })
 }
+
+test('with fake timers', async () => {
+  const timers = typeof jest === 'undefined' ? vi : jest
+  timers.useFakeTimers()
+  try {
+    const dir = resolve(mkdtempSync('run-'))
+    const app = await join({ dir, ensemble: 'standalone' }, '/shop')
+    timers.advanceTimersByTime(3_600_000)
+    expect(await app.lock('a', () => 'held')).toBe('held')
+    await app.close()
+  } finally {
+    timers.useRealTimers()
+  }
+})
 `
 
 /** Needs a NestJS that is CommonJS. */
@@ -40,7 +55,7 @@ test.each(${JSON.stringify(entries)})('%s loads', (entry) => {
 test('the module for NestJS provides the App', async () => {
   const { ConclaveModule } = require('conclave/nest')
   const { App } = require('conclave/recipes')
-  const peer = { id: 1, dir: mkdtempSync(join(process.cwd(), 'run-')), ensemble: 'standalone' }
+  const peer = { id: 1, dir: resolve(mkdtempSync('run-')), ensemble: 'standalone' }
   class Billing {}
   Module({ imports: [ConclaveModule.forRoot({ path: '/billing', peer })] })(Billing)
   const service = await NestFactory.createApplicationContext(Billing, { logger: false, abortOnError: false })

@@ -6,7 +6,7 @@
  */
 import { CoordinationError, defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import type { Clock } from '@conclave/runtime'
+import { nextMicrotask, type Clock } from '@conclave/runtime'
 import type { RenewedCertificates } from '../options/tls-options.ts'
 import { cancellationError, cancelledBefore, onCancelled } from '../platform/cancellation.ts'
 import { createEmitter } from '../platform/emitter.ts'
@@ -251,7 +251,7 @@ export class Reopener implements PeerLifecycle {
 
   /** Emits in a microtask, so that an exception of a listener does not count as a failure of this peer. */
   #emitSoon<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {
-    queueMicrotask(() => this.events.emit<keyof PeerEvents>(event, ...args))
+    nextMicrotask(() => this.events.emit<keyof PeerEvents>(event, ...args))
   }
 }
 

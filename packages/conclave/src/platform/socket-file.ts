@@ -19,9 +19,8 @@ import {
 import { connect, Socket, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { setImmediate } from 'node:timers'
 import { isError } from '@conclave/core/internal'
-import { systemClock, type CancelTimer } from '@conclave/runtime'
+import { startImmediate, systemClock, type CancelTimer } from '@conclave/runtime'
 
 /** The names of the socket files in the data directory of a running peer. */
 export const clientsSocket = 'clients.address'
@@ -201,7 +200,7 @@ export function connectToFile(path: string): Socket {
     return socket.connect(address)
   } catch (error) {
     // Fail asynchronously, like a real connection: an HTTP request attaches its listeners only in the next tick.
-    setImmediate(() => socket.destroy(isError(error) ? error : new Error(String(error))))
+    startImmediate(() => socket.destroy(isError(error) ? error : new Error(String(error))))
     return Object.assign(socket, { connecting: true })
   }
 }

@@ -8,10 +8,10 @@
  *
  * No global is replaced and no real clock is read, so this works together with a test runner's fake timers.
  */
-// Imported, because the globals may be the fakes of a test runner.
-import { clearImmediate, clearTimeout, setImmediate, setTimeout } from 'node:timers'
+// Not the globals, so that Jest's `runAllTimers()` finds no endless chain of turns.
+import timers from 'node:timers'
 import type { Call, CoordinationError } from '@conclave/core'
-import { isSignal, onAbort } from '@conclave/runtime'
+import { isSignal, onAbort, startImmediate, startTimeout } from '@conclave/runtime'
 import { Scheduler } from '@conclave/sim'
 
 /**
@@ -61,9 +61,8 @@ export class VirtualTime {
   readonly #sleepers = new Set<(error: unknown) => void>()
   /** Time stops here, unless `flow()` extends it. */
   #flowsUntilMs = 0
-  /** The last turn that was scheduled, while time advances. */
-  #next: NodeJS.Immediate | undefined
-  #realWait: NodeJS.Timeout | undefined
+  /** Cancels the last turn that was scheduled; set while time advances. */
+  #cancelTurn: (() => void) | undefined
   #finalError: CoordinationError | undefined
 
   /** `onStandstill` gets the names of the waiting calls when time stops although they have no answer. */
@@ -152,16 +151,19 @@ export class VirtualTime {
   /** Notes an event that the test can see: time may now advance for `quietMs`, plus `ms`. */
   flow(ms = 0): void {
     this.#flowsUntilMs = Math.max(this.#flowsUntilMs, this.nowMs + ms + quietMs)
-    if (this.#next !== undefined || this.#awaited.size === 0 || this.#finalError !== undefined)
+    if (
+      this.#cancelTurn !== undefined ||
+      this.#awaited.size === 0 ||
+      this.#finalError !== undefined
+    )
       return
-    this.#next = setImmediate(this.#turn)
+    this.#cancelTurn = startImmediate(this.#turn)
   }
 
   /** Stops the time permanently. Later rejections of awaited promises do not count as unhandled. */
   end(error: CoordinationError): void {
     this.#finalError = error
-    clearImmediate(this.#next)
-    clearTimeout(this.#realWait)
+    this.#cancelTurn?.()
     for (const { settled } of this.#awaited) settled.catch(() => undefined)
     for (const wake of this.#sleepers) wake(error)
     this.#sleepers.clear()
@@ -177,14 +179,14 @@ export class VirtualTime {
    */
   readonly #turn = (): void => {
     if (this.#awaited.size === 0) {
-      this.#next = undefined
+      this.#cancelTurn = undefined
       return
     }
     this.#maybeJump()
     const latestUs = this.#options.isRealTime === true ? this.#nowUs + realStepUs : Infinity
     const nextUs = Math.min(this.#scheduler.nextAt + this.#skippedUs, this.#sleeps.nextAt, latestUs)
     if (nextUs > this.#flowsUntilMs * 1_000) {
-      this.#next = undefined
+      this.#cancelTurn = undefined
       const calls = this.#pendingCalls()
       if (calls.length > 0) this.#onStandstill(calls)
       return
@@ -201,8 +203,7 @@ export class VirtualTime {
     if (this.#options.isRealTime === true) this.#aheadUs += us
     const ms = Math.floor(this.#aheadUs / 1_000)
     this.#aheadUs -= ms * 1_000
-    if (ms === 0) this.#next = setImmediate(this.#turn)
-    else this.#realWait = setTimeout(this.#turn, ms)
+    this.#cancelTurn = ms === 0 ? startImmediate(this.#turn) : startTimeout(timers, ms, this.#turn)
   }
 
   /** Jumps towards the end of the next `sleep`, if that is far away, no call is pending, and the peers are idle. */

@@ -8,7 +8,7 @@
  */
 import type { Socket } from 'node:net'
 import { formatAddress } from '@conclave/core/internal'
-import type { Clock } from '@conclave/runtime'
+import { nextTick, type Clock } from '@conclave/runtime'
 import { FrameSplitter, type Frame, type FrameLimits, type FrameSpan } from '../frame.ts'
 import { ProtocolError } from '../protocol-error.ts'
 
@@ -126,7 +126,7 @@ export class Connection {
   /** Writes the pieces at the end of this tick, after earlier ones. */
   write(pieces: readonly Uint8Array[]): void {
     if (this.#unwritten.length === 0) {
-      process.nextTick(() => {
+      nextTick(() => {
         this.#flush()
       })
     }

@@ -5,7 +5,7 @@
  */
 import dns from 'node:dns'
 import type { LookupFunction } from 'node:net'
-import { systemClock, type Clock } from '@conclave/runtime'
+import { nextMicrotask, systemClock, type Clock } from '@conclave/runtime'
 
 type Callback = Parameters<LookupFunction>[2]
 type Answer = Parameters<Callback>
@@ -53,7 +53,7 @@ export class HostLookups {
       const usesCache = last !== undefined && (isSlow || last.wasSlow)
       // The name is looked up in any case, for the next connection.
       query.waiting.set(isWanted, usesCache ? () => undefined : callback)
-      if (usesCache) queueMicrotask(() => callback(...last.answer))
+      if (usesCache) nextMicrotask(() => callback(...last.answer))
       this.#next()
     }
   }

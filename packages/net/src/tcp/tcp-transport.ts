@@ -19,7 +19,7 @@ import {
   type ProbeResult,
 } from '@conclave/core/internal'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { systemClock, type Clock } from '@conclave/runtime'
+import { nextTick, systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
 import { keepAlive, type ProvedConnection } from './attempt.ts'
@@ -140,7 +140,7 @@ class TcpTransport implements ListeningTransport {
     this.#boot = Buffer.from(this.#random(bootBytes)).toString('hex')
     this.#codec = new Codec({ limits: this.#limits, parsePage: options.parsePage })
     this.#identity = options.identity
-    this.#notices = new Notices(listener, this.#clock, (task) => process.nextTick(task))
+    this.#notices = new Notices(listener, this.#clock, nextTick)
     this.#reception = new Reception({
       tls: options.tls ?? null,
       clock: this.#clock,

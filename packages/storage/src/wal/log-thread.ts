@@ -11,6 +11,7 @@
  */
 import { Worker } from 'node:worker_threads'
 import { messageOf } from '@conclave/core/internal'
+import { nextMicrotask } from '@conclave/runtime'
 import {
   createFlags,
   isDurable,
@@ -179,7 +180,7 @@ class LogThread {
       this.#worker.ref()
       // Wake the thread in a microtask, after the sockets are written, so that the other peers work in parallel. A
       // woken thread often takes over the waker's CPU core, which would delay the sends.
-      queueMicrotask(() => {
+      nextMicrotask(() => {
         if (this.#exitError === null) this.#send()
       })
     })

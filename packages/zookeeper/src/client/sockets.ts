@@ -2,6 +2,7 @@
 import { lookup as dnsLookup } from 'node:dns'
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
+import { nextTick, startImmediate } from '@conclave/runtime'
 import { AddressTurns } from './address-turns.ts'
 import type { ServerAddress } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
@@ -50,7 +51,7 @@ function messageOf(error: Error): string {
  */
 function afterReading(act: () => void): void {
   // The first callback can run before the loop reads again, the second one cannot.
-  setImmediate(() => setImmediate(act))
+  startImmediate(() => startImmediate(act))
 }
 
 class SocketWire implements Wire {
@@ -64,7 +65,7 @@ class SocketWire implements Wire {
     socket: Socket,
     openEvent: 'connect' | 'secureConnect',
     listener: WireListener,
-    soon: (act: () => void) => void = (act) => process.nextTick(act),
+    soon: (act: () => void) => void = nextTick,
   ) {
     this.#socket = socket
     this.#soon = soon

@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Identity, Zxid } from '@conclave/core/internal'
-import type { Clock } from '@conclave/runtime'
+import { nextTick, type Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
@@ -340,7 +340,7 @@ export class ClientConnection implements OutputOwner {
   #flushSoon(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
-    process.nextTick(() => {
+    nextTick(() => {
       this.#flush()
     })
   }

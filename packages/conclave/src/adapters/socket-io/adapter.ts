@@ -6,7 +6,7 @@ import type { EventEmitter } from 'node:events'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
-import { checkOptions } from '@conclave/runtime'
+import { checkOptions, nextMicrotask } from '@conclave/runtime'
 import {
   ClusterAdapter,
   MessageType,
@@ -138,7 +138,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     })
     // Answer requests only once this server has an engine or a listener; until then it only emits. Defer the check,
     // because the `Server` constructor creates its adapter before its engine.
-    queueMicrotask(() => {
+    nextMicrotask(() => {
       if (namespace.server.engine !== undefined || namespace.eventNames().length > 0)
         void link.serve()
       else onListening(namespace, () => void link.serve())

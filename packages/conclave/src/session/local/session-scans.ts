@@ -2,7 +2,6 @@
  * The scans of one session: async iterators over the scans of the core (tree/scan.ts). They end with the session. A
  * long scan regularly yields to the event loop.
  */
-import { setImmediate } from 'node:timers'
 import {
   CoordinationError,
   mayRead,
@@ -10,6 +9,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { Depth, ReadOptions, Scan, ScannedZnode } from '@conclave/core'
+import { startImmediate } from '@conclave/runtime'
 import type { StateScan } from './applied-state.ts'
 import { cancelledBefore, cancellationError } from '../../platform/cancellation.ts'
 import type { SessionHost } from './session-host.ts'
@@ -130,7 +130,7 @@ function publicZnode({ path, at, ...reading }: FoundAt): ScannedZnode {
 
 function nextTurn(): Promise<void> {
   return new Promise((resolve) => {
-    setImmediate(resolve)
+    startImmediate(resolve)
   })
 }
 

@@ -2,7 +2,7 @@
 import { defaultLimits } from '@conclave/core/internal'
 import { CoordinationError, type Session } from '@conclave/core'
 import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@conclave/zookeeper'
-import { systemClock } from '@conclave/runtime'
+import { realClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
@@ -34,7 +34,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   }
   const { chroot, graceMs, maxFrameBytes, maxBackoffMs, proofs, sessionTimeoutMs, tls } = resolved
   const limits = { ...defaultClientLimits, maxFrameBytes, maxBackoffMs }
-  const clock = systemClock
+  const clock = realClock
   let troubleOf: () => string
   const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
     let session: RemoteSession | undefined

@@ -10,7 +10,7 @@
 import { CoordinationError, messageOf, type Limits } from '@conclave/core/internal'
 import type { Call, Depth, ReadOptions, Scan, SessionId, Watch } from '@conclave/core'
 import { sessionIdText, type Chroot, type Client, type SessionEnding } from '@conclave/zookeeper'
-import type { Clock } from '@conclave/runtime'
+import { nextMicrotask, type Clock } from '@conclave/runtime'
 import { checkPath } from '../../options/call-arguments.ts'
 import type { CheckedWatch } from '../../options/watch-options.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
@@ -64,7 +64,7 @@ export class RemoteSession implements SessionBackend {
     this.limits = { ...limits, maxDataBytes: Math.max(limits.maxDataBytes, maxFrameBytes) }
     this.id = sessionIdText(client.sessionId)
     this.life = new SessionLife(
-      { clock, deadlineMs, afterDelivery: queueMicrotask },
+      { clock, deadlineMs, afterDelivery: nextMicrotask },
       `session ${this.id}`,
     )
     const order = new InOrder(() => client.lastZxid)

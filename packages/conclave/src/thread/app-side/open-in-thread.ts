@@ -2,7 +2,7 @@
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { loadLevel } from '@conclave/storage'
-import { systemClock } from '@conclave/runtime'
+import { realClock } from '@conclave/runtime'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { warn } from '../../platform/warning.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
@@ -26,7 +26,7 @@ export async function openInThread(
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()
   const sharedState = new SharedPeerState()
-  sharedState.appSeenMs = systemClock.nowMs()
+  sharedState.appSeenMs = realClock.nowMs()
   const data: ProgramData = {
     port: port2,
     urgentPort: urgent.port2,
@@ -35,7 +35,7 @@ export async function openInThread(
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     hasFunction: options.discovery?.source.type === 'function',
     channels: wantedChannels(),
-    wallAheadMs: systemClock.wallMs() - systemClock.nowMs(),
+    wallAheadMs: realClock.wallMs() - realClock.nowMs(),
   }
   worker.postMessage(data, [data.port, data.urgentPort])
   const thread = new WorkerChannel({
@@ -43,7 +43,7 @@ export async function openInThread(
     port,
     urgentPort: urgent.port1,
     sharedState,
-    clock: systemClock,
+    clock: realClock,
   })
   return new Promise((resolve, reject: (error: Error) => void) => {
     let onEnded = (cause: unknown): void => reject(notStarted(cause))
@@ -57,7 +57,7 @@ export async function openInThread(
       } else if (message.type === 'warning') {
         warn(message.code, message.message)
       } else if (message.type === 'opened') {
-        const backend = new ThreadBackend(options, thread, systemClock, message.status)
+        const backend = new ThreadBackend(options, thread, realClock, message.status)
         onEnded = (cause) => backend.onCrashed(cause)
         resolve(backend)
       } else if (message.type === 'refused') {
