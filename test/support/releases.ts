@@ -5,7 +5,14 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /** Oldest first. The first has store format 1 and links of version 1. */
-export const releases = ['58022bf', '00a49da', '3cd0727', '75241d0f', '108b8216'] as const
+export const releases = [
+  '58022bf',
+  '00a49da',
+  '3cd0727',
+  '75241d0f',
+  '108b8216',
+  'e714c01c',
+] as const
 export type Release = (typeof releases)[number]
 
 const root = fileURLToPath(new URL('../../', import.meta.url))

@@ -12,7 +12,7 @@ import { publicTests } from './public-tests.ts'
 import { allEntriesOf, entriesOf } from './released-sources.ts'
 
 /** Newest first. */
-const tested: readonly Release[] = ['108b8216', '75241d0f', '3cd0727']
+const tested: readonly Release[] = ['e714c01c', '108b8216', '75241d0f', '3cd0727']
 /**
  * These check the documents or the sources of their repository. `npm run test:install` runs Keyv's suite, and examples.ts
  * runs the last folder.

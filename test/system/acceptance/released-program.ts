@@ -61,6 +61,12 @@ const releasedWorker = (directory: string): Plugin =>
     return `{ file: ${JSON.stringify(file)} }`
   })
 
+/** Returns the plugins with which a program is bundled with the sources of the release. */
+export function releasePlugins(release: Release): Plugin[] {
+  const directory = releaseFolder(release)
+  return [releasedPackages(directory), releasedThread(directory), releasedWorker(directory)]
+}
+
 /** Each process bundles a program once: a second build would rewrite the file while another test starts it. */
 export function releasedProgram(
   program = 'test/system/acceptance/service.ts',
@@ -73,12 +79,7 @@ export function releasedProgram(
 }
 
 async function bundle(program: string, release: Release): Promise<URL> {
-  const directory = releaseFolder(release)
-  const outfile = join(directory, basename(program).replace('.ts', '.mjs'))
-  await buildProgram([], outfile, program, [
-    releasedPackages(directory),
-    releasedThread(directory),
-    releasedWorker(directory),
-  ])
+  const outfile = join(releaseFolder(release), basename(program).replace('.ts', '.mjs'))
+  await buildProgram([], outfile, program, releasePlugins(release))
   return pathToFileURL(outfile)
 }

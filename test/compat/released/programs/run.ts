@@ -1,5 +1,6 @@
 /**
- * Runs random programs with the releases and with this checkout, and fails on each difference that intended.ts does not list.
+ * Runs random programs with the releases and with this checkout, and fails on each difference that no intended.ts lists.
+ * Two of three seeds are programs of actors/, and the others of scenarios/.
  *
  *   npm run test:upgrade -- --seeds 100                    `.ci/run long-upgrade` runs 1,000, in several processes
  *   npm run test:upgrade -- --first 42 --seeds 1 --trace   prints every observation
@@ -7,11 +8,11 @@
  */
 import { parseArgs } from 'node:util'
 import { releases, type Release } from '../../../support/releases.ts'
-import { differencesOf, type Difference } from './compare.ts'
-import { intended } from './intended.ts'
-import type { Observations } from './interpreter.ts'
-import { programOf } from './program.ts'
-import { loadVersion } from './versions.ts'
+import { actors } from './actors/intended.ts'
+import { differencesOf, type Difference, type ProgramKind } from './compare.ts'
+import type { Observations } from './observer.ts'
+import { scenarios } from './scenarios/intended.ts'
+import { loadVersion, type Version } from './versions.ts'
 
 const { values } = parseArgs({
   options: {
@@ -26,42 +27,63 @@ const maxRuns = 8
 
 const [first, count] = [Number(values.first), Number(values.seeds)]
 const chosen = values.candidate as Release | undefined
-// Earlier releases have no topics, maps or limiters.
-const compared = releases.slice(releases.indexOf('75241d0f'), chosen && releases.indexOf(chosen))
 if (!Number.isSafeInteger(first + count))
   throw new Error('--first and --seeds must be whole numbers')
-const candidate = await loadVersion(chosen)
-const versions = []
-for (const release of compared) versions.push({ release, run: await loadVersion(release) })
+if (chosen !== undefined && !releases.includes(chosen))
+  throw new Error(`--candidate must be one of ${releases.join(', ')}`)
+// The programs observe what matters. Many of them close too late on purpose, and so cause warnings.
+process.removeAllListeners('warning')
 
 const listedCounts = new Map<string, number>()
+const comparedCounts = new Map<Release, number>()
 const failed = new Set<number>()
-for (let seed = first; seed < first + count; seed += 1) {
-  const program = programOf(seed)
-  const current: Observations[] = []
-  for (const { release, run } of versions) {
-    const reasonOf = (one: Difference): string | undefined =>
-      intended.find((entry) => entry.release === release && entry.applies(one))?.why
-    const released: Observations[] = []
-    let found: Difference[]
-    do {
-      const networkSeed = seed * maxRuns + released.length
-      current[released.length] ??= await candidate(program, networkSeed)
-      released.push(await run(program, networkSeed))
-      found = differencesOf(program, released, current)
-    } while (released.length < maxRuns && found.some((one) => reasonOf(one) === undefined))
-    if (values.trace) console.log(release, released[0], 'candidate', current[0])
-    for (const why of new Set(found.flatMap((one) => reasonOf(one) ?? [])))
-      listedCounts.set(why, (listedCounts.get(why) ?? 0) + 1)
-    for (const { key, before, after } of found.filter((one) => reasonOf(one) === undefined)) {
-      if (!failed.has(seed)) console.log(`seed ${seed}: ${JSON.stringify(program)}`)
-      failed.add(seed)
-      console.log(`  ${key}: ${before} with ${release}, now ${after}`)
+
+/** Returns a function that checks the program of one seed. */
+function checkerOf<P extends object>(kind: ProgramKind<P>): (seed: number) => Promise<void> {
+  const versions = new Map<Release | undefined, Version<P>>()
+  const run = async (
+    release: Release | undefined,
+    program: P,
+    seed: number,
+  ): Promise<Observations> => {
+    const version = versions.get(release) ?? (await loadVersion<P>(kind.folder, release))
+    versions.set(release, version)
+    return version(program, seed)
+  }
+  return async (seed) => {
+    const program = kind.programOf(seed)
+    const current: Observations[] = []
+    const oldest = releases.indexOf(kind.oldestReleaseOf(program))
+    for (const release of releases.slice(oldest, chosen && releases.indexOf(chosen))) {
+      const reasonOf = (one: Difference<P>): string | undefined =>
+        kind.intended.find((entry) => entry.releases.includes(release) && entry.applies(one))?.why
+      const released: Observations[] = []
+      let found: Difference<P>[]
+      do {
+        const networkSeed = seed * maxRuns + released.length
+        current[released.length] ??= await run(chosen, program, networkSeed)
+        released.push(await run(release, program, networkSeed))
+        found = differencesOf(program, released, current)
+      } while (released.length < maxRuns && found.some((one) => reasonOf(one) === undefined))
+      if (values.trace) console.log(release, released[0], 'candidate', current[0])
+      comparedCounts.set(release, (comparedCounts.get(release) ?? 0) + 1)
+      for (const why of new Set(found.flatMap((one) => reasonOf(one) ?? [])))
+        listedCounts.set(why, (listedCounts.get(why) ?? 0) + 1)
+      for (const { key, before, after } of found.filter((one) => reasonOf(one) === undefined)) {
+        if (!failed.has(seed)) console.log(`seed ${seed}: ${JSON.stringify(program)}`)
+        failed.add(seed)
+        console.log(`  ${key}: ${before} with ${release}, now ${after}`)
+      }
     }
   }
 }
-for (const [why, seedCount] of listedCounts) console.log(`intended, in ${seedCount} seeds: ${why}`)
+
+const [checkActors, checkScenario] = [checkerOf(actors), checkerOf(scenarios)]
+for (let seed = first; seed < first + count; seed += 1)
+  await (seed % 3 === 0 ? checkScenario(seed) : checkActors(seed))
+for (const [why, times] of listedCounts) console.log(`intended, in ${times} comparisons: ${why}`)
+const compared = Array.from(comparedCounts, ([release, times]) => `${times} with ${release}`)
 console.log(
-  `${count} programs compared with ${compared.join(' and ')}: ${failed.size} have an unlisted difference`,
+  `${count} programs, compared ${compared.join(', ')}: ${failed.size} have an unlisted difference`,
 )
 if (failed.size > 0) process.exitCode = 1

@@ -1,27 +1,57 @@
-/** Loads the interpreter with one version of the package. */
-import { pathToFileURL } from 'node:url'
-import { bundled } from '../../../support/processes/one-file.ts'
+/** Loads an interpreter of programs with one version of the package. */
+import { mkdtempSync, readFileSync, rmSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import type { Plugin } from 'esbuild'
+import { buildProgram, root } from '../../../simulated/mutants/plant.ts'
 import type { Release } from '../../../support/releases.ts'
-import { releasedProgram } from '../../../system/acceptance/released-program.ts'
-import type { interpret } from './interpreter.ts'
+import { releasePlugins } from '../../../system/acceptance/released-program.ts'
+import type { Observations } from './observer.ts'
 
-export type Version = typeof interpret
+export type Version<P> = (program: P, seed: number) => Promise<Observations>
 
-const entry = 'test/compat/released/programs/interpreter.ts'
+/** Below node_modules, so that the bundles find the packages that they leave out. Several runs can overlap. */
+mkdirSync(`${root}node_modules/.cache`, { recursive: true })
+const folder = mkdtempSync(`${root}node_modules/.cache/upgrade-`)
+process.once('exit', () => rmSync(folder, { recursive: true }))
 
-/** Without a release, loads the sources of this checkout. */
-export async function loadVersion(release?: Release): Promise<Version> {
-  const { href } =
-    release === undefined
-      ? pathToFileURL(await bundled(entry))
-      : await releasedProgram(entry, release)
-  const load = async (url: string): Promise<Version> =>
-    ((await import(url)) as { readonly interpret: Version }).interpret
+const standIns = fileURLToPath(new URL('stand-ins.ts', import.meta.url))
+
+/** A process handles only one stop signal, so the state of that module is reset for each program. */
+const withStandIns: Plugin = {
+  name: 'stand-ins',
+  setup(bundling) {
+    bundling.onResolve({ filter: /share\/share\.ts$/ }, ({ importer }) =>
+      importer.endsWith('owned-peer.ts') ? { path: standIns } : undefined,
+    )
+    bundling.onLoad({ filter: /join[\\/]stop-signals\.ts$/ }, ({ path }) => {
+      const [before, after] = readFileSync(path, 'utf8').split("import process from 'node:process'")
+      if (after === undefined) throw new Error(`${path} does not import node:process`)
+      const imported = `import { signalledProcess as process } from ${JSON.stringify(standIns)}`
+      const reset = "process.on('restart', () => { closers.clear(); signalledMs = undefined })"
+      return { contents: `${before}${imported}${after}\n${reset}`, loader: 'ts' }
+    })
+  },
+}
+
+/** `kind` is the folder of the interpreter. Without a release, loads the sources of this checkout. */
+export async function loadVersion<P extends object>(
+  kind: string,
+  release?: Release,
+): Promise<Version<P>> {
+  const file = join(folder, `${kind}-${release ?? 'checkout'}.mjs`)
+  const plugins = [withStandIns, ...(release === undefined ? [] : releasePlugins(release))]
+  await buildProgram([], file, `test/compat/released/programs/${kind}/interpreter.ts`, plugins)
+  const { href } = pathToFileURL(file)
+  const load = async (url: string): Promise<Version<P>> =>
+    ((await import(url)) as { readonly interpret: Version<P> }).interpret
   const plain = await load(href)
   // A second instance, because a module can keep the globals that it has found while loading.
   const faked = await withFakeTimers(() => load(`${href}?faked`))
   return (program, seed) =>
-    program.hasFakeTimers ? withFakeTimers(() => faked(program, seed)) : plain(program, seed)
+    Reflect.get(program, 'hasFakeTimers') === true
+      ? withFakeTimers(() => faked(program, seed))
+      : plain(program, seed)
 }
 
 /** Replaces what Jest's fake timers replace, with timers that never fire. */

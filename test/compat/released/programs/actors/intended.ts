@@ -1,18 +1,13 @@
-/**
- * The differences from a release that are intended. An entry needs one of two reasons: the release had a hang, a loss, an
- * error or a wrong result; or two releases differ, and no rule serves the programs of both. docs/upgrading.md names each.
- *
- * Keep an entry narrow. What it excuses for one release is still compared with the other.
- */
-import type { Release } from '../../../support/releases.ts'
-import type { Difference } from './compare.ts'
-import { isOneOf, tasks, type Action, type Actor } from './program.ts'
+/** The intended differences from a release in programs of actors. `Intended` has the rules for an entry. */
+import type { Difference as AnyDifference, Intended, ProgramKind } from '../compare.ts'
+import { isOneOf, programOf, tasks, type Action, type Actor, type Program } from './program.ts'
 
-interface Intended {
-  readonly release: Release
-  readonly why: string
-  readonly applies: (difference: Difference) => boolean
+interface Difference extends AnyDifference<Program> {
+  /** `undefined` for an observation of the whole app. */
+  readonly actor: Actor | undefined
 }
+
+type Entry = Omit<Intended<Program>, 'applies'> & { readonly applies: (one: Difference) => boolean }
 
 const does = (actor: Actor | undefined, ...actions: Action[]): boolean =>
   actor?.steps.some(({ action }) => actions.includes(action)) === true
@@ -38,9 +33,9 @@ function causes(one: Difference): readonly Actor[] {
     : [one.actor]
 }
 
-export const intended: readonly Intended[] = [
+const entries: readonly Entry[] = [
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'a run that cannot have noticed close() or stop() is done, and is not repeated',
     applies: (one) =>
       isRecordOfRun(one) &&
@@ -50,19 +45,19 @@ export const intended: readonly Intended[] = [
       !outcomes(one, /inner/).some((outcome) => /^[A-Z]/.test(outcome)),
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'onError is told of a callback of once that may have stopped early',
     applies: ({ actor, aspect, after }) =>
       actor?.recipe === 'once' && aspect === 'onError ABORTED' && after === 'called',
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'peer.close() leaves the session of a running callback open',
     applies: ({ program, aspect }) =>
       program.event === 'closePeer' && !isOneOf(aspect, ['peer.close', 'distinct tokens']),
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'a call that waits for another process without a timeoutMs uses up no grace',
     applies: (one) =>
       hasGrace(one) &&
@@ -71,17 +66,17 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'stop() from a timer waits for the callback',
     applies: ({ actor, aspect }) => isTask(actor) && aspect === 'timer',
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'a compiled callback that awaits its own stop() continues a second later',
     applies: (one) => !one.aspect.endsWith('awaitEnd') && causes(one).some(awaitsStopUntraced),
   },
   {
-    release: '75241d0f',
+    releases: ['75241d0f'],
     why: 'topics work under fake timers',
     applies: (one) =>
       one.program.hasFakeTimers &&
@@ -90,22 +85,22 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'each owner has its own token',
     applies: ({ aspect, after }) => aspect === 'distinct tokens' && after === 'true',
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'app.peer can be assigned',
     applies: ({ aspect, after }) => aspect === 'read-only properties' && after === '',
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'a compiled callback that awaits its own stop() does not hang',
     applies: (one) => causes(one).some(awaitsStopUntraced),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'a call that waits with its own timeoutMs keeps the grace open',
     applies: (one) =>
       hasGrace(one) &&
@@ -114,13 +109,13 @@ export const intended: readonly Intended[] = [
       ),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'concurrent writes do not hang under fake timers',
     applies: ({ program: { hasFakeTimers, actors } }) =>
       hasFakeTimers && (actors.length > 1 || actors.some(({ count }) => count > 1)),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'the first look at the signal of a lock shows a forced release',
     applies: ({ program, actor }) =>
       program.event === 'forceRelease' &&
@@ -129,14 +124,14 @@ export const intended: readonly Intended[] = [
       does(actor, 'checkSignal', 'awaitSignal'),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'a callback has noticed close() if that has ended an older subscription which it reads',
     applies: (one) =>
       (isRecordOfRun(one) || one.aspect === 'onError ABORTED') &&
       outcomes(one, /readSharedSubscription/).includes('true'),
   },
   {
-    release: '108b8216',
+    releases: ['108b8216'],
     why: 'a subscription or a task that has ended before close() interrupts no callback',
     applies: (one) =>
       isOneOf(`${one.aspect} ${one.after}`, [
@@ -147,4 +142,35 @@ export const intended: readonly Intended[] = [
       one.program.close !== undefined &&
       one.program.actors.some((actor) => does(actor, 'subscribeBriefly', 'innerTask')),
   },
+  {
+    releases: ['108b8216'],
+    why: 'the limits of closeOnSignals hold for the close() of a listener',
+    applies: ({ program: { signal } }) =>
+      signal?.listener === 'nothing' && signal.limitsOf === 'closeOnSignals',
+  },
+  {
+    releases: ['108b8216'],
+    why: 'without an owned peer, closeOnSignals does not end the grace period of a listener',
+    applies: (one) =>
+      one.program.signal?.limitsOf === 'listener' && !one.program.signal.ownsPeer && hasGrace(one),
+  },
+  {
+    releases: ['e714c01c'],
+    why: 'a listener runs before the close begins, so its lock and its limits count',
+    applies: (one) =>
+      one.program.signal?.limitsOf === 'listener' ||
+      (one.program.signal?.listener === 'lock' && (hasGrace(one) || one.key === 'listener: lock')),
+  },
 ]
+
+export const actors: ProgramKind<Program> = {
+  folder: 'actors',
+  programOf,
+  // The first releases with `closeOnSignals`, and with topics, maps and limiters.
+  oldestReleaseOf: ({ signal }) => (signal === undefined ? '75241d0f' : '108b8216'),
+  intended: entries.map((entry) => ({
+    ...entry,
+    applies: (one) =>
+      entry.applies({ ...one, actor: one.program.actors[Number(/^a(\d)/.exec(one.key)?.[1])] }),
+  })),
+}

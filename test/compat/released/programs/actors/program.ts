@@ -44,12 +44,23 @@ export interface Actor {
   readonly maxRunMs: number | undefined
 }
 
+/** A stop by a signal, with `closeOnSignals`. */
+export interface Signal {
+  /** Who gets the options of the close. A `listener` of the application passes them to its own `close()`. */
+  readonly limitsOf: 'closeOnSignals' | 'listener'
+  /** What a listener of the application does before it closes the app; `undefined` if there is none. */
+  readonly listener: 'nothing' | 'lock' | undefined
+  readonly ownsPeer: boolean
+}
+
 export interface Program {
   readonly actors: readonly Actor[]
   readonly event: 'close' | 'stop' | 'abort' | 'forceRelease' | (typeof outages)[number]
   readonly eventAtMs: number
   /** The options of `close()`, if the app closes at the event or right after it. */
   readonly close: { readonly graceMs: number; readonly timeoutMs: number } | undefined
+  /** Set if a signal causes that close. */
+  readonly signal: Signal | undefined
   readonly hasFakeTimers: boolean
   readonly attachesProperties: boolean
 }
@@ -83,6 +94,12 @@ export function programOf(seed: number): Program {
     }
   })
   const event = pick('close', 'close', pick('stop', 'abort'), 'forceRelease', pick(...outages))
+  const signalOf = (listener: Signal['listener']): Signal => ({
+    limitsOf:
+      listener === 'nothing' ? pick('closeOnSignals', 'listener', 'listener') : 'closeOnSignals',
+    listener,
+    ownsPeer: pick(false, true, true),
+  })
   const closes = event === 'close' || (isOneOf(event, outages) && pick(false, true))
   return {
     actors,
@@ -93,6 +110,10 @@ export function programOf(seed: number): Program {
       : undefined,
     hasFakeTimers: random.chance(1 / 8),
     attachesProperties: random.chance(1 / 32),
+    signal:
+      event === 'close' && pick(false, true)
+        ? signalOf(pick('nothing', 'lock', undefined))
+        : undefined,
   }
 }
 

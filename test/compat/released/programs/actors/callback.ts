@@ -1,5 +1,6 @@
 /** The callback of an actor: performs its steps, and records how each ends. */
 import type { App, Clock } from 'conclave/recipes'
+import { codeOf } from '../observer.ts'
 import type { Action, Actor } from './program.ts'
 
 /** What a callback works with. */
@@ -51,10 +52,6 @@ const actions: Record<Action, (context: Context) => unknown> = {
 
 export function runCallback(actor: Actor, context: Context): Promise<void> {
   return actor.isTranspiled ? drive(transpiled(actor, context)) : native(actor, context)
-}
-
-export function codeOf(error: unknown): string {
-  return (error as { readonly code?: string }).code ?? 'Error'
 }
 
 async function native({ steps }: Actor, context: Context): Promise<void> {

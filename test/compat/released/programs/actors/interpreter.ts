@@ -1,12 +1,10 @@
 /** Runs a program in the test kit, and returns what its user can observe. It is bundled with the sources of each version. */
-import { Random } from '@conclave/sim'
-import { join, type App, type Entropy, type Work } from 'conclave/recipes'
-import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { codeOf, runCallback, type Context } from './callback.ts'
-import { isOneOf, tasks, type Actor, type Program } from './program.ts'
-
-/** By `SUBJECT: ASPECT`, such as `a0-2: call` for the third copy of the first actor. What has not happened is missing. */
-export type Observations = Map<string, { readonly outcome: string; readonly atMs: number }>
+import { join, type App, type JoinOptions, type Work } from 'conclave/recipes'
+import type { TestEnsemble } from 'conclave/testing'
+import { codeOf, ignore, observed, type Observations, type Observer } from '../observer.ts'
+import { restartProcess, signalledProcess } from '../stand-ins.ts'
+import { runCallback, type Context } from './callback.ts'
+import { isOneOf, tasks, type Actor, type Program, type Signal } from './program.ts'
 
 interface Owned {
   readonly signal: AbortSignal
@@ -17,41 +15,31 @@ type Callback = (owner: Owned) => Promise<void>
 type Task = Work & { history?: (...key: never[]) => Promise<readonly { readonly state: string }[]> }
 
 const observedMs = 45_000
-const ignore = (): undefined => undefined
 
-export async function interpret(program: Program, seed: number): Promise<Observations> {
-  // Heartbeats are most of the work.
-  await using group = await ensemble({ peers: 3, seed, timing: { heartbeatMs: 250 } })
-  return await new Execution(program, group).run(entropyOf(seed))
+export function interpret(program: Program, seed: number): Promise<Observations> {
+  return observed(seed, (observer) => new Execution(program, observer).run())
 }
 
+/** The callbacks of tasks begin at random times before time 0, and wait for it. */
 class Execution {
   readonly #program: Program
+  readonly #observer: Observer
   readonly #group: TestEnsemble
-  readonly #seen: Observations = new Map()
   readonly #tokens: bigint[] = []
   readonly #tasks = new Map<string, Task>()
   readonly #cancel = new AbortController()
-  /** The callbacks of tasks begin at random times before this one, and wait for it. */
-  readonly #startMs: number
 
-  constructor(program: Program, group: TestEnsemble) {
+  constructor(program: Program, observer: Observer) {
     this.#program = program
-    this.#group = group
-    this.#startMs = group.clock.now() + 3_000
+    this.#observer = observer
+    this.#group = observer.group
   }
 
-  async run(entropy: Entropy): Promise<Observations> {
-    const { clock } = this.#group
+  async run(): Promise<void> {
     const onError = (error: unknown, work: string): void =>
       this.#record(/a\d-\d/.exec(work)?.[0] ?? 'app', `onError ${codeOf(error)}`, 'called')
-    const app = await join(this.#group.peer(1), '/shop', { id: 'own', clock, entropy, onError })
-    const other = await join(this.#group.peer(2), '/shop', {
-      id: 'other',
-      clock,
-      entropy,
-      onError: ignore,
-    })
+    const app = await this.#join(this.#observer.optionsOf('own', onError))
+    const other = await join(this.#group.peer(2), '/shop', this.#observer.optionsOf('other'))
     await app.lock('first', ignore)
     if (this.#program.attachesProperties)
       this.#record('app', 'read-only properties', readOnlyProperties(app))
@@ -69,7 +57,31 @@ class Execution {
     other.topic('news').publish(1).catch(ignore)
     await this.#until(observedMs)
     this.#record('app', 'distinct tokens', new Set(this.#tokens).size === this.#tokens.length)
-    return new Map(this.#seen)
+    this.#observer.recordHealth(app)
+  }
+
+  #join(options: JoinOptions): Promise<App> {
+    const [{ signal, close }, peer] = [this.#program, this.#group.peer(1)]
+    if (signal === undefined) return join(peer, '/shop', options)
+    restartProcess(peer)
+    const source = signal.ownsPeer
+      ? ({ dir: 'unused', ensemble: 'standalone' } as const)
+      : peer.session.bind(peer)
+    const closeOnSignals = signal.limitsOf === 'listener' || close
+    return join(source, '/shop', { ...options, closeOnSignals })
+  }
+
+  #sendSignal(app: App, { listener, limitsOf }: Signal): void {
+    const flush = ({ signal }: Owned): Promise<void> => this.#group.clock.sleep(250, signal)
+    const stop = async (): Promise<void> => {
+      if (listener === 'lock')
+        await this.#observer.observe('listener', 'lock', app.lock('ledger', flush))
+      await app.close(limitsOf === 'listener' ? this.#program.close : undefined)
+    }
+    if (listener !== undefined)
+      signalledProcess.once('SIGTERM', () => this.#observe('app', 'close', stop()))
+    signalledProcess.once('ended', (code) => this.#record('app', 'exit code', code))
+    signalledProcess.emit('SIGTERM', 'SIGTERM')
   }
 
   /** Runs one copy of an actor. After the event, the other process asks for the same name. */
@@ -130,7 +142,7 @@ class Execution {
   async #startTask(app: App, name: string, actor: Actor, callback: Callback): Promise<Task> {
     if (actor.recipe === 'lead') return app.lead(name, callback)
     if (actor.recipe === 'partitions') return app.partitions(name, { count: 1 }, callback)
-    const at = new Date(this.#startMs - 1_000).toISOString()
+    const at = new Date(this.#observer.startMs - 1_000).toISOString()
     const options = { retry: { attempts: 2 }, maxRunMs: actor.maxRunMs }
     if (actor.recipe === 'schedule') return app.schedule(name, at, callback, options)
     const schedules = app.schedules(name, callback, options)
@@ -139,7 +151,7 @@ class Execution {
   }
 
   async #disturb(app: App, other: App, names: readonly string[]): Promise<void> {
-    const { event, close } = this.#program
+    const { event, close, signal } = this.#program
     const group = this.#group
     if (event === 'abort') this.#cancel.abort(new Error('cancelled'))
     if (event === 'stop')
@@ -152,24 +164,20 @@ class Execution {
       group.partition([1], [2, 3])
       this.#until(28_000).then(() => group.heal(), ignore)
     }
-    if (close !== undefined) this.#observe('app', 'close', app.close(close))
+    if (signal !== undefined) this.#sendSignal(app, signal)
+    else if (close !== undefined) this.#observe('app', 'close', app.close(close))
   }
 
   #observe(subject: string, aspect: string, promise: Promise<unknown>): void {
-    void promise
-      .then((result) => JSON.stringify(result ?? 'resolved'), codeOf)
-      .then((outcome) => this.#record(subject, aspect, outcome))
+    void this.#observer.observe(subject, aspect, promise)
   }
 
   #record(subject: string, aspect: string, outcome: unknown): void {
-    const key = `${subject}: ${aspect}`
-    const atMs = this.#group.clock.now() - this.#startMs
-    if (!this.#seen.has(key)) this.#seen.set(key, { outcome: String(outcome), atMs })
+    this.#observer.record(subject, aspect, outcome)
   }
 
   #until(ms: number): Promise<void> {
-    const { clock } = this.#group
-    return clock.sleep(Math.max(0, this.#startMs + ms - clock.now()))
+    return this.#observer.until(ms)
   }
 }
 
@@ -190,12 +198,6 @@ async function call(
   await using held = await app.acquire(name, options)
   await callback(held)
   return undefined
-}
-
-function entropyOf(seed: number): Entropy {
-  const random = new Random(seed, 'workload')
-  const word = (): string => random.bits().toString(16).padStart(8, '0')
-  return { fraction: () => random.unit(), id: () => Array.from({ length: 4 }, word).join('') }
 }
 
 /** Applications attach their own properties to objects, which a getter without a setter refuses. */
