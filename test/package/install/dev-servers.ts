@@ -8,7 +8,8 @@ import { until } from '../../support/processes/waiting.ts'
 import { readText, root } from '../../support/source-files.ts'
 import { clean, run, type Project } from './project.ts'
 
-const quiet = { NEXT_TELEMETRY_DISABLED: '1' }
+export const nextPackages = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']
+export const quietNext = { NEXT_TELEMETRY_DISABLED: '1' }
 
 /** Runs a command with all its processes while `use` runs. An error has what it has printed. */
 async function during(
@@ -59,13 +60,13 @@ export async function checkNodemon(project: Project): Promise<void> {
 }
 
 export async function checkNext(project: Project): Promise<void> {
-  await project.install(['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1'])
+  await project.install(nextPackages)
   const cwd = project.folder
   cpSync(join(root, 'examples/next'), cwd, { recursive: true })
   const [port = 0] = await freePorts(1)
   const next = 'node_modules/next/dist/bin/next'
   const command = ['node', next, 'dev', '--hostname', '127.0.0.1', '--port', String(port)]
-  await during({ command, cwd, env: quiet }, async (service) => {
+  await during({ command, cwd, env: quietNext }, async (service) => {
     await checkServer(service, port)
     appendFileSync(join(cwd, 'conclave.js'), '\nconsole.log("loaded again")\n')
     await until('the module is loaded again', async () => {
@@ -74,12 +75,12 @@ export async function checkNext(project: Project): Promise<void> {
     })
     await checkServer(service, port)
   })
-  await run('node', [next, 'build'], { cwd, env: quiet })
+  await run('node', [next, 'build'], { cwd, env: quietNext })
   // As in an image, which has nothing else.
   const alone = `${cwd}-standalone`
   renameSync(join(cwd, '.next/standalone'), alone)
   rmSync(cwd, { recursive: true })
-  const env = { ...quiet, HOSTNAME: '127.0.0.1', PORT: String(port) }
+  const env = { ...quietNext, HOSTNAME: '127.0.0.1', PORT: String(port) }
   await during({ command: ['node', 'server.js'], cwd: alone, env }, (service) =>
     checkServer(service, port),
   )

@@ -1,0 +1,76 @@
+/** One replica of a web service, and the requests that a proxy sends it. */
+import { mkdtempSync } from 'node:fs'
+import { Agent, get, type IncomingMessage } from 'node:http'
+import { dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { quietNext } from '../../../package/install/dev-servers.ts'
+import { clean } from '../../../package/install/project.ts'
+import { ServiceProcess } from '../../../support/processes/service-process.ts'
+
+/** Prints each request that the server begins, whatever the framework. */
+const logRequests = `
+import { subscribe } from 'node:diagnostics_channel'
+import { writeSync } from 'node:fs'
+subscribe('http.server.request.start', ({ request }) => writeSync(1, 'begun ' + request.url + '\\n'))`
+
+let requestCount = 0
+
+export class Replica {
+  readonly process: ServiceProcess
+  readonly port: number
+  /** The requests that were answered with 200, by whether they ended after the signal. */
+  readonly answered = { before: 0, after: 0 }
+  isSignalled = false
+  readonly #agent = new Agent({ keepAlive: true })
+  readonly #failures = new Map<string, string>()
+
+  constructor(program: string, port: number, ensemble: string) {
+    const DATA = mkdtempSync(join(dirname(program), 'data-'))
+    const own = { PORT: String(port), HOSTNAME: '127.0.0.1', DATA, ENSEMBLE: ensemble }
+    const env = { ...clean, ...quietNext, ...own, SECRET: 'only for this test, and long enough' }
+    const preload = `data:text/javascript,${encodeURIComponent(logRequests)}`
+    const command = [process.execPath, '--import', preload, program]
+    this.process = new ServiceProcess({ command, channel: 'text', env })
+    this.port = port
+  }
+
+  /** The requests that the server has begun, and has not answered with 200. A proxy sends the others elsewhere. */
+  get cutRequests(): string[] {
+    return [...this.#failures].flatMap(([path, why]) =>
+      this.process.text.includes(`begun ${path}\n`) ? `${path}: ${why}` : [],
+    )
+  }
+
+  /** What it has printed besides its requests. */
+  get log(): string {
+    return this.process.text.replaceAll(/^begun .*\n/gm, '')
+  }
+
+  /** Returns the members of the app, or `undefined` if the request fails. */
+  async pay(ms: number): Promise<string[] | undefined> {
+    const path = `/pay?ms=${ms}&id=${(requestCount += 1)}`
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        get({ host: '127.0.0.1', port: this.port, path, agent: this.#agent }, resolve).on(
+          'error',
+          reject,
+        )
+      })
+      const body = await text(response)
+      if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${body}`)
+      this.answered[this.isSignalled ? 'after' : 'before'] += 1
+      return JSON.parse(body) as string[]
+    } catch (error) {
+      this.#failures.set(path, String(error))
+      return undefined
+    }
+  }
+
+  /** Keeps some connections busy, even after the signal, until the server refuses new ones. */
+  async load(): Promise<void> {
+    const keepBusy = async (ms: number): Promise<void> => {
+      while ((await this.pay(ms)) !== undefined);
+    }
+    await Promise.all([50, 130, 210, 290].map(keepBusy))
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The web services of a rollout. Each is the code of its page or example, with one route added: `/pay?ms=N` waits,
+ * then takes a lock, and returns the members of the app.
+ */
+import assert from 'node:assert/strict'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { transform } from 'esbuild'
+import { run, type Project } from '../../../package/install/project.ts'
+import { nextPackages, quietNext } from '../../../package/install/dev-servers.ts'
+import { readCode, readText, root, type Manifest } from '../../../support/source-files.ts'
+
+export interface Service {
+  /** Writes the program, and returns its file. It takes PORT, DATA, ENSEMBLE and SECRET. */
+  readonly prepare: (project: Project) => Promise<string>
+  /** The exit code or the signal with which it ends after SIGTERM. */
+  readonly ending: number | string
+}
+
+const pay = `
+async function pay(app, url) {
+  await new Promise((resolve) => setTimeout(resolve, Number(/ms=(\\d+)/.exec(url)[1])))
+  const members = await app.lock(crypto.randomUUID(), () => app.members())
+  return JSON.stringify(members.map(({ name }) => name))
+}
+`
+const settings = `
+const { PORT: port, DATA, ENSEMBLE, SECRET } = process.env
+const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET }
+`
+
+function replaced(text: string, from: string, to: string): string {
+  assert.ok(text.includes(from), `the example no longer has ${from}`)
+  return text.replace(from, to)
+}
+
+/** Returns the block of code of a page that drains. */
+function drainingCode(page: string, language: string): string {
+  return readCode(page, language).find((block) => block.includes('drain')) ?? assert.fail(page)
+}
+
+/** Installs the packages in the versions of this checkout, and writes the program as JavaScript. */
+async function written(
+  project: Project,
+  packages: readonly string[],
+  source: string,
+): Promise<string> {
+  const { devDependencies = {} } = JSON.parse(readText('package.json')) as Manifest
+  await project.install(packages.map((name) => `${name}@${devDependencies[name]}`))
+  const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
+  const withOptions = source.replace("import { source } from './peer.ts'", 'const source = options')
+  const { code } = await transform(settings + pay + withOptions, {
+    loader: 'ts',
+    target: 'node20.19',
+    tsconfigRaw,
+  })
+  project.write('service.mjs', code)
+  return join(project.folder, 'service.mjs')
+}
+
+function express(project: Project): Promise<string> {
+  const program = `
+    import express from 'express'
+    import { join } from 'conclave/recipes'
+    const web = express().get('/pay', async ({ url }, response) => response.send(await pay(app, url)))
+    ${replaced(drainingCode('docs/deploy.md', 'js'), 'listen(port)', "listen(port, '127.0.0.1')")}`
+  return written(project, ['express'], program)
+}
+
+function fastify(project: Project): Promise<string> {
+  const route = "server.get('/pay', ({ url }) => pay(server.conclave, url))\n"
+  const listen = 'await server.listen({ '
+  const program = replaced(
+    readText('examples/adapters/fastify.ts'),
+    listen,
+    `${route}${listen}host: '127.0.0.1', `,
+  )
+  return written(project, ['fastify'], program)
+}
+
+function nest(project: Project): Promise<string> {
+  const program = `
+    ${replaced(readText('examples/adapters/nest.ts'), 'createApplicationContext(Billing)', 'create(Billing, { logger: false })')}
+    import { App } from 'conclave/recipes'
+    service.use('/pay', async ({ url }, response) => response.send(await pay(service.get(App), url)))
+    await service.listen(port, '127.0.0.1')`
+  const parts = ['common', 'core', 'platform-express', 'schedule'].map((name) => `@nestjs/${name}`)
+  return written(project, [...parts, 'reflect-metadata', 'rxjs'], program)
+}
+
+function socketIo(project: Project): Promise<string> {
+  const recovering = 'createAdapter(app), connectionStateRecovery: {}'
+  const program = `
+    import { createServer } from 'node:http'
+    const httpServer = createServer(async ({ url }, response) => response.end(await pay(app, url)))
+    ${replaced(drainingCode('docs/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
+    io.on('connection', (socket) => socket.emit('welcome'))
+    httpServer.listen(port, '127.0.0.1')`
+  return written(project, ['socket.io'], program)
+}
+
+async function next(project: Project): Promise<string> {
+  const cwd = project.folder
+  await project.install(nextPackages)
+  cpSync(join(root, 'examples/next'), cwd, { recursive: true })
+  const route = `
+    import { conclave } from '../../conclave.js'
+    export async function GET({ url }) {
+      return new Response(await pay((await conclave()).app, url))
+    }`
+  mkdirSync(join(cwd, 'app/pay'))
+  writeFileSync(join(cwd, 'app/pay/route.js'), route + pay)
+  await run('node', ['node_modules/next/dist/bin/next', 'build'], { cwd, env: quietNext })
+  return join(cwd, '.next/standalone/server.js')
+}
+
+export const services: Readonly<Record<string, Service>> = {
+  express: { prepare: express, ending: 0 },
+  fastify: { prepare: fastify, ending: 0 },
+  nest: { prepare: nest, ending: 'SIGTERM' },
+  'socket.io': { prepare: socketIo, ending: 0 },
+  next: { prepare: next, ending: 143 },
+}
