@@ -54,6 +54,23 @@ describe('a disk that hangs', () => {
     await world.settle()
   })
 
+  test('F20: the follower does not collect pages without a limit', async () => {
+    const world = await settled(3)
+    const hung = followersIn(world)[0]!
+    const session = await world.leader!.peer.session()
+    world.stall(hung, Infinity)
+    await world.advance(12_000)
+
+    for (let count = 0; count < 6; count += 1)
+      await session.create(`/large-${count}`, 'x'.repeat(900_000))
+    await world.advance(3_000)
+
+    expect(statusOf(hung).reason).toContain('too many pages wait')
+    expect(await world.isInService(hung)).toBe(false)
+    world.stall(hung, 0)
+    await world.settle()
+  })
+
   test('F10: a voter that leaves does not count on it', async () => {
     const world = await settled(3)
     const [hung, leaving] = followersIn(world)

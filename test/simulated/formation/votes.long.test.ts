@@ -1,4 +1,5 @@
 /** The votes follow the replicas: down to one and up again, through rollouts, and away from the dead. */
+import { recoveryRefusal } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { viewOf } from './oracle.ts'
 import { Platform, plainHabits } from './platform.ts'
@@ -375,4 +376,7 @@ test('F21: a stale member is not elected by one that has a later configuration, 
 
   expect(viewOf(stale).acceptedEpoch).toBe(acceptedEpoch)
   expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${id} do not answer: start`)])
+  const [own, other] = [stale, later].map((one) => one.inside.started.core.announce())
+  const survivor = { ...own!, configuration: own!.configuration! }
+  expect(recoveryRefusal(survivor, [[other!.address!, other!]])).toContain('has a newer log')
 })

@@ -105,6 +105,16 @@ describe('the dashboard', () => {
     ])
   })
 
+  test('a disk that hangs is shown', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const status = { ...group.peer(1).status(), diskFailure: 'the disk is silent' }
+    const unread = { overview: undefined, readMs: undefined, problem: undefined, events: [] }
+
+    const { text } = overviewPage({ ...unread, status, nowMs: 0, query: new URLSearchParams() })
+
+    expect(text).toContain('This peer cannot write: the disk is silent')
+  })
+
   test('a restart of the ensemble is shown for three days, with what may be lost', async () => {
     await using group = await ensemble({ peers: 1 })
     const lastRestart = { atMs: 1_000, message: 'writes after zxid 1:5 may be lost' }

@@ -141,7 +141,7 @@ test.each([
   const service = new Service(newWorld(), { volumes: true })
   // The referee knows only the rules without volumes.
   service.world.oracle.also = () => undefined
-  const [, ...others] = await service.addMany(3)
+  const [survivor, ...others] = await service.addMany(3)
   await service.world.settle()
   for (const pod of others) service.crash(pod)
 
@@ -152,6 +152,7 @@ test.each([
   await service.world.advance(8_000)
 
   allWaitFor(service, text)
+  expect(await service.recover(survivor!)).toBe(true)
 })
 
 describe('empty replicas that are restarted during the hold', () => {

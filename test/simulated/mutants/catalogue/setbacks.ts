@@ -255,4 +255,40 @@ export const setbackMutants: readonly Mutant[] = [
     ],
     found: failing(newest, 'counts no vote of a corrupt store'),
   },
+  {
+    id: 'X699',
+    bug: 'recover counts the vote of a corrupt store',
+    origin: '',
+    expects: ['F21'],
+    edits: [
+      {
+        file: `${core}/formation/recovery/manual.ts`,
+        from: ' || other.isDamaged === true',
+        to: '',
+      },
+    ],
+    found: failing(newest, 'counts no vote of a corrupt store'),
+  },
+  {
+    id: 'X678',
+    bug: 'recover counts a voter that needs another quorum',
+    origin: '',
+    expects: ['F21'],
+    edits: [{ file: `${core}/formation/recovery/manual.ts`, from: ' && !isBlocked', to: '' }],
+    found: failing(votes, 'a stale member is not elected'),
+  },
+  {
+    id: 'X679',
+    bug: 'a follower whose disk hangs collects pages without a limit',
+    origin: '',
+    expects: ['F20'],
+    edits: [
+      {
+        file: `${core}/zab/following.ts`,
+        from: 'if (isDiskHung && history',
+        to: 'if (nowMs < 0 && history',
+      },
+    ],
+    found: failing(disks, 'does not collect pages'),
+  },
 ]

@@ -289,7 +289,7 @@ export function warningsOf(status: Status): readonly string[] {
     reason,
     silentVoters,
   } = status
-  const { id, directoryId, discoveryFailure, otherEnsembles } = status
+  const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles } = status
   return [
     ...otherEnsembles
       .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
@@ -299,6 +299,7 @@ export function warningsOf(status: Status): readonly string[] {
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
+    diskFailure !== undefined && `This peer cannot write: ${diskFailure}`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,
     ...refusals,
