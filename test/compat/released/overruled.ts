@@ -129,4 +129,11 @@ export const overruled: readonly Overruled[] = [
     error: 'expected 600 to be less than 100',
     why: 'It expects locks of different names to share tokens. Up to 0.3.0, each owner had its own.',
   },
+  {
+    releases: ['e714c01c'],
+    file: 'test/package/keyv-calls.test.ts',
+    test: 'calls during a clear do not wait for it',
+    error: "expected 'cleared' to deeply equal",
+    why: 'It expects a write to overtake the clear before it, so that others read old keys beside new ones. In 0.4.0 it waited.',
+  },
 ]
