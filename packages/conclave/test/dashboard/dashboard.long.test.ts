@@ -7,7 +7,7 @@ import { ensemble } from 'conclave/testing'
 import { fastify } from 'fastify'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { visible } from '../../src/admin/dashboard/markup.ts'
-import { overviewPage } from '../../src/admin/dashboard/overview-page.ts'
+import { overviewPage, warningsOf } from '../../src/admin/dashboard/overview-page.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 async function standalone(options?: DashboardOptions): Promise<{ peer: Peer; pages: Dashboard }> {
@@ -108,11 +108,8 @@ describe('the dashboard', () => {
   test('a disk that hangs is shown', async () => {
     await using group = await ensemble({ peers: 1 })
     const status = { ...group.peer(1).status(), diskFailure: 'the disk is silent' }
-    const unread = { overview: undefined, readMs: undefined, problem: undefined, events: [] }
 
-    const { text } = overviewPage({ ...unread, status, nowMs: 0, query: new URLSearchParams() })
-
-    expect(text).toContain('This peer cannot write: the disk is silent')
+    expect(warningsOf(status)).toEqual(['This peer cannot write: the disk is silent'])
   })
 
   test('a restart of the ensemble is shown for three days, with what may be lost', async () => {
