@@ -130,6 +130,8 @@ export interface CoordinationErrorDetails {
   readonly path?: string
   /** The error that led to this one. */
   readonly cause?: unknown
+  /** `memory` for a write that the leader has refused for lack of memory. */
+  readonly limit?: 'memory'
 }
 
 /**
@@ -150,6 +152,8 @@ export class CoordinationError extends Error {
   readonly retryable: boolean
   /** The znode or the directory that the error is about, if there is one. */
   readonly path: string | undefined
+  /** `memory` if the code is `LIMIT_EXCEEDED` because the replicas' memory is full. Deleting data makes room. */
+  declare readonly limit?: 'memory'
 
   /** Creates an error, for tests of code that handles errors. */
   constructor(code: ErrorCode, message: string, details: CoordinationErrorDetails = {}) {
@@ -158,6 +162,7 @@ export class CoordinationError extends Error {
     this.outcome = details.outcome ?? 'not-applied'
     this.retryable = errorCodes[code].retryable
     this.path = details.path
+    if (details.limit !== undefined) this.limit = details.limit
   }
 
   /** Returns the fields for a log line: everything but `stack` and `cause`. */

@@ -164,6 +164,7 @@ export {
   type WireWatchType,
 } from './session/wire-watches.ts'
 export { decodeSurrogates } from './text.ts'
+export { footprintOf, unlimitedMemory, type LogRetention, type MemoryBudget } from './budgets.ts'
 export { copyOfData } from './tree/data-copy.ts'
 export { lendData } from './tree/lent-data.ts'
 export { digestOf } from './tree/digest.ts'

@@ -159,6 +159,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     role: fc.constantFrom('looking', 'leader', 'follower', 'observer'),
     behind: fc.option(count, { nil: null }),
     loopDelayMs: durationMs,
+    capacityBytes: count,
   }),
   'follower-info': message('follower-info', {
     acceptedEpoch: epoch,

@@ -91,6 +91,8 @@ export {
   readReplyHeader,
   readRequestHeader,
   wireErrorName,
+  memoryFullError,
+  refinedError,
   wireErrors,
   writeReplyHeader,
   writeRequestHeader,

@@ -131,6 +131,8 @@ export interface PeerOptions {
   /** How far the failure timeout may grow. `undefined` if `timing.silentPeerMs` is given, which then stays fixed. */
   readonly maxSilentPeerMs: number | undefined
   readonly limits: Limits
+  /** The names of the limits that the application has set. Measurements of memory and disk do not replace these. */
+  readonly givenLimits: readonly string[]
   /** `null` without a port for ZooKeeper clients. */
   readonly zookeeper: ZooKeeperPort | null
   /** `null` if only calls with their own handler report why they wait. */
@@ -183,6 +185,7 @@ export function resolveOptions(given: unknown): PeerOptions {
     timing,
     maxSilentPeerMs,
     limits,
+    givenLimits: Object.keys(numbersOption(options.limits, 'limits', Object.keys(defaultLimits))),
     zookeeper,
     onWait,
     minEpoch,

@@ -34,7 +34,7 @@ import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { openSession, type SessionOpener } from '../session/local/session-opening.ts'
-import { lostSessionsIn, OtherPeers } from './other-peers.ts'
+import { lostSessionsIn, OtherPeers, type OwnReport } from './other-peers.ts'
 import type { BackupChunks, PeerBackend } from './peer-backend.ts'
 import type { Member, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
 import { ReadyWaits } from './ready-waits.ts'
@@ -102,7 +102,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   /** Sets the parts of the peer. Must be called before the driver starts. */
   start(parts: PeerParts): void {
     this.#parts = parts
-    if (parts.transport !== null) this.#others.start(parts.transport, () => this.#report())
+    if (parts.transport !== null) this.#others.start(parts.transport, () => this.#sentReport())
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'opened', id: this.id })
   }
 
@@ -197,6 +197,13 @@ export class LocalBackend implements PeerBackend, DriverListener {
     }
   }
 
+  /** Returns the footprint of the largest tree that a majority of the voters has memory for. */
+  treeCapacityOfMajority(ownBytes: number): number {
+    const members = this.#parts?.core.replica.configuration?.members ?? []
+    const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id)
+    return this.#others.capacityOfMajority(voters, this.id, ownBytes)
+  }
+
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
   inspect(query: Query): Promise<unknown> {
     return answerQuery(query, this, this.#requireParts().driver, this.refusal)
@@ -280,7 +287,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     else if (transport !== null) this.#addresses.update(transport, core.inspect())
     // Report a change of readiness at once: the other peers compute `failuresTolerated` from it.
     if (transport !== null && before?.ready !== status.ready) {
-      this.#others.tell(transport, this.#report())
+      this.#others.tell(transport, this.#sentReport())
     }
     if (electionChannel.hasSubscribers) {
       const { phase, leader, epoch, reason } = status
@@ -431,7 +438,10 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return this.#lastView ?? this.#requireParts().core.inspect()
   }
 
-  /** Returns the status report that this peer sends to the others. */
+  #sentReport(): OwnReport {
+    return { ...this.#report(), capacityBytes: this.#parts?.driver.measured.memory?.capacityBytes }
+  }
+
   #report(): PeerReport {
     const { behind, isDiskHung } = this.#view()
     // Peers of every version count a `looking` voter as failed.

@@ -167,6 +167,12 @@ const ofData: readonly ReadMetric[] = [
     return diskBytes?.snapshotBytes
   }),
   gauge(
+    'conclave.disk.free',
+    'By',
+    'Free space on the disk of the directory.',
+    ({ driver }) => driver.measured.diskFreeBytes,
+  ),
+  gauge(
     'conclave.log.purge.failing',
     '',
     '1 while old log files cannot be deleted, so that the disk fills up.',
@@ -202,6 +208,24 @@ const ofTime: readonly ReadMetric[] = [
   gauge('conclave.heap.limit', 'By', 'Largest possible heap of that thread.', () => {
     return getHeapStatistics().heap_size_limit
   }),
+  gauge(
+    'conclave.memory.size',
+    'By',
+    'Memory of the container, without the page cache. Without a limit, that of the process.',
+    ({ driver }) => driver.measured.memory?.usedBytes ?? process.memoryUsage.rss(),
+  ),
+  gauge(
+    'conclave.memory.limit',
+    'By',
+    'Memory limit of the container; 0 without one.',
+    ({ driver }) => driver.measured.memory?.limitBytes ?? 0,
+  ),
+  gauge(
+    'conclave.memory.full',
+    '',
+    '1 while writes that add data are refused for lack of memory.',
+    ({ driver }) => Number(driver.measured.memory?.isFull === true),
+  ),
 ]
 
 const ofClients: readonly ReadMetric[] = [

@@ -4,6 +4,7 @@ import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
 import { openStore, pageCodec } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
+import { containerMemory } from '../platform/container-memory.ts'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
@@ -15,7 +16,8 @@ import type { PeerOptions } from '../options/options.ts'
 import { linkLimitsOf } from '../options/raised-limits.ts'
 import { lookUp } from './look-up.ts'
 import type { Peer } from './peer.ts'
-import { watchHeap } from './heap-watch.ts'
+import { DiskWatch, freeBytesOf, segmentBytesFor } from './disk-watch.ts'
+import { MemoryWatch } from './memory-watch.ts'
 import { watchSharers } from './sharer-sessions.ts'
 import { openSocketFiles } from './socket-files.ts'
 import { startPeer, type Dependencies, type StartedPeer } from './start-peer.ts'
@@ -42,7 +44,13 @@ export async function openHere(
   const { dir, id } = options
   const ended = new AbortController()
   const find = application?.lookUp ?? (() => lookUp(options, ended.signal))
+  const emitWarning = application?.warn ?? warn
+  const limitsTree = !options.givenLimits.includes('maxTreeBytes')
+  const memory = new MemoryWatch({ container: containerMemory(), limitsTree, warn: emitWarning })
+  const disk = new DiskWatch(options, emitWarning)
+  const segmentBytes = segmentBytesFor(await freeBytesOf(dir))
   const started = await startPeer(options, {
+    onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
     clock: systemClock,
     entropy: systemEntropy,
     openStore: (replicas, listener, newDirectoryId) =>
@@ -51,6 +59,7 @@ export async function openHere(
         peerId: id,
         newDirectoryId,
         codec: pageCodec,
+        limits: { segmentBytes },
         ...replicas,
         listener,
         clock: systemClock,
@@ -66,12 +75,16 @@ export async function openHere(
     reopen: (reopening) => replacement.perform(reopening),
     guests: application?.guests,
   })
-  const parts = { options, store: started.store, lookUp: find, warn: application?.warn ?? warn }
+  const parts = { options, store: started.store, lookUp: find, warn: emitWarning }
   const replacement: StoreReplacement = new StoreReplacement(started, parts)
   const recover: Recover = (request) => replacement.recover(request)
   void started.peer.closed.then(() => ended.abort())
   watchSharers(dir, started, systemClock)
-  watchHeap(started, systemClock)
+  started.driver.afterStep = (nowMs) => {
+    memory.poll(started, nowMs)
+    disk.poll(started, nowMs)
+  }
+  started.driver.afterStep(systemClock.nowMs())
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
     const answerAdmin = adminHandler(started.peer, options.discovery === null ? undefined : recover)

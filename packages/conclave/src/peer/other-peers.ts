@@ -1,6 +1,6 @@
 /**
- * Exchanges status reports with the other peers once a second, and tracks which of them are connected. This is only for
- * monitoring; the protocol does not depend on it. Peers of older versions send no reports.
+ * Exchanges status reports with the other peers once a second, and tracks which of them are connected. This is for
+ * monitoring and for the memory budget; the protocol does not depend on it. Peers of older versions send no reports.
  */
 import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
@@ -9,6 +9,9 @@ import { publicSessionId } from '../session/local/session-results.ts'
 import type { LostSession, Member, PeerReport } from './peer.ts'
 
 type ReportMessage = Message & { readonly type: 'report' }
+
+/** What a peer reports of itself. */
+export type OwnReport = PeerReport & { readonly capacityBytes?: number | undefined }
 
 const reportMs = 1_000
 /** Older reports are stale, and ignored. */
@@ -28,16 +31,17 @@ export class OtherPeers {
   }
 
   /** Starts sending periodic reports. */
-  start(transport: Transport, own: () => PeerReport): void {
+  start(transport: Transport, own: () => OwnReport): void {
     this.#cancel = this.#clock.after(reportMs, () => {
       this.tell(transport, own())
       this.start(transport, own)
     })
   }
 
-  tell(transport: Transport, own: PeerReport): void {
-    const { role = 'looking', behind = null, loopDelayMs = 0 } = own
-    const report = { type: 'report', role, behind, loopDelayMs } as const
+  tell(transport: Transport, own: OwnReport): void {
+    const { role = 'looking', behind = null, loopDelayMs = 0, capacityBytes = Infinity } = own
+    const capacity = capacityBytes === Infinity ? {} : { capacityBytes }
+    const report = { type: 'report', role, behind, loopDelayMs, ...capacity } as const
     for (const peer of this.#links.keys()) transport.send(peer, [report])
   }
 
@@ -76,10 +80,29 @@ export class OtherPeers {
     return [own, ...others.map(({ id }) => this.#reportOf(id))].sort((a, b) => a.id - b.id)
   }
 
-  #reportOf(id: number): PeerReport {
+  /**
+   * Returns the largest tree that a majority of the voters has memory for. A new leader that has just started measures
+   * more room than its followers have. A voter that has not reported, or has no leader, limits nothing.
+   */
+  capacityOfMajority(voters: readonly number[], ownId: number, ownBytes: number): number {
+    const capacities = voters.map((id) => {
+      if (id === ownId) return ownBytes
+      const { role = 'looking', capacityBytes = Infinity } = this.#recentReport(id) ?? {}
+      return role === 'looking' ? Infinity : capacityBytes
+    })
+    // Two infinite capacities differ by NaN, which counts as equal.
+    return capacities.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? ownBytes
+  }
+
+  #recentReport(id: number): ReportMessage | undefined {
     const last = this.#links.get(id)
-    const isRecent = last !== undefined && this.#clock.nowMs() - last.atMs <= maxAgeMs
-    const { role, behind, loopDelayMs } = isRecent ? last.report : unknown
+    return last !== undefined && this.#clock.nowMs() - last.atMs <= maxAgeMs
+      ? last.report
+      : undefined
+  }
+
+  #reportOf(id: number): PeerReport {
+    const { role, behind, loopDelayMs } = this.#recentReport(id) ?? unknown
     return { id, linked: this.#links.has(id), role, behind: behind ?? undefined, loopDelayMs }
   }
 }

@@ -59,6 +59,8 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   /** With discovery: returns the addresses of the replicas. */
   discover(): Promise<readonly MemberAddress[]>
   readonly warn?: Warn | undefined
+  /** Called again and again while a snapshot is loaded, with the footprint of the tree so far. */
+  readonly onLoading?: (treeBytes: number) => void
   /** With `volumes: false`: stops the peer at once, and replaces its store. */
   readonly reopen?: (reopening: Reopening) => void
   /** Sessions of another thread, which the peer hosts. */
@@ -86,7 +88,11 @@ export async function startPeer<S extends Store<Replica>>(
   const peer = new ApplicationPeer(backend, options, clock, entropy)
   const driver = new Driver(clock, limits, timing, backend, dependencies.guests)
   const newId = discovery === null ? undefined : newDirectoryId(entropy)
-  const store = await dependencies.openStore(replicasOf(driver), driver.logListener, newId)
+  const store = await dependencies.openStore(
+    replicasOf(driver, dependencies),
+    driver.logListener,
+    newId,
+  )
   try {
     const { log, snapshot, recovered } = store
     const { ensembleId, configuration } = recovered
@@ -182,21 +188,25 @@ function adviceOnGrowing(id: number): string {
   return `to keep its data, open it with only this peer in ensemble ([{ id: ${String(id)}, host, port }], not 'standalone'), open the others with empty directories, and add them with reconfigure()`
 }
 
-function replicasOf(driver: Driver): ReplicaFactory {
+function replicasOf(driver: Driver, { onLoading }: Dependencies): ReplicaFactory {
   return {
-    sinkFactory: () => reportingSink(driver),
+    sinkFactory: () => reportingSink(driver, onLoading),
     emptyReplica: () => Replica.empty(),
     endOf: (replica) => replica.end,
   }
 }
 
 /** Builds a replica, and reports progress, because loading a large snapshot can take long. */
-function reportingSink(driver: Driver): SnapshotSink<Replica> {
+function reportingSink(
+  driver: Driver,
+  onLoading: Dependencies['onLoading'],
+): SnapshotSink<Replica> {
   const builder = new ReplicaBuilder()
   return {
     add(records) {
       builder.add(records)
       driver.onStoreProgress()
+      onLoading?.(builder.footprint)
     },
     finish: (summary) => builder.finish(summary),
   }

@@ -10,7 +10,9 @@ import {
   type WatchLimit,
   type WriteRequest,
 } from '@conclave/core/internal'
+import { containerMemory } from '../platform/container-memory.ts'
 import { heapLimitText } from '../platform/heap-capacity.ts'
+import { mibText } from '../platform/warning.ts'
 
 /** Names a write in messages: `set /a`. */
 export function describeWrite(request: WriteRequest): string {
@@ -55,7 +57,12 @@ export function refusalError(
     code === 'BAD_VERSION'
       ? badVersion(refused, versionAt(refusal, request, version))
       : reasonOf(refusal, refused?.type)
-  return new CoordinationError(code, `${what}: ${reason}`, { path })
+  const isMemory = code === 'LIMIT_EXCEEDED' && refusal.limit === null
+  return new CoordinationError(
+    code,
+    `${what}: ${reason}`,
+    isMemory ? { path, limit: 'memory' } : { path },
+  )
 }
 
 function reconfigurationError(code: ErrorCode, request: Reconfiguration): CoordinationError {
@@ -121,9 +128,20 @@ function beyond(limit: keyof Limits): string {
   return `it goes beyond limits.${limit}; ${adviceAt[limit] ?? 'write less at a time'}`
 }
 
-/** Describes a full heap. The leader's heap limit is unknown here, so show the local one, which should be the same. */
+/** Cached, because it reads files. */
+let memoryAdvice: string | undefined
+
+/** Describes full memory. The leader's limits are unknown here, so show the local ones, which should be the same. */
 function beyondMemory(): string {
-  return `the leader's heap has no capacity for more znodes (--max-old-space-size is ${heapLimitText()} in this process); delete some, or start every peer's process with a larger one`
+  if (memoryAdvice !== undefined) return memoryAdvice
+  const heap = `--max-old-space-size is ${heapLimitText()} in this process`
+  const container = containerMemory()?.()
+  const here =
+    container === undefined
+      ? heap
+      : `its limit is ${mibText(container.limitBytes)} in this container, and ${heap}`
+  memoryAdvice = `the replicas' memory has no capacity for more data (${here}); delete some, or give every peer's process more memory`
+  return memoryAdvice
 }
 
 function reasonOf(refusal: Refusal, type: WriteRequest['type'] | 'check' | undefined): string {

@@ -3,8 +3,7 @@
  * znode's subtree. Changes that are proposed but not yet applied count too. A change that frees capacity is never
  * refused.
  *
- * The leader's memory is another limit. Only the leader checks it, before it creates the txn, so all peers apply the
- * same txns however much memory they have.
+ * The leader's heap is another limit. growth-limit.ts checks the memory of its container.
  */
 import type { ErrorCode } from '../errors.ts'
 import type { Limits } from '../limits.ts'

@@ -62,6 +62,8 @@ export class OutstandingChanges {
   #zxid: Zxid = zeroZxid
   /** The undo log of the current txn; `null` unless `begin` was called. */
   #undoLog: Before[] | null = null
+  /** True during `tentatively`, which begins and keeps the changes itself. */
+  #isTentative = false
 
   constructor(tree: Tree, sessions: PendingSessions) {
     this.#tree = tree
@@ -293,6 +295,7 @@ export class OutstandingChanges {
 
   /** Starts a txn whose changes can be undone. */
   begin(): void {
+    if (this.#isTentative) return
     assert(this.#undoLog === null, 'D4: one txn is made at a time')
     this.#undoLog = []
     this.quotas.begin()
@@ -300,6 +303,7 @@ export class OutstandingChanges {
 
   /** Keeps the changes since `begin`. */
   keep(): void {
+    if (this.#isTentative) return
     this.#undoLog = null
     this.quotas.keep()
   }
@@ -310,6 +314,18 @@ export class OutstandingChanges {
     this.#undoLog = null
     for (const one of before.reverse()) this.#restore(one)
     this.quotas.rollBack()
+  }
+
+  /** Makes one txn, and returns it if it then `fits`. Otherwise undoes its changes. */
+  tentatively<Made>(make: () => Made, fits: () => boolean): Made | undefined {
+    this.begin()
+    this.#isTentative = true
+    const made = make()
+    this.#isTentative = false
+    const isKept = fits()
+    if (isKept) this.keep()
+    else this.rollBack()
+    return isKept ? made : undefined
   }
 
   /** Records that all changes up to `upTo` are applied. Evicts applied entries if the cache is too large. */

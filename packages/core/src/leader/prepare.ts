@@ -19,6 +19,8 @@ import { isReapable } from '../tree/reapables.ts'
 import { isSystemPath } from '../tree/system-znodes.ts'
 import type { Zxid } from '../zxid.ts'
 import { Validator } from './validator.ts'
+import { footprintOf, type MemoryBudget } from '../budgets.ts'
+import { growthLimit } from './growth-limit.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
 import { CreatePreparation } from './prepare-create.ts'
 import {
@@ -55,9 +57,8 @@ export class Preparation {
     this.#creates = new CreatePreparation(this.#validator)
   }
 
-  /** The number of znodes that fit into this peer's heap. */
-  set memoryZnodes(count: number) {
-    this.#validator.memoryZnodes = count
+  set memory(budget: MemoryBudget) {
+    this.#validator.memory = budget
   }
 
   /** Returns the txn for a request at `zxid`, and adds its changes to the outstanding ones. */
@@ -70,6 +71,27 @@ export class Preparation {
   ): Txn {
     assert(!session.isClosing, 'S3: no request is judged after its session ends')
     this.#validator.begin(zxid, timeMs, requestId, identities)
+    const { changes, memory } = this.#validator
+    const bytes = footprintOf(changes.znodeCount, changes.treeBytes)
+    const mayGrow =
+      request.type === 'create' || request.type === 'set' || request.type === 'transaction'
+    if (bytes < memory.evictingBytes || !mayGrow) return this.#judge(session, request)
+
+    // Judge first, so that a request which fails anyway gets its own error.
+    const isTransaction = request.type === 'transaction'
+    const operations = isTransaction ? request.operations : [request]
+    const upTo = bytes + growthLimit(memory, changes, operations, isTransaction)
+    const txn = changes.tentatively(
+      () => this.#judge(session, request),
+      () => footprintOf(changes.znodeCount, changes.treeBytes) <= upTo,
+    )
+    if (txn !== undefined) return txn
+    const operation = operations.findLastIndex(({ type }) => type === 'create' || type === 'set')
+    const refusal = this.#validator.refusal('LIMIT_EXCEEDED', operations[operation]?.path ?? '')
+    return this.#validator.answer(session, { ...refusal, operation })
+  }
+
+  #judge(session: PendingSession, request: TreeRequest): Txn {
     switch (request.type) {
       case 'set':
         return this.#validator.answer(session, this.#set(request))

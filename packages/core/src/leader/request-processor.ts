@@ -20,6 +20,7 @@ import type { PageEnd } from '../zxid.ts'
 import { advanceZxid, type Zxid } from '../zxid.ts'
 import type { Agreement } from '../zab/agreement.ts'
 import { Fifo } from '../fifo.ts'
+import { unlimitedMemory } from '../budgets.ts'
 import { OutstandingChanges } from './outstanding-changes.ts'
 import { Pagination } from './paginate.ts'
 import { Preparation } from './prepare.ts'
@@ -153,10 +154,9 @@ export class RequestProcessor {
     this.#work.clear()
   }
 
-  /** `memoryZnodes` is the number of znodes for which this peer has memory. */
-  tick(nowMs: number, wallMs: number, memoryZnodes = Infinity): void {
+  tick(nowMs: number, wallMs: number, memory = unlimitedMemory): void {
     this.#wallMs = wallMs
-    this.#preparation.memoryZnodes = memoryZnodes
+    this.#preparation.memory = memory
     this.#walksUpTo = this.#changes.walkedCount + maxWalked
     if (this.#isDraining) return
     for (const session of this.#expiry.tick(nowMs)) {

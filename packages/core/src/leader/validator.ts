@@ -13,6 +13,7 @@ import type { Zxid } from '../zxid.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
 import type { Refusal } from '../state/request.ts'
 import { exceededLimit, type Growth } from './capacity.ts'
+import { unlimitedMemory } from '../budgets.ts'
 import type { PendingSession } from './pending-sessions.ts'
 import { txnOf } from './txn-of.ts'
 import type { Txn } from '../state/txn.ts'
@@ -30,8 +31,7 @@ export class Validator {
   timeMs = 0
   requestId: RequestId = 0
   identities: readonly Identity[] = noIdentities
-  /** Number of znodes for which this peer has memory. */
-  memoryZnodes = Infinity
+  memory = unlimitedMemory
 
   constructor(changes: OutstandingChanges, limits: Limits) {
     this.changes = changes
@@ -73,7 +73,7 @@ export class Validator {
 
   /** Returns a refusal if the tree cannot grow this much at this path, otherwise `null`. */
   refuseOverCapacity(path: string, growth: Growth): Refusal | null {
-    const exceeded = exceededLimit(this.changes, this.limits, path, growth, this.memoryZnodes)
+    const exceeded = exceededLimit(this.changes, this.limits, path, growth, this.memory.maxZnodes)
     return exceeded === null ? null : this.refusal(exceeded.code, path, exceeded.limit)
   }
 

@@ -132,7 +132,7 @@ export class PeerCore {
    * synchronization and shutdown, and after a missed heartbeat: the peer then needs several steps per heartbeat.
    */
   get restsUntilMs(): number {
-    if (this.#formation?.isSettled === false) return -Infinity
+    if (this.#formation?.isSettled === false || this.#state.isThrottled) return -Infinity
     return Math.min(this.#zab.restsUntilMs, this.#router.restsUntilMs)
   }
 
@@ -223,7 +223,11 @@ export class PeerCore {
       case 'store-progressed':
         return this.#zab.onStoreProgress()
       case 'memory-measured':
-        this.#router.memoryZnodes = event.maxZnodes
+        this.#router.memory = event.budget
+        this.#checkpoints.maxBacklogBytes = event.maxBacklogBytes
+        return
+      case 'disk-measured':
+        this.#state.retention = event.retention
         return
       case 'snapshot-failed':
         return this.#zab.onSnapshotFailed(event.transfer, event.reason)

@@ -27,6 +27,7 @@ import type { Agreement } from '../zab/agreement.ts'
 import { SessionNotifier } from '../host/notify-sessions.ts'
 import { Hosting, type SessionEvent } from '../host/hosting.ts'
 import type { Event } from '../step/events.ts'
+import { unlimitedMemory } from '../budgets.ts'
 import { RequestProcessor } from '../leader/request-processor.ts'
 import type { Replica } from '../state/replica.ts'
 import type { ForwardedRequest, SessionMove, SessionRequest } from '../state/request.ts'
@@ -51,8 +52,8 @@ export class RequestRouter implements StateMachine {
   readonly lostSessions = new LostSessions()
   /** Set right after the constructor, because agreement and this router need each other. */
   agreement: Agreement | null = null
-  /** The number of znodes for which this peer has memory. See `memory-measured` in events.ts. */
-  memoryZnodes = Infinity
+  /** See `memory-measured` in events.ts. */
+  memory = unlimitedMemory
   #replica: Replica
   /** Sessions that have expired in earlier epochs of this peer. */
   #expirationCount = 0
@@ -127,7 +128,7 @@ export class RequestRouter implements StateMachine {
     this.#nowMs = nowMs
     this.#wallMs = wallMs + skippedMs
     this.#hosting.deadlines.tick(nowMs, wallMs, appAliveMs)
-    this.#processor?.tick(nowMs, this.#wallMs, this.memoryZnodes)
+    this.#processor?.tick(nowMs, this.#wallMs, this.memory)
   }
 
   handle(event: SessionEvent): void {

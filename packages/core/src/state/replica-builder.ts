@@ -15,6 +15,7 @@ import type {
   ZnodeRecord,
 } from '../tree/snapshot.ts'
 import { Tree } from '../tree/tree.ts'
+import { footprintOf } from '../budgets.ts'
 import { Replica } from './replica.ts'
 
 /** Accepts the records of a snapshot in any order. Parents before children is fastest. */
@@ -24,6 +25,11 @@ export class ReplicaBuilder {
   /** Znodes that were added before their parent. */
   readonly #orphans: string[] = []
   readonly #ephemerals: [owner: SessionId, path: string][] = []
+
+  /** The memory that the znodes so far need. */
+  get footprint(): number {
+    return footprintOf(this.#tree.size, this.#tree.bytes)
+  }
 
   /** Adds records, and copies them. Throws for records that no snapshot contains. */
   add(records: Iterable<SnapshotRecord>): void {

@@ -6,6 +6,7 @@ import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
 import type { DirectoryId, PeerId, RequestId, SessionId } from '../ids.ts'
+import type { LogRetention, MemoryBudget } from '../budgets.ts'
 import type { Replica } from '../state/replica.ts'
 import type { WriteRequest } from '../state/request.ts'
 import type { WatchDepth } from '../session/watch-table.ts'
@@ -78,10 +79,16 @@ export type Event =
   /** A transfer in either direction failed. Its written data is deleted. */
   | { readonly type: 'snapshot-failed'; readonly transfer: number; readonly reason: string }
   /**
-   * The driver has measured this peer's memory, which has capacity for `maxZnodes` znodes in total.
-   * A leader refuses to create more; until the first such event, only `limits` count.
+   * The driver has measured this peer's memory. A leader refuses growth beyond the budget, and slows writes down while
+   * more than `maxBacklogBytes` of changed data wait for a checkpoint. Until the first such event, only `limits` count.
    */
-  | { readonly type: 'memory-measured'; readonly maxZnodes: number }
+  | {
+      readonly type: 'memory-measured'
+      readonly budget: MemoryBudget
+      readonly maxBacklogBytes: number
+    }
+  /** The driver has measured the free space of the disk. `retention` takes the place of the same `limits`. */
+  | { readonly type: 'disk-measured'; readonly retention: LogRetention }
   /** The application asks for a new session. */
   | {
       readonly type: 'session-requested'

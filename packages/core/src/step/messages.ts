@@ -94,8 +94,8 @@ export type LivenessMessage =
       readonly upTo: Zxid
     }
   /**
-   * Any peer to any other, about once a second: the sender's status, for monitoring only. The core neither sends nor
-   * reads it. Not sent to peers with a protocol version below 3.
+   * Any peer to any other, about once a second: the sender's status and capacity. The core neither sends nor reads
+   * it. Not sent to peers with a protocol version below 3.
    */
   | {
       readonly type: 'report'
@@ -104,6 +104,8 @@ export type LivenessMessage =
       readonly behind: number | null
       /** The longest event loop delay in about the last minute. */
       readonly loopDelayMs: number
+      /** The footprint of the largest tree that fits into the sender's container, if that has a limit. Since version 6. */
+      readonly capacityBytes?: number
     }
 
 /**

@@ -24,6 +24,9 @@ import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
 
+/** The time between two pages of a throttled leader. It does not stop, so locks go on, and a hung disk is noticed. */
+const throttledPageMs = 250
+
 export class Broadcast {
   readonly #state: ZabState
   readonly #learners: ReadonlyMap<PeerId, Learner>
@@ -41,6 +44,7 @@ export class Broadcast {
   #awaitedUpTo = zeroZxid
   /** The highest zxid that a LEADER-ACK has named. */
   #leaderAckedUpTo = zeroZxid
+  #proposedMs = -Infinity
 
   constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>) {
     this.#state = state
@@ -157,15 +161,17 @@ export class Broadcast {
    * the quorum.
    */
   propose(): void {
-    const { machine, history, options } = this.#state
+    const { machine, history, options, isThrottled, nowMs } = this.#state
     while (this.#outstanding.length < options.limits.maxPagesOutstanding) {
       if (this.#outstanding.length > 0 && this.#isVoterCatchingUp()) return
+      if (isThrottled && nowMs - this.#proposedMs < throttledPageMs) return
       const draft = machine.nextDraft(history.end)
       if (draft === null) return
       this.announce()
       const page = options.codec.encode(draft)
       this.#state.append({ type: 'page', page })
       this.#outstanding.push(page.last)
+      this.#proposedMs = nowMs
       const proposal = { type: 'proposal', page } as const
       for (const { peer, sync } of this.#learners.values()) {
         if (sync?.enrolled === true) this.#state.send(peer, proposal)

@@ -30,6 +30,8 @@ export class Checkpoints {
   /** The page end of the snapshot: no page after it may leave the log. */
   #written: PageEnd
   #isRequested = false
+  /** The changed data that may wait for a running checkpoint. See `memory-measured` in events.ts. */
+  maxBacklogBytes = Infinity
 
   /** `replica` is the state that was loaded from the snapshot. */
   constructor(state: ZabState, replica: Replica) {
@@ -55,6 +57,14 @@ export class Checkpoints {
    * snapshot, which will replace the current one.
    */
   endStep(replica: Replica, receivesSnapshot: boolean): void {
+    const state = this.#state
+    this.#maybeBegin(replica, receivesSnapshot)
+    const isThrottled = this.#writing !== null && replica.dirtyBytes > this.maxBacklogBytes
+    if (state.isThrottled && !isThrottled) state.outbox.stepAgain()
+    state.isThrottled = isThrottled
+  }
+
+  #maybeBegin(replica: Replica, receivesSnapshot: boolean): void {
     const state = this.#state
     if (replica !== this.#replica) this.#onInstalled(replica)
     if (this.#writing !== null || receivesSnapshot) return
@@ -89,20 +99,20 @@ export class Checkpoints {
   }
 
   #isDue(replica: Replica): boolean {
-    const { options, nowMs, history } = this.#state
-    const { checkpointZnodes, checkpointLogBytes, checkpointMs } = options.limits
+    const { options, retention, nowMs, history } = this.#state
+    const { checkpointZnodes, checkpointMs } = options.limits
     if (replica.end.last === this.#written.last) return false
     if (this.#isRequested) return true
     if (replica.dirtyCount >= checkpointZnodes) return true
     if (replica.dirtyBytes >= maxDirtyBytes) return true
-    if (history.totalBytes - this.#begunBytes >= checkpointLogBytes) return true
+    if (history.totalBytes - this.#begunBytes >= retention.checkpointLogBytes) return true
     return nowMs - this.#begunMs >= checkpointMs
   }
 
   #purge(pinned: Zxid | null): void {
-    const { history, options, outbox } = this.#state
+    const { history, retention, outbox } = this.#state
     const limit = Math.min(this.#written.last, pinned ?? Infinity) as Zxid
-    const { last } = history.purgeable(limit, options.limits.maxRetainedBytes)
+    const { last } = history.purgeable(limit, retention.maxRetainedBytes)
     if (last <= history.start.last) return
     history.purge(last)
     outbox.add({ type: 'purge-log', upTo: last })

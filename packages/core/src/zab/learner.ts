@@ -74,12 +74,12 @@ export function countedIn(
  * any longer. The learner will connect again.
  */
 export function dropReasonOf({ lastHeardMs, sync }: Learner, state: ZabState): string | null {
-  const { nowMs, options, history } = state
+  const { nowMs, retention, history } = state
   if (state.silence.hasPassed(lastHeardMs, nowMs)) {
     return 'silent for longer than the silent-peer deadline'
   }
   const pin = sync?.pinned ?? null
-  return pin !== null && history.bytesAfter(pin) > options.limits.maxPinnedBytes
+  return pin !== null && history.bytesAfter(pin) > retention.maxPinnedBytes
     ? 'too slow: the log cannot be kept for it any longer'
     : null
 }

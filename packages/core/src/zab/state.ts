@@ -10,6 +10,7 @@
  * committed ≤ logged.
  */
 import { assert } from '../assert.ts'
+import type { LogRetention } from '../budgets.ts'
 import {
   isBound,
   isBoundToOther,
@@ -72,6 +73,9 @@ export class ZabState {
   lastCommitted: Zxid
   /** While true, only durable pages are applied, so that a checkpoint can begin. */
   applyOnlyDurable = false
+  /** While true, a leader proposes only a few pages a second, so that its checkpoints can catch up. */
+  isThrottled = false
+  retention: LogRetention
   /** The highest epoch that another ensemble may have used. This peer only chooses higher ones (F18). */
   knownEpoch = 0
 
@@ -104,6 +108,7 @@ export class ZabState {
     outbox: Outbox,
   ) {
     this.options = options
+    this.retention = options.limits
     this.id = options.id
     this.silence = new SilenceDeadline(options.timing.silentPeerMs, options.maxSilentPeerMs)
     this.outbox = outbox

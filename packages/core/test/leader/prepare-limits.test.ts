@@ -1,6 +1,6 @@
 /** Requests that exceed the limits of a txn, of the tree or of a session. */
 import { describe, expect, test } from 'vitest'
-import type { TreeRequest } from '../../src/internal.ts'
+import { unlimitedMemory, type TreeRequest } from '../../src/internal.ts'
 import { host, LoneLeader, withTree, wordOf } from './lone-leader.ts'
 import { check, close, create, remove, set, transaction } from './requests.ts'
 
@@ -135,7 +135,7 @@ describe('limits of the tree', () => {
 
   test('a leader without memory for more znodes refuses only new ones', () => {
     const { leader, session } = withTree()
-    leader.processor.tick(0, 1_000, size + 1)
+    leader.processor.tick(0, 1_000, { ...unlimitedMemory, maxZnodes: size + 1 })
 
     expect(
       leader.judge(

@@ -108,6 +108,23 @@ describe('a checkpoint', () => {
     expect(disk.snapshot?.words).toEqual(['a', 'b', 'c'])
   })
 
+  test('that falls behind throttles its leader until it is written', () => {
+    const ensemble = founded({ limits: { checkpointZnodes: 1 } })
+    const leader = ensemble.leader()
+    leader.checkpoints.maxBacklogBytes = 1
+    leader.slowStore = true
+
+    ensemble.propose('a').propose('b').propose('c')
+    expect(leader.machine.replica.words).toEqual(['a', 'b'])
+    ensemble.run(300)
+    ensemble.propose('d')
+    expect(leader.machine.replica.words).toEqual(['a', 'b', 'c'])
+
+    leader.slowStore = false
+    ensemble.settle()
+    expect(leader.machine.replica.words).toEqual(['a', 'b', 'c', 'd'])
+  })
+
   test('pages that were held back for it are applied when they are durable, not at the next commit', () => {
     // While a checkpoint waits for the disk, committed pages wait too. It begins at the first
     // durable page end. Once, the pages after that end were applied only at the next commit, and so

@@ -101,6 +101,10 @@ export class Codec {
   ): Uint8Array {
     const known = version < 3 ? messages.filter(({ type }) => type !== 'report') : messages
     const tuples = known.map((message) => {
+      if (message.type === 'report' && version < 6) {
+        const { type, role, behind, loopDelayMs } = message
+        return writeMessage({ type, role, behind, loopDelayMs })
+      }
       if (laneOf(message) === 'liveness') return writeMessage(message as TupleMessage)
       throw new ProtocolError(
         'MESSAGE_MALFORMED',

@@ -128,12 +128,18 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     report: {
       number: 6,
-      write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs],
+      write: (m) => [
+        roles.indexOf(m.role),
+        m.behind,
+        m.loopDelayMs,
+        ...(m.capacityBytes === undefined ? [] : [m.capacityBytes]),
+      ],
       read: (tuple) => ({
         type: 'report',
         role: tuple.choice('role', roles),
         behind: tuple.countOrNull('behind'),
         loopDelayMs: tuple.durationMs('loopDelayMs'),
+        ...(tuple.more ? { capacityBytes: tuple.count('capacityBytes') } : {}),
       }),
     },
     'follower-info': {

@@ -31,3 +31,14 @@ test('a peer with version 2 of the protocol receives no report', () => {
 
   expect(received).toEqual([[], [report]])
 })
+
+test('a peer with version 5 of the protocol receives a report without the capacity', () => {
+  const older = { type: 'report', role: 'leader', behind: 0, loopDelayMs: 1 } as const
+  const report = { ...older, capacityBytes: 2 ** 40 }
+  const received = [5, 6].map((version) => {
+    const bytes = codec.encodeLiveness({ sent: 0, received: 0 }, [report], version)
+    return codec.decodeLiveness(frameIn(bytes)).messages
+  })
+
+  expect(received).toEqual([[older], [report]])
+})

@@ -4,7 +4,7 @@
  * different keys do not block each other. A batch that loses a race takes a ticket (turns.ts), and later batches of all
  * processes wait for it.
  */
-import type { Session } from '@conclave/core'
+import type { CoordinationError, Session } from '@conclave/core'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
@@ -28,6 +28,8 @@ import type { BatchReading, TableReader } from './table-reader.ts'
 const afterConflict = { fromMs: 1, upToMs: 100 }
 /** Caps the measured duration of an attempt, from which a ticket's timeout is derived. An election would inflate it. */
 const maxAttemptMs = 300
+/** About what a peer counts for an entry, besides its name and data. */
+const keyOverheadBytes = 330
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
 export type MutationsByPath = Map<string, Set<PendingMutation>>
@@ -45,6 +47,13 @@ export class Batch {
   #victims: MutationsByPath = new Map()
   #isSynced = false
   #hasSearchedExpired = false
+  /**
+   * The state of the replicas' memory, for a map that evicts. `full`: the leader has refused this batch, which must now
+   * free more than it adds. `last-resort`: the map has too little to evict, so it asks for room like any other data.
+   */
+  #memory: 'free' | 'full' | 'last-resort' = 'free'
+  /** True if the last attempt has failed for lack of memory, and not in a race. */
+  #wasRefused = false
 
   constructor(reader: TableReader, pending: MutationsByPath, lane: SendingLane) {
     this.#reader = reader
@@ -77,6 +86,7 @@ export class Batch {
           )
         )
           return
+        if (this.#wasRefused) continue
         hasQueued = false
         const attemptMs = Math.min(clock.localMs - beganMs, maxAttemptMs)
         if (!turn.onLost(attemptMs)) await backoff.wait(signal)
@@ -95,6 +105,7 @@ export class Batch {
   async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
     const { name, clock } = this.#reader
     this.#victims = new Map()
+    let needsRoom = this.#memory !== 'free'
     for (let hasProbedClock = false; ;) {
       const pending = this.#withVictims()
       const reading = await this.#reader.read(
@@ -112,6 +123,10 @@ export class Batch {
       let writeSet = new WriteSet(name, pending, reading, time)
       if (writeSet.shortfall !== undefined && (await this.#maybeEvict(session, writeSet.shortfall)))
         continue
+      if (needsRoom) {
+        needsRoom = false
+        if (await this.#maybeMakeRoom(session, writeSet)) continue
+      }
       // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
       if (writeSet.shortfall?.spared.length === 1) {
         writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
@@ -145,6 +160,34 @@ export class Batch {
     return chosen.length > 0
   }
 
+  /** Selects entries to evict that take twice the memory that the batch adds. Returns false if there are none. */
+  async #maybeMakeRoom(session: Session, { growth }: WriteSet): Promise<boolean> {
+    const bytes = 2 * (growth.bytes + growth.keyCount * keyOverheadBytes)
+    const spared = [...this.pending.keys(), ...this.#victims.keys()]
+    return this.#maybeEvict(session, { keyCount: 1, bytes, keyBytes: keyOverheadBytes, spared })
+  }
+
+  /** Decides how the batch continues after the leader has refused it for lack of memory. */
+  #onMemoryFull(error: unknown, keys: readonly KeyPlan[], canEvict: boolean): void {
+    if (canEvict) {
+      this.#memory = this.#memory === 'free' ? 'full' : 'last-resort'
+      // The other keys wait for the next batch, so that there can be more victims than new keys.
+      this.pending = new Map([...this.pending].slice(0, maxVictims / 2))
+      return
+    }
+    // Deletes and overwrites do not fail for the keys that they share a batch with.
+    const growing = keys.filter(
+      ({ before, data }) => (data?.length ?? 0) > (before?.data.length ?? 0),
+    )
+    if (growing.length === 0) throw error
+    const cause = this.#reader.layout.redact(error)
+    for (const { path, answers } of growing) {
+      this.pending.delete(path)
+      for (const { call } of answers) call?.fail(cause)
+    }
+    this.#memory = 'free'
+  }
+
   /** Prepends the removal of expired keys to the batch, at most once. Returns false if it has added none. */
   async #maybeRemoveExpired(session: Session): Promise<boolean> {
     if (this.#hasSearchedExpired) return false
@@ -170,11 +213,15 @@ export class Batch {
     signal: AbortSignal,
   ): Promise<boolean> {
     const keys = writeSet.written
+    this.#wasRefused = false
     // Plan again if a call was cancelled in the meantime: its caller was told that it had no effect.
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()
     addReceipt(txn, receipt, writeSet, clock.provenMs)
+    // This check has no effect. It tells the leader that the batch can evict, so that it is refused before other data.
+    const canEvict = this.#memory !== 'last-resort' && onlyEvictingAdditions(this.pending)
+    if (canEvict) txn.check(receipt.path, -1)
     writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
@@ -191,6 +238,13 @@ export class Batch {
       return true
     } catch (error) {
       if (isOutcomeUnknown(error) || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
+      if ((error as Partial<CoordinationError>).limit === 'memory') {
+        this.#lane.onAnswered()
+        this.#onQuorumReply()
+        this.#onMemoryFull(error, keys, canEvict)
+        this.#wasRefused = true
+        return false
+      }
       if (!isConflict(error)) throw error
       this.#lane.onAnswered()
       return false
@@ -209,6 +263,19 @@ export class Batch {
     this.hasWaited = true
     this.#reader.context.timeouts.onAnswer()
   }
+}
+
+/** Returns true if these changes add to a map with `evict`, and to no other. */
+function onlyEvictingAdditions(pending: MutationsByPath): boolean {
+  let evicts = false
+  for (const ofKey of pending.values()) {
+    for (const { change } of ofKey) {
+      if (change.adds === undefined) continue
+      if (change.adds.capacity.evicts !== true) return false
+      evicts = true
+    }
+  }
+  return evicts
 }
 
 /** Returns the lowest limits of these changes. */

@@ -49,7 +49,7 @@ export class Evictor {
         if (spared.has(victim.path)) continue
         spared.add(victim.path)
         chosen.push(victim)
-        bytes += victim.bytes
+        bytes += victim.bytes + (shortfall.keyBytes ?? 0)
         const isEnough = chosen.length >= shortfall.keyCount && bytes >= shortfall.bytes
         if (isEnough || chosen.length >= maxCount) return chosen
       }

@@ -70,11 +70,16 @@ export class Layout {
       outcome = 'not-applied',
       message = '',
       path = '',
+      limit,
     } = Object(error) as Partial<CoordinationError>
     const prefix = `${this.keys}/`
     if (code === undefined || !(message + path).includes(prefix)) return error
     const parts = message.split(prefix).map((part) => part.replace(/^(\d+)\/[^\s"']+/, '$1/…'))
-    return new CoordinationError(code, parts.join(prefix), { outcome, path: this.root })
+    return new CoordinationError(code, parts.join(prefix), {
+      outcome,
+      path: this.root,
+      ...(limit && { limit }),
+    })
   }
 }
 

@@ -45,6 +45,8 @@ export interface Capacity {
 export interface Shortfall {
   readonly keyCount: number
   readonly bytes: number
+  /** What each evicted entry counts towards `bytes`, besides its name and data. Default: 0. */
+  readonly keyBytes?: number
   /** The paths that must not be evicted: the keys already planned, and the first key that does not fit. */
   readonly spared: readonly string[]
 }

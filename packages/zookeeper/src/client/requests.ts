@@ -44,7 +44,7 @@ import {
   type MultiPart,
   type MultiResult,
 } from '../messages/multi.ts'
-import { opcodes } from '../messages/headers.ts'
+import { refinedError, opcodes } from '../messages/headers.ts'
 import { readStat } from '../messages/znode-fields.ts'
 import type { RequestFrame } from './client-call.ts'
 import { present, readingOf, readReading, statOfWire } from './readings.ts'
@@ -250,7 +250,8 @@ export function multiRequest(operations: readonly Operation[]): ClientRequest<Mu
       const results = readMultiResponse(body)
       const index = results.findIndex((one) => one.opcode === opcodes.error && one.error !== 0)
       const failed = results[index]
-      if (failed?.opcode === opcodes.error) return { type: 'refused', index, error: failed.error }
+      if (failed?.opcode === opcodes.error)
+        return { type: 'refused', index, error: refinedError(failed.error, body) }
       return {
         type: 'committed',
         zxid,

@@ -9,7 +9,7 @@ import {
 } from '@conclave/core/internal'
 import type { JuteWriter } from '../jute/writer.ts'
 import { writeCreate2Response, writeCreateResponse } from '../messages/writes.ts'
-import { opcodes, wireErrors } from '../messages/headers.ts'
+import { memoryFullError, opcodes, wireErrors } from '../messages/headers.ts'
 import { writeGetDataResponse, writeSyncResponse } from '../messages/reads.ts'
 import { writeMultiResponse, type MultiPart } from '../messages/multi.ts'
 import { writeStat } from '../messages/znode-fields.ts'
@@ -48,14 +48,12 @@ export function writeAnswer(
       return true
     }
     case 'refused': {
-      const { code, operation } = answer.refusal
+      const { code, operation, limit } = answer.refusal
       const error = wireErrorOf(code)
-      if (opcode !== opcodes.multi) {
-        connection.reply(xid, answer.zxid, error)
-        return true
-      }
-      const writer = connection.beginReply(xid, answer.zxid, wireErrors.ok)
-      writeMultiResponse(writer, multiErrorsOf(parts, operation, error))
+      const isMulti = opcode === opcodes.multi
+      const writer = connection.beginReply(xid, answer.zxid, isMulti ? wireErrors.ok : error)
+      if (isMulti) writeMultiResponse(writer, multiErrorsOf(parts, operation, error))
+      if (code === 'LIMIT_EXCEEDED' && limit === null) writer.int(memoryFullError)
       connection.end()
       return true
     }

@@ -121,6 +121,18 @@ export function opcodeName(code: number): OpcodeName | undefined {
   return opcodeNames.get(code)
 }
 
+/**
+ * Conclave's extension: an int after a reply with `badArguments`, or after the results of such a multi, says that the
+ * write was refused for lack of memory. Other clients ignore it. Our client reports this number as the error.
+ */
+export const memoryFullError = -1_001
+
+/** Returns the error of a refused write. `rest` is what follows it in the reply. */
+export function refinedError(error: number, rest: JuteReader): number {
+  const isExtended = error === wireErrors.badArguments && rest.remaining === 4
+  return isExtended && rest.int() === memoryFullError ? memoryFullError : error
+}
+
 // The error codes of replies. Clients throw on unknown codes, so there are only those of ZooKeeper. Codes
 // from -1 to -99 are system errors, those from -100 on are caused by the request.
 

@@ -256,7 +256,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/learner.ts`,
-        from: 'history.bytesAfter(pin) > options.limits.maxPinnedBytes',
+        from: 'history.bytesAfter(pin) > retention.maxPinnedBytes',
         to: 'false',
       },
     ],

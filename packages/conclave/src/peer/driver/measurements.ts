@@ -10,6 +10,15 @@ import { RecentMaximum } from './recent-maximum.ts'
 /** The clock is passed in, not the time, so that it is read only when a sample is taken. */
 type Now = Pick<Clock, 'nowMs'>
 
+export interface MeasuredMemory {
+  readonly limitBytes: number
+  readonly usedBytes: number
+  /** The footprint of the largest tree that fits. */
+  readonly capacityBytes: number
+  /** True if the tree may not grow, here or on a majority of the voters. */
+  readonly isFull: boolean
+}
+
 /** Nothing is being timed. */
 const idle = -1
 
@@ -22,6 +31,9 @@ export class Measurements {
   readonly loopDelay = new Histogram()
   /** The longest stall of the peer's or the application's event loop in about the last minute, in ms. */
   readonly longestLoopDelay = new RecentMaximum()
+  /** The container's memory at the last poll; `undefined` without a limit. See memory-watch.ts. */
+  memory: MeasuredMemory | undefined
+  diskFreeBytes: number | undefined
   #readyEpoch = 0
   #electionCount = 0
   /** The sequence number of the append that is being timed, and when it began. */

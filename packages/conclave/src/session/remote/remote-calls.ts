@@ -13,6 +13,7 @@ import {
   type Client,
   type ClientRequest,
   type NoAnswer,
+  refinedError,
 } from '@conclave/zookeeper'
 import type { Clock } from '@conclave/runtime'
 import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
@@ -75,7 +76,8 @@ export class RemoteCalls {
         let syncError: number = wireErrors.ok
         const call = new ClientCall(request, {
           onAnswer: ({ error: ownError, zxid, body }) => {
-            const error = syncError === wireErrors.ok ? errorOf(ownError, zxid) : syncError
+            const error =
+              syncError === wireErrors.ok ? errorOf(refinedError(ownError, body), zxid) : syncError
             const reply: Reply<T> =
               error === wireErrors.ok
                 ? { type: 'done', value: request.read(body, zxid), zxid }

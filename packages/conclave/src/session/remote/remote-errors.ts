@@ -7,6 +7,7 @@ import {
 } from '@conclave/core/internal'
 import {
   authenticationRequired,
+  memoryFullError,
   wireErrorName,
   wireErrors,
   type NoAnswer,
@@ -19,6 +20,7 @@ const codes = new Map<number, ErrorCode>(
     'wire' in kind ? [[kind.wire, code as ErrorCode] as const] : [],
   ),
 )
+codes.set(memoryFullError, 'LIMIT_EXCEEDED')
 codes.set(wireErrors.throttledOp, 'BUSY')
 codes.set(wireErrors.marshallingError, 'BAD_ARGUMENT')
 codes.set(wireErrors.ephemeralOnLocalSession, 'UNIMPLEMENTED')

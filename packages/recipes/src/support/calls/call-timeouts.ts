@@ -83,7 +83,13 @@ export class PendingCall<T> {
 
   #details(cause?: unknown): CoordinationErrorDetails {
     const outcome = this.isSent ? 'unknown' : 'not-applied'
-    return { outcome, cause, ...(this.#path === undefined ? {} : { path: this.#path }) }
+    const { limit } = Object(cause) as CoordinationErrorDetails
+    return {
+      outcome,
+      cause,
+      ...(limit === 'memory' && { limit }),
+      ...(this.#path === undefined ? {} : { path: this.#path }),
+    }
   }
 
   #settle(): boolean {

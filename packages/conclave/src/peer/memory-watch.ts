@@ -1,0 +1,120 @@
+/**
+ * Measures the heap and the container's memory, tells the core how large the tree may grow, and warns before that is
+ * reached. platform/heap-capacity.ts and platform/memory-capacity.ts make the estimates.
+ */
+import { footprintOf, unlimitedMemory, type MemoryBudget } from '@conclave/core/internal'
+import type { ContainerMemory } from '../platform/container-memory.ts'
+import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
+import {
+  guaranteedBytesOf,
+  headroomOf,
+  isMemoryLow,
+  MemoryCapacity,
+} from '../platform/memory-capacity.ts'
+import { mibText, RepeatedWarning } from '../platform/warning.ts'
+import type { Warn } from './driver/formation-work.ts'
+import type { StartedPeer } from './start-peer.ts'
+
+/** Time between two polls while the tree changes, and otherwise. Reading the container's files takes longer. */
+const pollMs = { busy: 25, container: 100, idle: 1_000 }
+/** Changed data may always wait for a checkpoint up to this size. */
+const minBacklogBytes = 2 * 1024 * 1024
+
+export interface MemoryWatchOptions {
+  /** Measures the container; `undefined` without a memory limit. */
+  readonly container: (() => ContainerMemory) | undefined
+  /** False if `limits.maxTreeBytes` was given, which wins. */
+  readonly limitsTree: boolean
+  readonly warn: Warn
+}
+
+export class MemoryWatch {
+  readonly #options: MemoryWatchOptions
+  readonly #heap = new HeapCapacity()
+  readonly #memory = new MemoryCapacity()
+  readonly #lowWarning: RepeatedWarning
+  readonly #fullWarning: RepeatedWarning
+  #budget = unlimitedMemory
+  #maxBacklogBytes = Infinity
+  #polledMs = -Infinity
+  #containerPolledMs = -Infinity
+  #polledZxid = 0
+
+  constructor(options: MemoryWatchOptions) {
+    this.#options = options
+    this.#lowWarning = new RepeatedWarning('CONCLAVE_MEMORY_LOW', options.warn)
+    this.#fullWarning = new RepeatedWarning('CONCLAVE_MEMORY_FULL', options.warn)
+  }
+
+  /** Warns while a snapshot is loaded, because the kernel may kill the process before the end. */
+  onLoading(treeBytes: number, nowMs: number): void {
+    if (nowMs - this.#containerPolledMs < pollMs.busy) return
+    this.#containerPolledMs = nowMs
+    const memory = this.#options.container?.()
+    if (memory === undefined || !isMemoryLow(memory, treeBytes)) return
+    this.#lowWarning.emit(
+      nowMs,
+      `this peer is still loading its data, and ${useText(memory, treeBytes)}. If the process is killed now, raise its memory limit`,
+    )
+  }
+
+  /** Measures if it is time, and reports a new budget. Call this after each step of the core. */
+  poll(peer: StartedPeer, nowMs: number): void {
+    const { lastApplied, tree } = peer.core.replica
+    const isIdle = lastApplied === this.#polledZxid
+    if (nowMs - this.#polledMs < (isIdle ? pollMs.idle : pollMs.busy)) return
+    this.#polledMs = nowMs
+    this.#polledZxid = lastApplied
+    const before = this.#budget
+    const maxZnodes = this.#heap.measure(heapUse(), tree.size)
+    if (maxZnodes !== before.maxZnodes) this.#budget = { ...before, maxZnodes }
+    const { container } = this.#options
+    if (container !== undefined && nowMs - this.#containerPolledMs >= pollMs.container) {
+      this.#containerPolledMs = nowMs
+      this.#onMeasured(peer, container(), footprintOf(tree.size, tree.bytes), nowMs)
+    }
+    if (this.#budget === before) return
+    const measured = { budget: this.#budget, maxBacklogBytes: this.#maxBacklogBytes }
+    peer.driver.events.add({ type: 'memory-measured', ...measured }, 'world')
+  }
+
+  #onMeasured(
+    { backend, driver }: StartedPeer,
+    memory: ContainerMemory,
+    treeBytes: number,
+    nowMs: number,
+  ): void {
+    const { limitBytes, usedBytes } = memory
+    const ownBytes = this.#options.limitsTree ? this.#memory.measure(memory, treeBytes) : Infinity
+    const maxBytes = Math.min(ownBytes, backend.treeCapacityOfMajority(ownBytes))
+    this.#budget = budgetOf(this.#budget.maxZnodes, maxBytes, limitBytes)
+    // LevelDB holds a checkpoint about three times, beside the one before it.
+    this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
+    const isFull = treeBytes >= maxBytes
+    driver.measured.memory = { limitBytes, usedBytes, capacityBytes: ownBytes, isFull }
+    if (isFull) {
+      this.#fullWarning.emit(
+        nowMs,
+        `the data has filled the replicas' memory, so writes that add data are refused with LIMIT_EXCEEDED, and maps with evict shrink. Here, ${useText(memory, treeBytes)}. Delete data, or raise the memory limit of all replicas`,
+      )
+    } else if (isMemoryLow(memory, treeBytes)) {
+      this.#lowWarning.emit(
+        nowMs,
+        `memory is getting low: ${useText(memory, treeBytes)}. A recovery may not fit, and growth will soon be refused. Delete data, or raise the memory limit of all replicas`,
+      )
+    }
+  }
+}
+
+/** Maps with `evict` stop an eighth earlier, which leaves room for the data that cannot be evicted. */
+function budgetOf(maxZnodes: number, maxBytes: number, limitBytes: number): MemoryBudget {
+  const evictingBytes = Math.min(
+    Math.max((maxBytes * 7) / 8, guaranteedBytesOf(limitBytes)),
+    maxBytes,
+  )
+  return { maxZnodes, evictingBytes, maxBytes, reserveBytes: headroomOf(limitBytes) / 2 }
+}
+
+function useText({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): string {
+  return `the container uses ${mibText(usedBytes)} of its ${mibText(limitBytes)} of memory, with ${mibText(treeBytes)} of data`
+}

@@ -1,0 +1,58 @@
+/**
+ * Estimates how large a tree fits into the memory of a container, from measurements (ADR 0060). Sizes of a tree are
+ * footprints: its paths and data, and 300 bytes for each znode.
+ *
+ * A process seldom returns memory, but reuses it. So after deletes the measurement stays high, and the tree may grow
+ * back to a size that it has had.
+ */
+import type { ContainerMemory } from './container-memory.ts'
+
+const mib = 1024 * 1024
+
+/** The memory that one more byte of the tree takes, with some margin. */
+const costPerByte = 1.25
+/**
+ * The tree may always have this part of the limit. If the application fills the rest, the tree is not the cause, and
+ * the application still needs its Conclave.
+ */
+const guaranteedPart = 1 / 16
+
+/** Returns the memory that growth must leave free: for garbage, for checkpoints, and for locks and jobs. */
+export function headroomOf(limitBytes: number): number {
+  return Math.min(Math.max(limitBytes / 8, 24 * mib), 96 * mib)
+}
+
+export function guaranteedBytesOf(limitBytes: number): number {
+  return guaranteedPart * limitBytes
+}
+
+/** Returns true if the tree is no small part of the container, and a recovery might no longer fit beside it. */
+export function isMemoryLow(
+  { limitBytes, usedBytes }: ContainerMemory,
+  treeBytes: number,
+): boolean {
+  if (treeBytes < guaranteedBytesOf(limitBytes) / 2) return false
+  return usedBytes + Math.max(50 * mib + treeBytes / 4, limitBytes / 5) > limitBytes
+}
+
+export class MemoryCapacity {
+  /** The largest tree for which the process has the memory already. */
+  #heldBytes = 0
+  /** The highest use since half of the headroom was used up; 0 while that is free. */
+  #peakBytes = 0
+
+  /** Returns the size up to which the tree may grow. */
+  measure({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): number {
+    const headroom = headroomOf(limitBytes)
+    this.#heldBytes = Math.max(this.#heldBytes, treeBytes)
+    if (usedBytes < limitBytes - headroom / 2) this.#peakBytes = 0
+    else if (usedBytes > this.#peakBytes + mib) {
+      // The use still rises, so something else has taken the memory that the tree once had.
+      this.#peakBytes = usedBytes
+      this.#heldBytes = treeBytes
+    }
+    const room = Math.max(limitBytes - headroom - usedBytes, 0)
+    const grown = treeBytes + room / costPerByte
+    return Math.floor(Math.max(grown, this.#heldBytes, guaranteedBytesOf(limitBytes)))
+  }
+}

@@ -1,0 +1,197 @@
+/** A real peer whose measurements say that its container or its disk is nearly full. */
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
+import { footprintOf } from '@conclave/core/internal'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { adminHandler } from '../../src/admin/http/routing.ts'
+import { connect, type OpenOptions } from '../../src/index.ts'
+import { resolveOptions } from '../../src/options/options.ts'
+import { DiskWatch, retentionFor, segmentBytesFor } from '../../src/peer/disk-watch.ts'
+import { MemoryWatch } from '../../src/peer/memory-watch.ts'
+import { openHere } from '../../src/peer/open-here.ts'
+import { OtherPeers } from '../../src/peer/other-peers.ts'
+import { join, type SharedMap } from '../../src/recipes.ts'
+import { ManualClock } from '../manual-clock.ts'
+
+const mib = 2 ** 20
+const value = 'x'.repeat(50_000)
+const refusal = { code: 'LIMIT_EXCEEDED', limit: 'memory', outcome: 'not-applied' }
+
+/** Opens a peer in a container of 64 MiB that is always full, so that its tree may have the guaranteed 4 MiB. */
+async function openFull(more: Partial<OpenOptions> = {}) {
+  const dir = await mkdtemp(joinPath(tmpdir(), 'conclave-full-'))
+  const zookeeper = { host: '127.0.0.1', port: 0 }
+  const options = resolveOptions({
+    dir,
+    ensemble: 'standalone',
+    thread: 'inline',
+    zookeeper,
+    ...more,
+  })
+  const started = await openHere(options, adminHandler)
+  onTestFinished(async () => {
+    await started.peer.close()
+    await rm(dir, { recursive: true, force: true })
+  })
+  const warnings: string[] = []
+  const warn = (code: string): void => void warnings.push(code)
+  const container = () => ({ limitBytes: 64 * mib, usedBytes: 60 * mib })
+  const watch = new MemoryWatch({ container, limitsTree: more.limits === undefined, warn })
+  // A second passes for the watch with each step, so that it always measures.
+  let nowMs = 0
+  started.driver.afterStep = () => watch.poll(started, (nowMs += 1_000))
+  await started.peer.ready()
+  const address = `zk://127.0.0.1:${started.peer.status().zookeeper?.port}`
+  const treeMib = (): number =>
+    footprintOf(started.core.replica.tree.size, started.core.replica.tree.bytes) / mib
+  return { ...started, options, address, warnings, warn, treeMib }
+}
+
+async function fill(map: SharedMap): Promise<{ count: number; error: unknown }> {
+  for (let count = 0; count < 200; count += 1) {
+    const error = await map.set(`k${count}`, value).catch((cause: unknown) => cause)
+    if (error !== undefined) return { count, error }
+  }
+  return { count: 200, error: undefined }
+}
+
+describe.each(['a local session', 'the wire'])('with full memory, over %s', (way) => {
+  async function openApp() {
+    const full = await openFull()
+    const app = await (way === 'the wire' ? join(full.address, '/shop') : join(full.peer, '/shop'))
+    onTestFinished(() => app.close())
+    return { ...full, app }
+  }
+
+  test('a map is refused, locks and jobs continue, and deletes make room', async () => {
+    const { app, warnings, treeMib } = await openApp()
+    const map = app.map('orders')
+
+    const { count, error } = await fill(map)
+
+    expect(error).toMatchObject(refusal)
+    expect(treeMib()).toBeCloseTo(4, 0)
+    expect([...new Set(warnings)]).toEqual(['CONCLAVE_MEMORY_LOW', 'CONCLAVE_MEMORY_FULL'])
+    expect(await app.lock('a/b', () => 1)).toBe(1)
+    expect(await app.once('job', () => value.slice(0, 5_000))).toHaveLength(5_000)
+    expect(
+      await app
+        .counter('n')
+        .add()
+        .catch(() => 'refused'),
+    ).toBe('refused')
+    // These share a batch, which is refused as a whole.
+    const calls = [
+      map.set('new', value + value),
+      map.delete('k0'),
+      map.set('k1', value.toUpperCase()),
+    ]
+    const outcomes = await Promise.allSettled(calls)
+    expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled'])
+    for (let key = 1; key < count / 2; key += 1) await map.delete(`k${key}`)
+    await map.set('new', value)
+  })
+
+  test('a map with evict takes every write, and shrinks for data that cannot be evicted', async () => {
+    const { app, treeMib } = await openApp()
+    const cache = app.map('cache', { evict: true })
+
+    expect(await fill(cache)).toEqual({ count: 200, error: undefined })
+    await Promise.all(Array.from({ length: 2_000 }, (_, at) => cache.set(`small-${at}`, at)))
+
+    expect(treeMib()).toBeCloseTo(4, 0)
+    expect([await cache.has('k0'), await cache.has('k199'), await cache.has('small-1999')]).toEqual(
+      [false, true, true],
+    )
+  })
+})
+
+test('single writes over the wire are refused with the same error', async () => {
+  const { address } = await openFull()
+  await using session = await connect(address)
+  const creates = Array.from({ length: 8 }, (_, at) => `/${at}`)
+
+  let error: unknown
+  for (const path of creates)
+    await session.create(path, new Uint8Array(1e6)).catch((cause: unknown) => (error = cause))
+
+  expect(error).toMatchObject(refusal)
+  expect(String(error)).toContain('delete some, or give every peer')
+})
+
+test('an explicit maxTreeBytes wins, and the warning stays', async () => {
+  const { peer, warnings } = await openFull({ limits: { maxTreeBytes: 2 ** 32 } })
+  await using app = await join(peer, '/shop')
+
+  expect(await fill(app.map('orders'))).toEqual({ count: 200, error: undefined })
+  expect([...new Set(warnings)]).toEqual(['CONCLAVE_MEMORY_LOW'])
+})
+
+test('a peer that loads more data than fits says so before it is done', () => {
+  const messages: string[] = []
+  const container = () => ({ limitBytes: 256 * mib, usedBytes: 200 * mib })
+  const watch = new MemoryWatch({
+    container,
+    limitsTree: true,
+    warn: (_, text) => messages.push(text),
+  })
+
+  for (const nowMs of [0, 100]) watch.onLoading(140 * mib, nowMs)
+
+  expect(messages).toEqual([
+    expect.stringContaining(
+      'still loading its data, and the container uses 200 MiB of its 256 MiB',
+    ),
+  ])
+})
+
+test('the capacity is that of a majority of the voters', () => {
+  const others = new OtherPeers(new ManualClock())
+  const report = (
+    peer: number,
+    capacityBytes: number,
+    role: 'follower' | 'looking' = 'follower',
+  ): number => {
+    others.onLink(peer, true)
+    others.onReport(peer, { type: 'report', role, behind: 0, loopDelayMs: 0, capacityBytes })
+    return others.capacityOfMajority([1, 2, 3], 1, 900)
+  }
+
+  expect([report(2, 100), report(3, 200), report(3, 5, 'looking')]).toEqual([900, 200, 900])
+})
+
+describe('on a small disk', () => {
+  test('the default retention and segments follow the free space, and given limits win', () => {
+    const given = resolveOptions({
+      dir: 'a',
+      ensemble: 'standalone',
+      limits: { maxRetainedBytes: 64 * mib },
+    })
+
+    expect(retentionFor(40 * mib, given)).toEqual({
+      maxRetainedBytes: 64 * mib,
+      checkpointLogBytes: 10 * mib,
+      maxPinnedBytes: 40 * mib,
+    })
+    expect(given.limits).toMatchObject(retentionFor(512 * mib, given))
+    expect([5, 64, 256, Infinity].map((free) => segmentBytesFor(free * mib) / mib)).toEqual([
+      1, 4, 16, 16,
+    ])
+  })
+
+  test('the peer warns, and purges its log early', async () => {
+    const full = await openFull()
+    new DiskWatch(full.options, full.warn).onMeasured(full, 8 * mib, 0)
+    await using session = await full.peer.session()
+    await session.create('/a')
+
+    for (let count = 0; count < 80; count += 1) await session.set('/a', new Uint8Array(500_000))
+
+    expect(full.warnings).toEqual(['CONCLAVE_DISK_LOW'])
+    // Of the 38 MiB, at most the newest two segments are left.
+    await expect
+      .poll(async () => (await readdir(joinPath(full.options.dir, 'log'))).length)
+      .toBeLessThan(3)
+  })
+})

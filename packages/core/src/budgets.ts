@@ -1,0 +1,34 @@
+/** The limits that the driver derives from its measurements of memory and disk. limits.ts has the fixed ones. */
+import type { Limits } from './limits.ts'
+
+/** How much of the log stays on disk. */
+export type LogRetention = Pick<
+  Limits,
+  'maxRetainedBytes' | 'checkpointLogBytes' | 'maxPinnedBytes'
+>
+
+/** What the memory of a peer allows. Sizes are footprints: see `footprintOf`. */
+export interface MemoryBudget {
+  /** The number of znodes that fit into the heap. */
+  readonly maxZnodes: number
+  /** From this size on, a transaction that can evict instead is refused. */
+  readonly evictingBytes: number
+  /** From this size on, the growth of bulk data is refused. */
+  readonly maxBytes: number
+  /** The room above `maxBytes`. Small writes may use half of it, and the records of jobs all. */
+  readonly reserveBytes: number
+}
+
+export const unlimitedMemory: MemoryBudget = {
+  maxZnodes: Infinity,
+  evictingBytes: Infinity,
+  maxBytes: Infinity,
+  reserveBytes: 0,
+}
+
+const znodeBytes = 300
+
+/** Returns the memory that a tree needs: its paths and data, and 300 bytes for each znode. */
+export function footprintOf(znodeCount: number, treeBytes: number): number {
+  return treeBytes + znodeBytes * znodeCount
+}
