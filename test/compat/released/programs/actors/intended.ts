@@ -145,8 +145,10 @@ const entries: readonly Entry[] = [
   {
     releases: ['108b8216'],
     why: 'the limits of closeOnSignals hold for the close() of a listener',
-    applies: ({ program: { signal } }) =>
-      signal?.listener === 'nothing' && signal.limitsOf === 'closeOnSignals',
+    applies: ({ program: { signal }, key }) =>
+      signal?.limitsOf === 'closeOnSignals' &&
+      (signal.listener === 'nothing' ||
+        (signal.listener === 'lock' && !signal.ownsPeer && key !== 'listener: lock')),
   },
   {
     releases: ['108b8216'],
