@@ -15,13 +15,14 @@ import {
   requireBag,
 } from '@conclave/runtime'
 import { Drain } from './drain.ts'
+import { HttpConnections } from './http-servers.ts'
 import { onStopSignal } from './stop-signals.ts'
 
 /** The option `closeOnSignals` as an object. */
 export interface CloseOnSignalsOptions {
   /**
    * Runs first, while locks, sessions and limiters still work: `() => server.close()`. The app closes when the promise
-   * that it returns has settled, or the Node.js server that it returns has closed. With `'listener'`, another listener
+   * that it returns has settled, and the HTTP servers that it has closed are idle. With `'listener'`, another listener
    * of the signal drains, such as that of Next.js: the app closes when that calls `app.close()` or `process.exit()`,
    * and the exit waits for it. Default: none.
    */
@@ -72,23 +73,24 @@ export function closingOnSignals(
   }: { readonly clock: Clock | undefined; readonly ownsPeer: boolean },
 ): Promise<App> {
   const stopping = new AbortController()
+  const connections = options.drain === undefined ? undefined : new HttpConnections()
   let joined: App | undefined
 
   function beginDrain(hasListener: boolean): Drain | undefined {
     const { drain: how, drainMs = defaultDrainMs } = options
-    if (how === undefined) return undefined
+    if (how === undefined || connections === undefined) return undefined
     const startMs = clock.now()
     const peer = ownsPeer ? { workMs: undefined } : undefined
     const untilMs = planShutdown(options, { startMs, drainMs, peer }).drain
     // Until `join` has resolved, the function may fail because its server does not exist yet.
     const onError = (error: unknown): void => joined?.reportError(error, 'drain')
-    const drain = new Drain({ clock, startMs, untilMs, drainMs, onError })
+    const drain = new Drain({ clock, startMs, untilMs, drainMs, connections, onError })
     if (how === 'listener') drain.awaitListener(hasListener)
     else drain.run(how)
     return drain
   }
 
-  const forget = onStopSignal(async (hasListener) => {
+  const forgetSignals = onStopSignal(async (hasListener) => {
     stopping.abort()
     const drain = beginDrain(hasListener)
     joined?.closer().onStopSignal(options, drain)
@@ -102,6 +104,10 @@ export function closingOnSignals(
       await drain?.finish()
     }
   })
+  const forget = (): void => {
+    forgetSignals()
+    connections?.stop()
+  }
   const starting = start(stopping.signal)
   starting.then((app) => {
     joined = app

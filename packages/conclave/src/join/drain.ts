@@ -5,7 +5,7 @@
 import { CoordinationError } from '@conclave/core'
 import { startTimer, type Clock, type DrainStep } from '@conclave/recipes'
 import { briefStepMs } from '@conclave/runtime'
-import { endKeepAlive, serversClosed } from './http-servers.ts'
+import type { HttpConnections } from './http-servers.ts'
 import { holdExit } from './stop-signals.ts'
 
 /** The times of the step, and who learns of its failure. */
@@ -14,6 +14,7 @@ export interface DrainOptions {
   readonly startMs: number
   readonly untilMs: number
   readonly drainMs: number
+  readonly connections: HttpConnections
   readonly onError: (error: unknown) => void
 }
 
@@ -30,7 +31,7 @@ export class Drain implements DrainStep {
 
   /** Begins the step. Follow with `run` or `awaitListener`. */
   constructor(options: DrainOptions) {
-    const { clock, startMs, untilMs, drainMs, onError } = options
+    const { clock, startMs, untilMs, drainMs, connections, onError } = options
     this.#options = options
     this.startMs = startMs
     this.drainMs = drainMs
@@ -42,19 +43,19 @@ export class Drain implements DrainStep {
       onError(new CoordinationError('TIMEOUT', message))
       this.end()
     })
-    const restoreKeepAlive = endKeepAlive()
+    const keepIdle = connections.endIdle()
     this.end = () => {
       cancelTimer()
-      restoreKeepAlive()
+      keepIdle()
       resolve()
     }
   }
 
-  /** Calls `fn` after the application's own signal listeners. The step ends with it, and with the servers it returns. */
+  /** Calls `fn` after the application's own signal listeners. The step ends with it, and with the servers it closes. */
   run(fn: () => unknown): void {
     const drained = Promise.resolve()
       .then(() => fn())
-      .then(serversClosed)
+      .then((result) => this.#options.connections.drained(result))
     this.#running = drained.catch(this.#options.onError).finally(this.end)
   }
 

@@ -1,7 +1,8 @@
 /** What Node's servers need for a drain: their `close()` returns no promise, and leaves busy connections open. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
-import { Server } from 'node:net'
+import { Server, type Socket } from 'node:net'
+import { systemClock, type CancelTimer } from '@conclave/runtime'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
 const lingerMs = 250
@@ -11,11 +12,63 @@ interface Exchange {
   readonly response: ServerResponse
 }
 
-/**
- * Ends the keep-alive connections of all HTTP servers that have stopped listening, until the returned function is
- * called. `close()` ends only the connections that are idle at that moment. A proxy would go on using the others.
- */
-export function endKeepAlive(): () => void {
+/** The connections that the HTTP servers of this process accept, until `stop` is called. */
+export class HttpConnections {
+  readonly #servers = new Map<Socket, Server>()
+
+  constructor() {
+    subscribe('net.server.socket', this.#onAccepted)
+  }
+
+  stop(): void {
+    unsubscribe('net.server.socket', this.#onAccepted)
+  }
+
+  /**
+   * Ends the idle connections of all HTTP servers that have stopped listening, until the returned function is called.
+   * `close()` ends only those that are between two requests at that moment. A proxy would go on using the others, and
+   * a browser opens some in advance.
+   */
+  endIdle(): () => void {
+    let cancelSweep: CancelTimer
+    const sweep = (unused: readonly Socket[]): void => {
+      for (const socket of unused) if (socket.bytesRead === 0) socket.destroy()
+      const next = this.#ofClosedServers().map(([socket]) => socket)
+      cancelSweep = systemClock.after(lingerMs, () => sweep(next))
+    }
+    sweep([])
+    const restoreKeepAlive = endKeepAlive()
+    return () => {
+      cancelSweep()
+      restoreKeepAlive()
+    }
+  }
+
+  /**
+   * Waits for the last connections of the HTTP servers that have stopped listening, and of the servers in `result`: one,
+   * as `server.close()` returns it, or a list. Not every `close()` waits for them, such as that of Socket.IO 4.8.1.
+   */
+  async drained(result: unknown): Promise<void> {
+    const all = new Set([result, this.#ofClosedServers().map(([, server]) => server)].flat())
+    await Promise.all([...all].map((one) => (one instanceof Server ? closed(one) : one)))
+  }
+
+  #ofClosedServers(): [Socket, Server][] {
+    return [...this.#servers].filter(([, server]) => !server.listening)
+  }
+
+  readonly #onAccepted = (message: unknown): void => {
+    const { socket } = message as { readonly socket: Socket & { readonly server?: Server } }
+    const { server } = socket
+    // Servers of both node:http and node:https have this property.
+    if (server === undefined || !('keepAliveTimeout' in server)) return
+    this.#servers.set(socket, server)
+    socket.once('close', () => this.#servers.delete(socket))
+  }
+}
+
+/** Makes closed servers end each connection after its response, until the returned function is called. */
+function endKeepAlive(): () => void {
   const onRequest = (message: unknown): void => {
     const { server, response } = message as Exchange
     if (!server.listening) response.setHeader('connection', 'close')
@@ -31,11 +84,6 @@ export function endKeepAlive(): () => void {
     unsubscribe('http.server.request.start', onRequest)
     unsubscribe('http.server.response.finish', onResponse)
   }
-}
-
-/** If `result` is a server, as `server.close()` returns it, or a list with servers, waits for their last connections. */
-export async function serversClosed(result: unknown): Promise<void> {
-  await Promise.all([result].flat().map((one) => (one instanceof Server ? closed(one) : one)))
 }
 
 function closed(server: Server): Promise<void> {

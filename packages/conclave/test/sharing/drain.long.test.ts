@@ -1,5 +1,7 @@
 /** The option `drain` of `closeOnSignals`, in a process that gets SIGTERM. */
+import { once } from 'node:events'
 import { Agent, get, type IncomingMessage } from 'node:http'
+import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { join, type JoinOptions } from 'conclave/recipes'
 import { expect, onTestFinished, test } from 'vitest'
@@ -38,6 +40,7 @@ test.each([
   ['a function', false, 0],
   ['a function', true, 0],
   ['an async function', false, 0],
+  ['a function that does not wait', false, 0],
   ['a function beside a listener that closes the app', false, 0],
   ['a function beside a listener that closes the app', true, 0],
   ['a listener that exits', false, 143],
@@ -56,6 +59,24 @@ test.each([
     expect(service.text).toMatch(/^port \d+\n(begun\n){3}(the app is closed\n)?$/)
   },
 )
+
+test.each([
+  ['a function', 0],
+  ['a listener that exits', 143],
+])('%s does not wait for a connection that has sent nothing', async (kind, end) => {
+  const service = await started(kind)
+  const unused = connect(Number(/port (\d+)/.exec(service.text)?.[1]), '127.0.0.1')
+  onTestFinished(() => void unused.destroy())
+  await once(unused, 'connect')
+  // The server accepts in order, so it has the first connection when this request begins.
+  const answer = clientOf(service)()
+  await until('it has begun', () => service.text.endsWith('begun\n'))
+  service.signal('SIGTERM')
+
+  expect(await answer).toBe('paid, keep-alive')
+  expect(await service.ended).toBe(end)
+  expect(service.text).toMatch(/^port \d+\nbegun\nthe app is closed\n$/)
+})
 
 test('an exit right at the signal waits for the close', async () => {
   const service = await started('a listener that exits')

@@ -12,6 +12,7 @@ const listen = (listener: () => unknown): unknown => process.once('SIGTERM', () 
 const ways: Record<string, () => CloseOnSignalsOptions> = {
   'a function': () => ({ drain: close }),
   'an async function': () => ({ drain: async () => [close()] }),
+  'a function that does not wait': () => ({ drain: () => void close() }),
   'a function beside a listener that closes the app': () => {
     listen(() => app.close().then(() => process.exit(0)))
     return { drain: close }
