@@ -90,9 +90,11 @@ spec:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2
             timeoutSeconds: 2
+          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/operations.md#memory.
+          # The request equals the limit, because a node that runs short evicts the pods above their request.
           resources:
             requests: { cpu: 500m, memory: 512Mi }
-            limits: { memory: 1Gi }
+            limits: { memory: 512Mi }
           volumeMounts:
             - { name: data, mountPath: /data }
       volumes:

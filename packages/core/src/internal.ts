@@ -166,6 +166,7 @@ export {
 export { decodeSurrogates } from './text.ts'
 export { footprintOf, unlimitedMemory, type LogRetention, type MemoryBudget } from './budgets.ts'
 export { copyOfData } from './tree/data-copy.ts'
+export { dropSpareSlabs } from './tree/data-pool.ts'
 export { lendData } from './tree/lent-data.ts'
 export { digestOf } from './tree/digest.ts'
 export {

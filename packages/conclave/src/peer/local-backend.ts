@@ -81,6 +81,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   readonly #exceededQuotas = new ExceededQuotas()
   /** The state of the core when the peer stopped. */
   #lastView: CoreView | undefined
+  #lastConfigurationZxid: Zxid | undefined
   /** Set when the peer is closed or has failed. Later calls throw this. */
   #finalError: CoordinationError | undefined
   #closing: Promise<void> | undefined
@@ -185,7 +186,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       ...(view.isDiskHung && !isOver && { diskFailure: describeHungDisk(this.#options.timing) }),
       members,
       configurationVersion: status.configurationVersion,
-      configurationZxid: this.#parts?.core.replica.tree.get(configPath)?.mzxid ?? zeroZxid,
+      configurationZxid: this.#configurationZxid(),
       membership: status.membership,
       exceededQuotas: this.#exceededQuotas.paths,
       silentVoters: members.filter(isSilent).map(({ id }) => id),
@@ -413,6 +414,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   #end(error: CoordinationError): void {
     if (this.#finalError !== undefined) return
     this.#lastView = this.#view()
+    this.#lastConfigurationZxid = this.#configurationZxid()
     this.#finalError = error
     this.#others.end()
     this.#readyWaits.rejectAll(error)
@@ -432,6 +434,14 @@ export class LocalBackend implements PeerBackend, DriverListener {
   #requireParts(): PeerParts {
     if (this.#parts === undefined) throw new Error('the peer is not started')
     return this.#parts
+  }
+
+  #configurationZxid(): Zxid {
+    return (
+      this.#lastConfigurationZxid ??
+      this.#parts?.core.replica.tree.get(configPath)?.mzxid ??
+      zeroZxid
+    )
   }
 
   #view(): CoreView {

@@ -2,7 +2,12 @@
  * Measures the heap and the container's memory, tells the core how large the tree may grow, and warns before that is
  * reached. platform/heap-capacity.ts and platform/memory-capacity.ts make the estimates.
  */
-import { footprintOf, unlimitedMemory, type MemoryBudget } from '@conclave/core/internal'
+import {
+  dropSpareSlabs,
+  footprintOf,
+  unlimitedMemory,
+  type MemoryBudget,
+} from '@conclave/core/internal'
 import type { ContainerMemory } from '../platform/container-memory.ts'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import {
@@ -19,6 +24,8 @@ import type { StartedPeer } from './start-peer.ts'
 const pollMs = { busy: 25, container: 100, idle: 1_000 }
 /** Changed data may always wait for a checkpoint up to this size. */
 const minBacklogBytes = 2 * 1024 * 1024
+/** A reader thread takes up to 60 MiB, most of it garbage. The peer's thread has the memory for that already. */
+const minThreadRoomBytes = 256 * 1024 * 1024
 
 export interface MemoryWatchOptions {
   /** Measures the container; `undefined` without a memory limit. */
@@ -44,6 +51,12 @@ export class MemoryWatch {
     this.#options = options
     this.#lowWarning = new RepeatedWarning('CONCLAVE_MEMORY_LOW', options.warn)
     this.#fullWarning = new RepeatedWarning('CONCLAVE_MEMORY_FULL', options.warn)
+  }
+
+  /** False if the container cannot spare the memory of a thread that reads a snapshot. */
+  get hasRoomForThread(): boolean {
+    const memory = this.#options.container?.()
+    return memory === undefined || memory.limitBytes - memory.usedBytes > minThreadRoomBytes
   }
 
   /** Warns while a snapshot is loaded, because the kernel may kill the process before the end. */
@@ -87,9 +100,11 @@ export class MemoryWatch {
     const { limitBytes, usedBytes } = memory
     const ownBytes = this.#options.limitsTree ? this.#memory.measure(memory, treeBytes) : Infinity
     const maxBytes = Math.min(ownBytes, backend.treeCapacityOfMajority(ownBytes))
-    this.#budget = budgetOf(this.#budget.maxZnodes, maxBytes, limitBytes)
+    this.#budget = budgetOf(this.#budget.maxZnodes, maxBytes, memory, treeBytes)
     // LevelDB holds a checkpoint about three times, beside the one before it.
     this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
+    // What deletes have freed is then needed for more than the tree.
+    if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) dropSpareSlabs()
     const isFull = treeBytes >= maxBytes
     driver.measured.memory = { limitBytes, usedBytes, capacityBytes: ownBytes, isFull }
     if (isFull) {
@@ -107,12 +122,21 @@ export class MemoryWatch {
 }
 
 /** Maps with `evict` stop an eighth earlier, which leaves room for the data that cannot be evicted. */
-function budgetOf(maxZnodes: number, maxBytes: number, limitBytes: number): MemoryBudget {
+function budgetOf(
+  maxZnodes: number,
+  maxBytes: number,
+  { limitBytes, usedBytes }: ContainerMemory,
+  treeBytes: number,
+): MemoryBudget {
   const evictingBytes = Math.min(
     Math.max((maxBytes * 7) / 8, guaranteedBytesOf(limitBytes)),
     maxBytes,
   )
-  return { maxZnodes, evictingBytes, maxBytes, reserveBytes: headroomOf(limitBytes) / 2 }
+  const half = headroomOf(limitBytes) / 2
+  // However far the tree is beyond the budget, jobs continue while half of the headroom is free.
+  const free = limitBytes - half - usedBytes
+  const reserveBytes = Math.max(half, free > 0 ? treeBytes - maxBytes + free : 0)
+  return { maxZnodes, evictingBytes, maxBytes, reserveBytes }
 }
 
 function useText({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): string {

@@ -65,7 +65,9 @@ export async function openHere(
         clock: systemClock,
         readerThreads: {
           start: () => startProgramThread('reader', id),
-          fromBytes: largeSnapshotBytes,
+          get fromBytes() {
+            return memory.hasRoomForThread ? largeSnapshotBytes : Infinity
+          },
           onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
         },
       }),

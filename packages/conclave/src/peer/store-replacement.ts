@@ -193,7 +193,14 @@ export class StoreReplacement {
   #replace<T>(why: string, change: Change<T>): Promise<T> {
     const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
     const ending = new CoordinationError('PEER_CLOSED', message)
-    return this.#started.backend.endFor(ending, () => this.#parts.store.closeAfter(change))
+    const { backend, core } = this.#started
+    return backend.endFor(ending, () =>
+      this.#parts.store.closeAfter((directory) => {
+        // The store is closed, so no checkpoint reads the tree any more.
+        core.replica.tree.discard()
+        return change(directory)
+      }),
+    )
   }
 }
 

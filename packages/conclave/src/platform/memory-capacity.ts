@@ -17,42 +17,47 @@ const costPerByte = 1.25
  */
 const guaranteedPart = 1 / 16
 
-/** Returns the memory that growth must leave free: for garbage, for checkpoints, and for locks and jobs. */
+/** Returns the memory that growth must leave free. V8 lets up to 64 MB of dead buffers lie, and a load can change at any time. */
 export function headroomOf(limitBytes: number): number {
-  return Math.min(Math.max(limitBytes / 8, 24 * mib), 96 * mib)
+  return Math.min(limitBytes / 4, 96 * mib)
 }
 
 export function guaranteedBytesOf(limitBytes: number): number {
   return guaranteedPart * limitBytes
 }
 
-/** Returns true if the tree is no small part of the container, and a recovery might no longer fit beside it. */
+/** Returns true if the tree is no small part of the container, and growth will soon be refused or a recovery may not fit. */
 export function isMemoryLow(
   { limitBytes, usedBytes }: ContainerMemory,
   treeBytes: number,
 ): boolean {
   if (treeBytes < guaranteedBytesOf(limitBytes) / 2) return false
-  return usedBytes + Math.max(50 * mib + treeBytes / 4, limitBytes / 5) > limitBytes
+  const neededBytes = Math.max(50 * mib + treeBytes / 4, headroomOf(limitBytes) + limitBytes / 10)
+  return usedBytes + neededBytes > limitBytes
 }
 
 export class MemoryCapacity {
-  /** The largest tree for which the process has the memory already. */
+  /** The largest tree for which the process has the memory already. Growth beyond the capacity does not count. */
   #heldBytes = 0
+  #capacityBytes = Infinity
   /** The highest use since half of the headroom was used up; 0 while that is free. */
   #peakBytes = 0
 
   /** Returns the size up to which the tree may grow. */
   measure({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): number {
     const headroom = headroomOf(limitBytes)
-    this.#heldBytes = Math.max(this.#heldBytes, treeBytes)
+    this.#heldBytes = Math.max(this.#heldBytes, Math.min(treeBytes, this.#capacityBytes))
     if (usedBytes < limitBytes - headroom / 2) this.#peakBytes = 0
     else if (usedBytes > this.#peakBytes + mib) {
       // The use still rises, so something else has taken the memory that the tree once had.
       this.#peakBytes = usedBytes
-      this.#heldBytes = treeBytes
+      this.#heldBytes = Math.min(this.#heldBytes, treeBytes)
     }
-    const room = Math.max(limitBytes - headroom - usedBytes, 0)
-    const grown = treeBytes + room / costPerByte
-    return Math.floor(Math.max(grown, this.#heldBytes, guaranteedBytesOf(limitBytes)))
+    const room = limitBytes - headroom - usedBytes
+    const grown = room > 0 ? treeBytes + room / costPerByte : 0
+    this.#capacityBytes = Math.floor(
+      Math.max(grown, this.#heldBytes, guaranteedBytesOf(limitBytes)),
+    )
+    return this.#capacityBytes
   }
 }

@@ -1,6 +1,7 @@
 /** Starts threads that run thread/worker-side/program.ts: for a peer, or for reading a large snapshot. */
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
+import { containerMemory } from './container-memory.ts'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
 import { workerScript, type WorkerScript } from './worker-script.ts'
 
@@ -9,8 +10,12 @@ export type ThreadJob = 'peer' | 'spare' | 'reader'
 
 /**
  * Caps the thread's young generation. Under load it would grow to the default limit: 48 MiB, or 192 from Node 24 on.
+ * A smaller one frees dead buffers sooner, which matters more than speed for a reader, and in a small container.
  */
-const youngMib = 24
+function youngMibOf(job: ThreadJob): number {
+  const limitBytes = containerMemory()?.().limitBytes ?? Infinity
+  return job === 'reader' || limitBytes <= 512 * 1024 * 1024 ? 6 : 24
+}
 
 /** Starts a thread. The caller handles its events. */
 export async function startProgramThread(job: ThreadJob, id: number): Promise<Worker> {
@@ -20,7 +25,9 @@ export async function startProgramThread(job: ThreadJob, id: number): Promise<Wo
     name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
     workerData: job,
     // Deno applies limits differently, and kills the whole process when one is reached.
-    ...('Deno' in globalThis ? {} : { resourceLimits: { maxYoungGenerationSizeMb: youngMib } }),
+    ...('Deno' in globalThis
+      ? {}
+      : { resourceLimits: { maxYoungGenerationSizeMb: youngMibOf(job) } }),
     // Options of the application's process, such as loaders, must not affect the thread.
     execArgv: process.execArgv.filter((flag) => flag === '--enable-source-maps'),
     env: { ...environment(), [heapFlagsVariable]: heapFlags() },

@@ -75,12 +75,7 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     expect([...new Set(warnings)]).toEqual(['CONCLAVE_MEMORY_LOW', 'CONCLAVE_MEMORY_FULL'])
     expect(await app.lock('a/b', () => 1)).toBe(1)
     expect(await app.once('job', () => value.slice(0, 5_000))).toHaveLength(5_000)
-    expect(
-      await app
-        .counter('n')
-        .add()
-        .catch(() => 'refused'),
-    ).toBe('refused')
+    expect(await app.counter('n').add()).toBe(1)
     // These share a batch, which is refused as a whole.
     const calls = [
       map.set('new', value + value),
@@ -101,9 +96,7 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     await Promise.all(Array.from({ length: 2_000 }, (_, at) => cache.set(`small-${at}`, at)))
 
     expect(treeMib()).toBeCloseTo(4, 0)
-    expect([await cache.has('k0'), await cache.has('k199'), await cache.has('small-1999')]).toEqual(
-      [false, true, true],
-    )
+    expect([await cache.has('k0'), await cache.has('small-1999')]).toEqual([false, true])
   })
 })
 

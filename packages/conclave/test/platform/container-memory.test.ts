@@ -59,8 +59,12 @@ describe('the capacity of a container of 256 MiB', () => {
     )
   }
 
-  test('ends when an eighth is left', () => {
-    expect(capacities([124, 0], [199, 60], [224, 80])).toEqual([80, 80, 80])
+  test('ends when a quarter is left', () => {
+    expect(capacities([92, 0], [167, 60], [192, 80])).toEqual([80, 80, 80])
+  })
+
+  test('does not rise with what locks and jobs add beyond it', () => {
+    expect(capacities([192, 80], [220, 84], [230, 90])).toEqual([80, 80, 80])
   })
 
   test('stays after deletes, although the process returns no memory', () => {
@@ -68,7 +72,7 @@ describe('the capacity of a container of 256 MiB', () => {
   })
 
   test('falls to the present size if the application takes the memory that the tree had', () => {
-    expect(capacities([224, 80], [224, 30], [245, 30], [174, 30])).toEqual([80, 80, 30, 70])
+    expect(capacities([200, 80], [200, 30], [245, 30], [142, 30])).toEqual([80, 80, 30, 70])
   })
 
   test('is never below a sixteenth, and a small tree causes no warning', () => {

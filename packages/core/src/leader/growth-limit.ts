@@ -23,7 +23,6 @@ export function growthLimit(
   budget: MemoryBudget,
   changes: OutstandingChanges,
   operations: readonly Operation[],
-  isTransaction: boolean,
 ): number {
   const bytes = footprintOf(changes.znodeCount, changes.treeBytes)
   if (canEvict(operations)) return bytes < budget.evictingBytes ? Infinity : 0
@@ -40,8 +39,11 @@ export function growthLimit(
   const isOwned = ({ path }: Operation): boolean =>
     (changes.get(path)?.ephemeralOwner ?? noSession) !== noSession
   if (ownsZnode || (creates.length === 0 && operations.some(isOwned))) return Infinity
-  // Maps and topics add their data by transactions, which are often small.
-  const isBulk = isTransaction && storesData
+  // The record of a run is created before that, with a TTL.
+  if (creates.some(({ mode }) => typeof mode === 'object')) return smallBytes
+  // Maps and topics add their data by guarded transactions, which are often small. A create with its ancestors is a
+  // transaction too, if it comes over the wire.
+  const isBulk = storesData && creates.length < operations.length
   if (bytes < budget.maxBytes + budget.reserveBytes / 2 && !isBulk) return smallBytes
   return creates.length === 0 ? tinyBytes : 0
 }

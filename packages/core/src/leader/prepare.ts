@@ -78,9 +78,8 @@ export class Preparation {
     if (bytes < memory.evictingBytes || !mayGrow) return this.#judge(session, request)
 
     // Judge first, so that a request which fails anyway gets its own error.
-    const isTransaction = request.type === 'transaction'
-    const operations = isTransaction ? request.operations : [request]
-    const upTo = bytes + growthLimit(memory, changes, operations, isTransaction)
+    const operations = request.type === 'transaction' ? request.operations : [request]
+    const upTo = bytes + growthLimit(memory, changes, operations)
     const txn = changes.tentatively(
       () => this.#judge(session, request),
       () => footprintOf(changes.znodeCount, changes.treeBytes) <= upTo,

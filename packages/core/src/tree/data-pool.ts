@@ -26,6 +26,8 @@ const maxInObjectBytes = 64
 const freedByte = 0xdb
 
 const noBytes = new Uint8Array()
+/** The empty slabs of all pools in this thread, so that a tree which is loaded uses those of the one that it replaces. */
+const spareSlabs: Uint8Array[] = []
 
 /** The owner of a value. Only the pool writes these fields, also when it moves the value. */
 export interface DataHolder {
@@ -46,7 +48,6 @@ export interface Piece extends DataHolder {
 
 export class DataPool {
   readonly #classes = new Map<number, SizeClass>()
-  readonly #spares: Uint8Array[] = []
 
   /** Size of the slabs that are in use. */
   get bytes(): number {
@@ -72,6 +73,11 @@ export class DataPool {
     if (Array.isArray(place)) for (const piece of place.toReversed()) this.free(piece)
     else if (dataLength > 0) this.#classOf(dataLength).remove(holder)
     holder.place = null
+  }
+
+  /** Frees all values. Their holders must not be used again. */
+  freeAll(): void {
+    for (const sizeClass of this.#classes.values()) sizeClass.freeAll()
   }
 
   #writeSlot(holder: DataHolder, data: Uint8Array): void {
@@ -101,7 +107,7 @@ export class DataPool {
     const slotBytes = slotBytesOf(length)
     let sizeClass = this.#classes.get(slotBytes)
     if (sizeClass === undefined) {
-      sizeClass = new SizeClass(slotBytes, this.#spares)
+      sizeClass = new SizeClass(slotBytes)
       this.#classes.set(slotBytes, sizeClass)
     }
     return sizeClass
@@ -139,6 +145,15 @@ function join(pieces: readonly Piece[], target: Uint8Array): void {
   }
 }
 
+/** Leaves the empty slabs of this thread to the garbage collector. */
+export function dropSpareSlabs(): void {
+  spareSlabs.length = 0
+}
+
+function keepSpare(slab: Uint8Array): void {
+  if (spareSlabs.length < maxSpareSlabs) spareSlabs.push(slab)
+}
+
 function viewOf(slab: Uint8Array, at: number, length: number): Uint8Array {
   return new Uint8Array(slab.buffer, at, length)
 }
@@ -153,15 +168,13 @@ function slotBytesOf(length: number): number {
 class SizeClass {
   readonly #slotBytes: number
   readonly #slotsPerSlab: number
-  readonly #spares: Uint8Array[]
   /** By slot. */
   readonly #holders: DataHolder[] = []
   readonly #slabs: Uint8Array[] = []
 
-  constructor(slotBytes: number, spares: Uint8Array[]) {
+  constructor(slotBytes: number) {
     this.#slotBytes = slotBytes
     this.#slotsPerSlab = Math.floor(slabBytes / slotBytes)
-    this.#spares = spares
   }
 
   get slabCount(): number {
@@ -171,7 +184,7 @@ class SizeClass {
   add(holder: DataHolder): void {
     const slot = this.#holders.length
     if (slot === this.#slabs.length * this.#slotsPerSlab)
-      this.#slabs.push(this.#spares.pop() ?? new Uint8Array(slabBytes))
+      this.#slabs.push(spareSlabs.pop() ?? new Uint8Array(slabBytes))
     this.#assign(holder, slot)
   }
 
@@ -187,8 +200,12 @@ class SizeClass {
     // An empty slab stays until the slot before it is free too, because locks take and free the same slot.
     const usedSlots = (this.#slabs.length - 1) * this.#slotsPerSlab
     if (this.#holders.length >= usedSlots) return
-    const empty = this.#slabs.pop() as Uint8Array
-    if (this.#spares.length < maxSpareSlabs) this.#spares.push(empty)
+    keepSpare(this.#slabs.pop() as Uint8Array)
+  }
+
+  freeAll(): void {
+    for (const holder of this.#holders.splice(0)) holder.place = null
+    for (const slab of this.#slabs.splice(0)) keepSpare(slab.fill(freedByte))
   }
 
   #assign(holder: DataHolder, slot: number): void {

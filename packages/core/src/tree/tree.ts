@@ -41,6 +41,7 @@ export class Tree {
   readonly #digest = new TreeDigest(this.#rows)
   readonly #acls = new AclPool()
   #bytes = 0
+  #isDiscarded = false
   #lastParent: Znode | undefined
   /** The first create in the current generation of `dirty`. Znodes created since then are not in any checkpoint yet. */
   #firstCreate = { generation: 0, zxid: Infinity }
@@ -93,7 +94,22 @@ export class Tree {
   }
 
   get(path: string): Znode | undefined {
-    return this.#znodes.get(path)
+    const znode = this.#znodes.get(path)
+    assert(znode !== undefined || !this.#isDiscarded, 'D7: a discarded tree is not read')
+    return znode
+  }
+
+  /**
+   * Frees all znodes, before another copy of the same data is loaded. A stopped peer stays reachable until its successor
+   * runs, and the garbage collector would not hurry anyway. No znode can be read afterwards.
+   */
+  discard(): void {
+    this.settle()
+    this.#isDiscarded = true
+    this.#data.freeAll()
+    // Without this, any znode that is still referred to would retain its subtree.
+    for (const znode of this.#znodes.values()) znode.children = null
+    this.#znodes.clear()
   }
 
   /** Returns all znodes, in no particular order. */

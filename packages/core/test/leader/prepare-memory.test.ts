@@ -33,6 +33,8 @@ test.each<[string, TreeRequest, number]>([
   ['a large ephemeral beside data', transaction(create('/k', { data: large }), check('/run')), 2],
   ['a small batch of a map', transaction(set('/a'), create('/k', { data: tiny })), 2],
   ['the record of a new job', create('/jobs/new', { data: small, parents: true }), 3],
+  ['the same over the wire', transaction(create('/jobs'), create('/jobs/new', { data: small })), 3],
+  ['the record of a new run', create('/k', { data: small, mode: { ttlMs: 1_000 } }), 4],
   ['a counter that gets longer', set('/a', -1, tiny), 4],
   [
     'the claim of a new run',

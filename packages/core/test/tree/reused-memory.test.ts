@@ -100,6 +100,23 @@ test('D7, W6: a recent change keeps its data while later txns replace it', () =>
   )
 })
 
+test('D7: a discarded tree gives its memory to the next one, and is never read again', () => {
+  const [old, next] = [new Written(), new Written()]
+  old.apply({ path: '/a', length: 300, deletes: false })
+  const { place, data } = old.tree.get('/a') ?? {}
+
+  old.tree.discard()
+  for (const path of ['/a', '/b', '/c'])
+    next.apply({ path, length: 100 * path.charCodeAt(1), deletes: false })
+
+  expect(() => old.tree.get('/a')).toThrow('D7: a discarded tree is not read')
+  expect(textOf(data)).toBe(old.values.get('/a'))
+  const slabs = [...next.tree.znodes()].flatMap((znode) =>
+    Array.isArray(znode.place) ? znode.place.map((piece) => piece.place) : [],
+  )
+  expect(slabs.includes(place as Uint8Array)).toBe(true)
+})
+
 test('the size of the changed data counts each znode once, and starts anew with a checkpoint', () => {
   const written = new Written()
   const { dirty } = written.tree

@@ -153,7 +153,9 @@ export class Batch {
   async #maybeEvict(session: Session, shortfall: Shortfall): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
     const chosen =
-      maxCount > 0 ? await this.#reader.evictor.choose(session, shortfall, maxCount) : []
+      maxCount > 0
+        ? await this.#reader.evictor.choose(session, shortfall, maxCount, this.#reader.chunkSize)
+        : []
     for (const { path, change } of chosen) {
       this.#victims.set(path, new Set([{ change, call: undefined }]))
     }

@@ -5,8 +5,17 @@
 import type { ReadResult, Session } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
 import { decodeEntry, type Entry, type Layout } from './layout.ts'
+import type { Size } from './size.ts'
 
-export const chunkSize = 256
+const maxChunkSize = 256
+const minChunkSize = 8
+const chunkBytes = 1024 * 1024
+
+/** Returns how many entries of a table of this size are read at once. 256 large values can be all of a container's memory. */
+export function chunkSizeOf({ keyCount, bytes }: Size): number {
+  const fitting = bytes > 0 && keyCount > 0 ? Math.floor((chunkBytes * keyCount) / bytes) : Infinity
+  return Math.min(Math.max(fitting, minChunkSize), maxChunkSize)
+}
 
 export interface Found {
   readonly path: string
@@ -41,12 +50,16 @@ export class Cursor {
   }
 
   /** Reads the next chunk. Safe to retry: a failed call skips no entries. */
-  async next(session: Session): Promise<readonly Found[]> {
-    return (await this.nextChunk(session, () => true)).found
+  async next(session: Session, chunkSize: number): Promise<readonly Found[]> {
+    return (await this.nextChunk(session, () => true, chunkSize)).found
   }
 
   /** Lists the next entries, and reads only those that `mustRead` selects. */
-  async nextChunk(session: Session, mustRead: (path: string) => boolean): Promise<Chunk> {
+  async nextChunk(
+    session: Session,
+    mustRead: (path: string) => boolean,
+    chunkSize = maxChunkSize,
+  ): Promise<Chunk> {
     const list = async (path: string): Promise<string[]> => {
       const names = await session.children(path).catch(ignoring('NO_NODE'))
       return names?.map((name) => `${path}/${name}`) ?? []

@@ -9,7 +9,6 @@ import { Cursor, type Found } from './cursor.ts'
 import type { Layout } from './layout.ts'
 import { sizeOf, type Mutation, type Shortfall } from './write-set.ts'
 
-const sampleSize = 256
 /**
  * The fraction of a sample that is evicted before the next sample is read. Redis also samples five keys per eviction.
  */
@@ -40,7 +39,12 @@ export class Evictor {
    * Returns up to `maxCount` entries whose eviction covers the shortfall. Returns too few if all remaining entries are
    * `spared`, which means that the batch itself needs them.
    */
-  async choose(session: Session, shortfall: Shortfall, maxCount: number): Promise<Victim[]> {
+  async choose(
+    session: Session,
+    shortfall: Shortfall,
+    maxCount: number,
+    sampleSize: number,
+  ): Promise<Victim[]> {
     const spared = new Set(shortfall.spared)
     const chosen: Victim[] = []
     let bytes = 0
@@ -53,7 +57,11 @@ export class Evictor {
         const isEnough = chosen.length >= shortfall.keyCount && bytes >= shortfall.bytes
         if (isEnough || chosen.length >= maxCount) return chosen
       }
-      this.#candidates = candidatesOf(await this.#sample(session, spared), shortfall.keyCount)
+      this.#candidates = candidatesOf(
+        await this.#sample(session, spared, sampleSize),
+        shortfall.keyCount,
+        sampleSize,
+      )
     } while (this.#candidates.size > 0)
     return chosen
   }
@@ -64,7 +72,11 @@ export class Evictor {
   }
 
   /** Reads the next sample. Resumes where the last one ended, so that all entries are sampled equally often. */
-  async #sample(session: Session, spared: ReadonlySet<string>): Promise<Found[]> {
+  async #sample(
+    session: Session,
+    spared: ReadonlySet<string>,
+    sampleSize: number,
+  ): Promise<Found[]> {
     const sample = new Map<string, Found>()
     for (let hasRestarted = false; sample.size < sampleSize;) {
       if (this.#cursor?.isDone !== false) {
@@ -72,7 +84,7 @@ export class Evictor {
         hasRestarted = true
         this.#cursor = new Cursor(this.#layout, this.#entropy.fraction(), this.#shuffle)
       }
-      for (const found of await this.#cursor.next(session)) {
+      for (const found of await this.#cursor.next(session, sampleSize)) {
         if (!spared.has(found.path)) sample.set(found.path, found)
       }
     }
@@ -93,7 +105,11 @@ export class Evictor {
 /**
  * Ranks a sample, and keeps the best victims. A short sample is the whole table, so it must supply `neededCount` keys.
  */
-function candidatesOf(sample: Found[], neededCount: number): Map<string, Victim> {
+function candidatesOf(
+  sample: Found[],
+  neededCount: number,
+  sampleSize: number,
+): Map<string, Victim> {
   const share = Math.ceil(sample.length * droppedShare)
   const first = sample
     // Two entries without expiry give `Infinity - Infinity`, which is NaN, and falls through to the zxids.

@@ -14,7 +14,7 @@ import { codeOf, isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
-import { chunkSize, Cursor } from './cursor.ts'
+import { chunkSizeOf, Cursor } from './cursor.ts'
 import { formatBounds, parseBounds } from './expiry-bounds.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { removeExpired } from './write-set.ts'
@@ -92,7 +92,7 @@ export class Sweeper {
     const { layout, clock, context } = this.#reader
     const index = new ExpiryIndex(ledger)
     for (const cursor = new Cursor(layout, context.entropy.fraction()); !cursor.isDone;) {
-      const found = await cursor.next(session)
+      const found = await cursor.next(session, chunkSizeOf(ledger.size))
       const { earliestMs } = clock
       const expired: string[] = []
       for (const { path, entry } of found) {
@@ -111,6 +111,7 @@ export class Sweeper {
     const what = `the sweep of ${this.#reader.name}`
     const remove = async (path: string): Promise<void> =>
       index.set(path, await submit(this.#reader, what, path, removeExpired))
+    const chunkSize = chunkSizeOf(this.#size)
     for (let at = 0; at < paths.length; at += chunkSize) {
       signal.throwIfAborted()
       await Promise.all(paths.slice(at, at + chunkSize).map(remove))

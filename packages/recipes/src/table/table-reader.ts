@@ -8,7 +8,7 @@
 import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/writes/retry.ts'
-import { Cursor } from './cursor.ts'
+import { chunkSizeOf, Cursor } from './cursor.ts'
 import { Evictor } from './evictor.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { Fullness } from './fullness.ts'
@@ -59,6 +59,11 @@ export class TableReader {
     })
     this.evictor = new Evictor(this.layout, context.entropy)
     this.writerId = context.entropy.id().slice(0, 16)
+  }
+
+  /** The number of entries that may be read at once, by the last known size of the table. */
+  get chunkSize(): number {
+    return chunkSizeOf(this.#size)
   }
 
   dependenciesOf(session: Session): Dependencies {
@@ -124,7 +129,7 @@ export class TableReader {
       this.#cursor = new Cursor(this.layout, this.context.entropy.fraction())
     }
     for (let count = 0; count < search.chunkCount && !this.#cursor.isDone; count += 1) {
-      const found = await this.#cursor.next(session)
+      const found = await this.#cursor.next(session, this.chunkSize)
       const { latestMs } = this.clock
       for (const { path, entry } of found) if (entry.expiresMs <= latestMs) paths.push(path)
       if (paths.length >= search.keyCount) return paths

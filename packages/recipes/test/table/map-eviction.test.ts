@@ -2,6 +2,7 @@
 import { join, type MapOptions, type SharedMap } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
+import { chunkSizeOf } from '../../src/table/cursor.ts'
 
 async function cacheOf<T>(group: TestEnsemble, options: MapOptions, id = 1): Promise<SharedMap<T>> {
   const app = await join(group.peer(id), '/shop', { clock: group.clock })
@@ -60,6 +61,16 @@ test('more writes at once than the map holds all succeed, and the last ones stay
   await setAll(map, 'k', 9)
 
   expect(await keysOf(map)).toEqual(['k6', 'k7', 'k8'])
+})
+
+test('large values are sampled a few at a time', () => {
+  const sizes = [0, 100, 10_000, 400_000].map((bytes) => ({
+    keyCount: 300,
+    bytes: 300 * bytes,
+    expiringCount: 0,
+  }))
+
+  expect(sizes.map(chunkSizeOf)).toEqual([256, 256, 104, 8])
 })
 
 test('a large value drops many small ones, and one above maxBytes drops none', async () => {

@@ -47,7 +47,10 @@ export async function seedStore(
     (_, { ensembleId }) => ({ restart: restart?.(ensembleId) ?? null }),
     clock,
     async (dir) => {
+      // This reads the header, which `backupOf` yields after its checkpoint.
       const backup = await BackupReader.open(backupOf(store, state, clock.wallMs()))
+      // The copy of the snapshot now has all changes, and the new store is checked by loading it.
+      state.replica.tree.discard()
       const options = { dir, peerId: 0, members, attempt: 1, minEpoch, chosen, lineage, clock }
       return buildStore(backup, options).finally(() => backup.close())
     },
