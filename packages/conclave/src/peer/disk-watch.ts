@@ -31,9 +31,13 @@ export async function freeBytesOf(directory: string): Promise<number> {
   }
 }
 
-/** Returns the size of the log's segments, which are deleted only as a whole. From 256 MiB on it is the default. */
-export function segmentBytesFor(freeBytes: number): number {
-  return Math.min(Math.max(Math.floor(freeBytes / 16 / mib), 1), 16) * mib
+/**
+ * Returns the size of the log's segments, which are deleted only as a whole, and read as a whole at a start. It is the
+ * default with 256 MiB of free space and a memory limit of 1 GiB.
+ */
+export function segmentBytesFor(freeBytes: number, memoryBytes = Infinity): number {
+  const fitting = Math.min(freeBytes / 16, memoryBytes / 64)
+  return Math.min(Math.max(Math.floor(fitting / mib), 1), 16) * mib
 }
 
 /** Returns how much of the log is kept. From 512 MiB on, these are the limits. */

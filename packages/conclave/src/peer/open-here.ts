@@ -46,9 +46,10 @@ export async function openHere(
   const find = application?.lookUp ?? (() => lookUp(options, ended.signal))
   const emitWarning = application?.warn ?? warn
   const limitsTree = !options.givenLimits.includes('maxTreeBytes')
-  const memory = new MemoryWatch({ container: containerMemory(), limitsTree, warn: emitWarning })
+  const container = containerMemory()
+  const memory = new MemoryWatch({ container, limitsTree, warn: emitWarning })
   const disk = new DiskWatch(options, emitWarning)
-  const segmentBytes = segmentBytesFor(await freeBytesOf(dir))
+  const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
   const started = await startPeer(options, {
     onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
     clock: systemClock,

@@ -29,7 +29,8 @@ export interface Files {
   openLogFile(path: string): Promise<LogFile>
   /** Returns the names in a directory, in any order; none if it does not exist. */
   list(directory: string): Promise<string[]>
-  read(path: string): Promise<Buffer>
+  /** Reads a whole file. It may overwrite `spare`, an earlier result that the caller no longer needs. */
+  read(path: string, spare?: Buffer): Promise<Buffer>
   /** Reads `length` bytes from `position`, or fewer at the end of the file. */
   readRange(path: string, position: number, length: number): Promise<Buffer>
   /** Creates the directory and its parents, durably. */
@@ -66,11 +67,22 @@ export const pooledFiles: Files = {
       throw error
     }
   },
-  read: (path) => fs.promises.readFile(path),
+  async read(path, spare) {
+    const file = await fs.promises.open(path, 'r')
+    try {
+      const { size } = await file.stat()
+      const isReused = spare !== undefined && spare.buffer.byteLength >= size
+      // Segments differ by the size of their last write, so leave room for the next one.
+      const memory = isReused ? spare.buffer : Buffer.allocUnsafeSlow(size + (size >>> 2)).buffer
+      return await readFully(file, 0, Buffer.from(memory, 0, size))
+    } finally {
+      await file.close()
+    }
+  },
   async readRange(path, position, length) {
     const file = await fs.promises.open(path, 'r')
     try {
-      return await readFully(file, position, length)
+      return await readFully(file, position, Buffer.allocUnsafeSlow(length))
     } finally {
       await file.close()
     }
@@ -131,9 +143,9 @@ function gathered(buffers: readonly Uint8Array[]): readonly Uint8Array[] {
 async function readFully(
   file: fs.promises.FileHandle,
   position: number,
-  length: number,
+  buffer: Buffer,
 ): Promise<Buffer> {
-  const buffer = Buffer.allocUnsafeSlow(length)
+  const { length } = buffer
   let filled = 0
   while (filled < length) {
     const { bytesRead } = await file.read(buffer, filled, length - filled, position + filled)

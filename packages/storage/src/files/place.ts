@@ -53,7 +53,7 @@ export function filesInPlace(files: Files, place: StoreDirectory): Files {
     createLogFile: (path) => fileOf(path, () => files.createLogFile(path)),
     openLogFile: (path) => fileOf(path, () => files.openLogFile(path)),
     list: (path) => inPlace(() => files.list(path)),
-    read: (path) => inPlace(() => files.read(path)),
+    read: (path, spare) => inPlace(() => files.read(path, spare)),
     readRange: (path, position, length) => inPlace(() => files.readRange(path, position, length)),
     makeDirectory: (path) => inPlace(() => files.makeDirectory(path)),
     remove: (path) => inPlace(() => files.remove(path)),

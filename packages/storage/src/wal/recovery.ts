@@ -102,6 +102,8 @@ class Recovery {
   #endsWithMark = false
   #end = 0
   #unsyncedTail: Buffer = Buffer.alloc(0)
+  /** The memory of the last segment, which the next one overwrites. A buffer for each would add up to the whole log. */
+  #spare: Buffer | undefined
 
   constructor(options: RecoveryOptions, segments: readonly number[]) {
     this.#options = options
@@ -138,9 +140,9 @@ class Recovery {
    * and it has no valid header.
    */
   async #replaySegment(segment: number): Promise<boolean> {
-    const bytes = await this.#options.files.read(
-      join(this.#options.directory, segmentName(segment)),
-    )
+    const path = join(this.#options.directory, segmentName(segment))
+    const bytes = await this.#options.files.read(path, this.#spare)
+    this.#spare = bytes
     let append: FoundRecord[] = []
     let end = 0
     let chain = this.#chain
@@ -168,7 +170,9 @@ class Recovery {
     if (end < bytes.length || end === 0) this.#assertTorn(bytes, { segment, offset })
     if (end === 0) return false
     this.#end = end
-    this.#unsyncedTail = bytes.subarray(syncedTo.segment === segment ? syncedTo.offset : 0, end)
+    this.#unsyncedTail = Buffer.from(
+      bytes.subarray(syncedTo.segment === segment ? syncedTo.offset : 0, end),
+    )
     return true
   }
 
