@@ -12,6 +12,7 @@ import { withContenders } from './lines/contenders.ts'
 import { writeDocuments } from './report/documents.ts'
 import { findEtcd } from './systems/etcd.ts'
 import { groups } from './lines/all-lines.ts'
+import { compareMemory, memoryLines } from './memory/compare-memory.ts'
 import { describeMachine } from './report/machine.ts'
 import { compareOptions, type CompareOptions } from './options.ts'
 import { compareRecipes } from './recipes/compare-recipes.ts'
@@ -92,6 +93,7 @@ const earlier =
 const results = { ...earlier }
 for (const [kind, lines, measure] of [
   [options.zones ? 'zones' : 'recipes', recipeLines, compareRecipes],
+  ['memory', memoryLines, compareMemory],
   ['backlogs', backlogLines, compareBacklogs],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {

@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util'
 import { backlogLines } from './backlog/compare-backlogs.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'
+import { memoryLines } from './memory/compare-memory.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
 
 export interface CompareOptions extends LineOptions {
@@ -51,6 +52,7 @@ export function compareOptions(): CompareOptions {
   const ofRecipes = recipeLines.map(({ name }) => name)
   const lines = [
     ...ofRecipes.map((name) => ({ name, isSlow: false })),
+    ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
     ...backlogLines.map(({ name }) => ({ name, isSlow: true })),
     ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
   ]
