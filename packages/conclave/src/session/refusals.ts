@@ -140,7 +140,7 @@ function beyondMemory(): string {
     container === undefined
       ? heap
       : `its limit is ${mibText(container.limitBytes)} in this container, and ${heap}`
-  memoryAdvice = `the replicas' memory has no capacity for more data (${here}); delete some, or give every peer's process more memory`
+  memoryAdvice = `the replicas' memory or heap has no capacity for more data (${here}); delete some, or start every peer's process with more`
   return memoryAdvice
 }
 

@@ -110,7 +110,7 @@ test('single writes over the wire are refused with the same error', async () => 
     await session.create(path, new Uint8Array(1e6)).catch((cause: unknown) => (error = cause))
 
   expect(error).toMatchObject(refusal)
-  expect(String(error)).toContain('delete some, or give every peer')
+  expect(String(error)).toContain('delete some, or start every peer')
 })
 
 test('an explicit maxTreeBytes wins, and the warning stays', async () => {
