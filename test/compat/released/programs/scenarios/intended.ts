@@ -41,6 +41,18 @@ const intended: readonly Intended<Scenario>[] = [
       key === 'second: health' &&
       after === 'true connected',
   },
+  {
+    releases: ['108b8216'],
+    why: "a read of the Keyv store does not wait for that store's clear(), so another process can overtake it",
+    applies: ({ program, key }) =>
+      program.type === 'stores' &&
+      program.store === 'keyv' &&
+      program.steps
+        .slice(0, Number(/^step (\d+)/.exec(key)?.[1] ?? 0))
+        .some(
+          ({ calls, pauseMs }) => pauseMs === 0 && /^clear,(get|has|count)$/.test(calls.join()),
+        ),
+  },
 ]
 
 export const scenarios: ProgramKind<Scenario> = {
