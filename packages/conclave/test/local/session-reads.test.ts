@@ -82,14 +82,14 @@ describe('a local read', () => {
     expect(await host.session.exists('/')).toMatchObject({ numChildren: 3 })
   })
 
-  test('peek is synchronous and returns shared bytes', () => {
+  test('peek is synchronous, and returns no view of the tree’s memory', () => {
     const host = new ScriptedHost()
     host.create('/a', 'x')
 
     const first = host.session.peek('/a')
 
     expect(text(first!.data)).toBe('x')
-    expect(host.session.peek('/a')?.data.buffer).toBe(first?.data.buffer)
+    expect(first?.data.buffer.byteLength).toBe(1)
     expect(() => host.session.peek('a')).toThrow(/does not begin/)
   })
 

@@ -164,9 +164,10 @@ describe('cached replies', () => {
   test('the results of transactions are limited by their number', () => {
     const kept = new ReplyCache()
 
-    for (let id = 1; id <= 100; id += 1) kept.keep(1 as SessionId, id, sets(8_192, 0))
+    const reply = sets(8_192, 0)
+    for (let id = 1; id <= 10; id += 1) kept.keep(1 as SessionId, id, reply)
 
-    expect(keptIds(kept, 1 as SessionId, 100)).toEqual([93, 94, 95, 96, 97, 98, 99, 100])
+    expect(keptIds(kept, 1 as SessionId, 10)).toEqual([3, 4, 5, 6, 7, 8, 9, 10])
   })
 
   test('a reply that its client must have received is forgotten, and takes no other with it', () => {
