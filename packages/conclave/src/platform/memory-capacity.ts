@@ -49,9 +49,13 @@ export class MemoryCapacity {
     this.#heldBytes = Math.max(this.#heldBytes, Math.min(treeBytes, this.#capacityBytes))
     if (usedBytes < limitBytes - headroom / 2) this.#peakBytes = 0
     else if (usedBytes > this.#peakBytes + mib) {
-      // The use still rises, so something else has taken the memory that the tree once had.
+      // The use still rises, so something else may have taken the memory that the tree once had. Lowering the
+      // capacity to the present size would make maps that evict, which stay below it, shrink with every new peak.
       this.#peakBytes = usedBytes
-      this.#heldBytes = Math.min(this.#heldBytes, treeBytes)
+      this.#heldBytes = Math.min(
+        this.#heldBytes,
+        treeBytes + Math.max(limitBytes - usedBytes, 0) / 2,
+      )
     }
     const room = limitBytes - headroom - usedBytes
     const grown = room > 0 ? treeBytes + room / costPerByte : 0

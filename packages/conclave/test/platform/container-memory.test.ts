@@ -71,8 +71,12 @@ describe('the capacity of a container of 256 MiB', () => {
     expect(capacities([245, 80], [245, 30], [245, 50])).toEqual([80, 80, 80])
   })
 
-  test('falls to the present size if the application takes the memory that the tree had', () => {
-    expect(capacities([200, 80], [200, 30], [245, 30], [142, 30])).toEqual([80, 80, 30, 70])
+  test('falls if the application takes the memory that the tree had', () => {
+    expect(capacities([200, 80], [200, 30], [246, 30], [142, 30])).toEqual([80, 80, 35, 70])
+  })
+
+  test('does not follow a map that evicts below it, while garbage adds to the use', () => {
+    expect(capacities([192, 60], [225, 53], [230, 53], [235, 53])).toEqual([60, 60, 60, 60])
   })
 
   test('is never below a sixteenth, and a small tree causes no warning', () => {
