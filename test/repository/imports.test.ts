@@ -28,6 +28,7 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
   net: ['msgpackr'],
   recipes: ['croner', 'msgpackr'],
   conclave: [
+    '@aws-sdk/client-s3',
     '@nestjs/common',
     '@nestjs/core',
     '@nestjs/schedule',
@@ -117,8 +118,11 @@ describe('packages', () => {
 
   test('only the adapters import the packages that applications may lack', () => {
     const hosts = mayDependOn['conclave'] ?? []
+    // The place in S3 imports only types, and loads the SDK when it is used.
     const strays = inPackages
-      .filter((file) => !file.fileName.startsWith('packages/conclave/src/adapters/'))
+      .filter(
+        ({ fileName }) => !/^packages\/conclave\/src\/(adapters\/|.*\/s3-place)/.test(fileName),
+      )
       .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
 
     expect(strays.map((file) => file.fileName)).toEqual([])

@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { compileFunction } from 'node:vm'
 import { open } from 'conclave'
 import { httpHandler } from 'conclave/http'
@@ -24,7 +25,9 @@ function codeAfter(start: string): string {
 async function application(): Promise<FastifyInstance> {
   const dir = await mkdtemp(join(tmpdir(), 'conclave-'))
   onTestFinished(() => rm(dir, { recursive: true, force: true }))
-  const peer = await open({ id: 1, dir, ensemble: 'standalone', zookeeper: { port: 0 } })
+  const backup = pathToFileURL(dir).href
+  const options = { id: 1, dir: join(dir, 'data'), ensemble: 'standalone', backup } as const
+  const peer = await open({ ...options, zookeeper: { port: 0 } })
   onTestFinished(() => peer.close())
   await peer.ready({ timeoutMs: 60_000 })
   const app = fastify()

@@ -19,7 +19,7 @@ export function clientAddressesOf(
 
 /** Returns a readable summary of the configuration, without secrets. */
 export function planOf({ options, http, source }: Configuration): string {
-  const { dir, ensemble, zookeeper } = options
+  const { dir, ensemble, zookeeper, backup } = options
   const { port, secure } = zookeeper ?? {}
   const places = clientAddressesOf(options, { port, securePort: secure?.port })
   const [identity = '', ...others] = hasFixedMembers(options)
@@ -29,6 +29,7 @@ export function planOf({ options, http, source }: Configuration): string {
     `${source}: ok`,
     identity,
     `data in ${dir}`,
+    ...(backup ? [`backup at ${backup.replace(/\?.*|(?<=\/\/).*@/g, '')}`] : []),
     `clients at ${places.join(' and ')}`,
     ...(zookeeper?.requireAuth ? ['clients must authenticate'] : []),
     ...(http === undefined ? [] : [`HTTP at ${shown(http.host)}:${String(http.port)}`]),

@@ -121,6 +121,7 @@ const chapters: Record<string, Record<string, string>> = {
     RestoreOptions: 'For `restore()` of `conclave/backup`.',
     ImportOptions: 'For `importZooKeeper()` of `conclave/backup`.',
     RecoverOptions: 'For `recover()`. `orderRecovery()` takes `dir`, `minToken` and `force`.',
+    RewindOptions: 'For `rewindBackup()` and `resetBackup()`.',
     DumpOptions: 'For `dump()`.',
     LoadOptions: 'For `load()`.',
   },

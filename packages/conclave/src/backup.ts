@@ -1,11 +1,23 @@
 /**
- * Backups: `peer.backup()` makes one while the ensemble runs, and the functions here read and restore it.
+ * Backups: `peer.backup()` makes one while the ensemble runs, and the functions here read and restore it. Others manage
+ * the bucket of the option `backup`.
  *
  * @module conclave/backup
  */
 export type { ByteStream } from './admin/backup/backup-source.ts'
+export { checkBackup, type BackupCheck } from './admin/backup/check-backup.ts'
 export { dump, type DumpOptions, type Progress } from './admin/backup/dump.ts'
 export type { Unreadable } from './admin/backup/dumped-parents.ts'
+export {
+  exportBackup,
+  listBackups,
+  resetBackup,
+  rewindBackup,
+  type BackupHistory,
+  type BackupSpan,
+  type RewindOptions,
+  type Rewound,
+} from './admin/backup/history.ts'
 export { inspectBackup, type BackupInfo } from './admin/backup/inspect-backup.ts'
 export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
 export {

@@ -36,6 +36,7 @@ export type {
   Peer,
   PeerEvents,
   PeerReport,
+  BackupStatus,
   Restart,
   Role,
   Status,

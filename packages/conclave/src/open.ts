@@ -68,7 +68,7 @@ function warnOfExposure(exposure: string | undefined): void {
 }
 
 /**
- * A peer with discovery reopens when its store is replaced, for example by a recovery. It then waits this long for its
+ * A peer with discovery or a backup reopens when its store is replaced, for example by a recovery. It then waits this long for its
  * directory, which a tool may have locked briefly in the meantime.
  */
 const reopeningMs = 10_000
@@ -100,7 +100,8 @@ export async function openWith(
     const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
     const handsOverData = resolved.discovery?.volumes === false
     const reopening = { open: openNext, handsOverData, clock: systemClock }
-    const lifecycle = resolved.discovery === null ? first : new Reopener(first, reopening)
+    const mayReopen = resolved.discovery !== null || resolved.archive !== null
+    const lifecycle = mayReopen ? new Reopener(first, reopening) : first
     return new ApplicationPeer(lifecycle, resolved, systemClock, systemEntropy)
   }
   return new Promise((resolve, reject: (error: Error) => void) => {

@@ -229,3 +229,20 @@ export {
 } from './zxid.ts'
 export { show, showType } from './show.ts'
 export { TransientMap, TransientSet } from './transient.ts'
+export {
+  decodeMarker,
+  markerPath,
+  markerTxnFor,
+  type ArchiveMarker,
+} from './state/archive-marker.ts'
+export type {
+  ArchiveEffect,
+  ArchiveEvent,
+  ArchiveOptions,
+  Chain,
+  Head,
+  HeadReading,
+  Seed,
+} from './step/archive.ts'
+export { isOutdated } from './formation/archive/own-data.ts'
+export { rewoundHead } from './formation/archive/rewind.ts'

@@ -58,7 +58,13 @@ test.each([full.healing, undefined])(
   'the state of the log follows all that 0.5.0 reads',
   (healing) => {
     const older = { ...full, healing }
-    const one = { ...older, isDiskHung: true, isDamaged: false, jointVoters: [[1, 2, 255], [2]] }
+    const one = {
+      ...older,
+      isDiskHung: true,
+      isDamaged: false,
+      jointVoters: [[1, 2, 255], [2]],
+      hasArchive: true,
+    }
     const olderFields = encodeAnnouncement(older).subarray(3)
 
     expect(encodeAnnouncement(one).subarray(3, 3 + olderFields.length)).toEqual(olderFields)

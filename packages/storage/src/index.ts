@@ -1,7 +1,14 @@
 /** The exports of the storage package: write-ahead log, snapshots, data directories and backups. */
+export { Archive, type Compression } from './archive/archive.ts'
+export { runsUpTo, type StoredChain } from './archive/chain-objects.ts'
+export { loadCurrent, tryLoad, type LoadedChain } from './archive/chain-reader.ts'
+export { FolderPlace } from './archive/folder-place.ts'
+export { CorruptHead } from './archive/head-file.ts'
+export { MemoryPlace } from './archive/memory-place.ts'
+export type { Place, StoredObject } from './archive/place.ts'
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
-export { backupOfZnodes } from './backup/made-backup.ts'
+export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'
 export {
   epochsSkipped,
   maxRestoreAttempt,
@@ -10,12 +17,26 @@ export {
   type RestoredStoreOptions,
 } from './backup/restored-store.ts'
 export { seedStore } from './backup/seed-store.ts'
-export { pruneKeptStores, setStoreAside, takeStoreBack } from './backup/replaced-store.ts'
+export { fillStore, type SeedOfStore } from './backup/restored-store.ts'
+export {
+  prepareStore,
+  pruneKeptStores,
+  setStoreAside,
+  switchToPrepared,
+  takeStoreBack,
+} from './backup/replaced-store.ts'
 export { backupStopped } from './backup/stopped-backup.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
 export { assertOwner, isInUse, readIdentity, type RestartNote } from './directory/directory.ts'
 export { isDead, isElsewhere, ownProcess, ownProcessInNamespace } from './directory/former-owner.ts'
-export { blockingFiles, pooledFiles, replaceFile, type Files, type LogFile } from './files/files.ts'
+export {
+  blockingFiles,
+  pooledFiles,
+  removeDirectory,
+  replaceFile,
+  type Files,
+  type LogFile,
+} from './files/files.ts'
 export type { Log, LogListener, RecoveredLog } from './wal/log.ts'
 export { prepareLogThread } from './wal/log-thread.ts'
 export { MemoryLog } from './memory/memory-log.ts'

@@ -7,6 +7,15 @@ import type { Replica, World } from './world.ts'
 /** After this time, every replica that discovery returns has been probed. */
 const probedWithinMs = 5_000
 
+/** An acknowledged write. */
+export interface Write {
+  readonly path: string
+  readonly replica: Replica
+  readonly ensembleId: number
+  readonly zxid: number
+  readonly sentMs: number
+}
+
 export class Oracle {
   /** The ensembles that have had a leader. */
   readonly ensembles = new Set<number>()
@@ -17,6 +26,7 @@ export class Oracle {
   readonly failures = new Map<Replica, unknown>()
   /** Further checks of each look. */
   also: () => void = () => undefined
+  onWritten: (write: Write) => void = () => undefined
   readonly #world: World
   /** The acknowledged writes, with their ensembles. */
   readonly #written = new Map<string, number>()
@@ -60,6 +70,7 @@ export class Oracle {
     })
     const { ensembleId } = viewOf(replica)
     this.#written.set(path, ensembleId)
+    this.onWritten({ path, replica, ensembleId, zxid: stat.czxid, sentMs })
     if (stat.czxid <= (tokensBefore.get(ensembleId) ?? 0)) this.#fallen ??= path
     this.#tokens.set(ensembleId, Math.max(stat.czxid, this.#tokens.get(ensembleId) ?? 0))
     const longestMs = Math.max(this.#world.nowMs - sentMs, this.longestWriteMs.get(replica) ?? 0)

@@ -1,4 +1,5 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
+import { losses } from './backup/losses.ts'
 import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
@@ -9,7 +10,7 @@ import { replaceAfterMs, World, type Replica } from './world.ts'
  * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
  * ensembles of replicas that could not discover each other, which all report it.
  */
-export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed | 'restored'
 
 export interface Result {
   readonly ending: Ending | undefined
@@ -24,6 +25,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
+ * `backup`: it has a bucket, which fails too, and loses all replicas.
  */
 export const runKinds = [
   'faults',
@@ -32,6 +34,7 @@ export const runKinds = [
   'healing',
   'interruptions',
   'setbacks',
+  'backup',
 ] as const
 export type RunKind = (typeof runKinds)[number]
 
@@ -39,7 +42,15 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
   // Few numbers, so that they are reused.
   const world = new World(seed, kind === 'faults' ? 9 : 20)
   const faults = faultKinds[seed % faultKinds.length] ?? churn
-  const runs = { faults, operations, lags: underLags, healing: disasters, interruptions, setbacks }
+  const runs = {
+    faults,
+    operations,
+    lags: underLags,
+    healing: disasters,
+    interruptions,
+    setbacks,
+    backup: losses,
+  }
   try {
     const ending = await runs[kind](world)
     world.checkHistories()

@@ -1,6 +1,7 @@
 /** All mutants of the catalogue. */
 import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
+import { archiveMutants } from './catalogue/archive.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
@@ -47,6 +48,7 @@ export const allMutants: readonly Mutant[] = [
   ...healingMutants,
   ...interruptionMutants,
   ...setbackMutants,
+  ...archiveMutants,
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,

@@ -3,6 +3,7 @@ import type { CommandGroup } from '../frame/help.ts'
 import { shellOver } from '../shell/shell.ts'
 import { backup, check, importCommand, inspect } from './backups/backup.ts'
 import { dump, load } from './backups/dump.ts'
+import { backups } from './backups/history.ts'
 import { recover, restore } from './backups/restore.ts'
 import { completionOver } from './completion.ts'
 import { doctor } from './doctor/doctor.ts'
@@ -41,7 +42,7 @@ const groups: readonly CommandGroup[] = [
   },
   {
     title: 'Backups',
-    commands: [backup, restore, recover, inspect, check, dump, load, importCommand],
+    commands: [backup, backups, restore, recover, inspect, check, dump, load, importCommand],
   },
 ]
 

@@ -56,6 +56,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
       ensemble: values.ensemble === undefined ? undefined : ensembleIn(values.ensemble),
       secret: secretFile === undefined ? undefined : await secretsIn(secretFile, '--secret-file'),
       insecure: values.insecure,
+      backup: values.backup,
       minToken: values['min-token'],
     }),
     http: omitUndefined({

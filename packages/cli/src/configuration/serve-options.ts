@@ -40,6 +40,10 @@ export const serveFlags = {
     value: 'SECONDS',
     about: 'with discovery: time until a silent replica is replaced; default: 15',
   },
+  backup: {
+    value: 'URL',
+    about: 'keep the data at s3://bucket/name or file:///path, and restore it from there',
+  },
   'min-token': {
     value: 'TOKEN',
     about: 'the highest fencing token in your database: all new ones are above it',

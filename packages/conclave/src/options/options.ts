@@ -20,6 +20,7 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
+import { archiveOption, type ArchiveLocation } from './archive-options.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   discoveryOption,
@@ -92,6 +93,11 @@ export interface OpenOptions extends Call {
    * once for each new reason. Default: a warning of the process, with the code `CONCLAVE_WAITING`.
    */
   readonly onWait?: ((message: string) => void) | undefined
+  /**
+   * Keeps the data in a bucket or a folder, from which empty replicas restore it by themselves: `'s3://bucket/shop'` or
+   * `'file:///mnt/backups/shop'`. Give it to every replica. An empty string means none. Default: none.
+   */
+  readonly backup?: string | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
   readonly zookeeper?: ZooKeeperOptions | undefined
   /**
@@ -133,6 +139,8 @@ export interface PeerOptions {
   readonly limits: Limits
   /** The names of the limits that the application has set. Measurements of memory and disk do not replace these. */
   readonly givenLimits: readonly string[]
+  /** The option `backup`. */
+  readonly archive: ArchiveLocation | null
   /** `null` without a port for ZooKeeper clients. */
   readonly zookeeper: ZooKeeperPort | null
   /** `null` if only calls with their own handler report why they wait. */
@@ -156,6 +164,7 @@ const openKeys = [
   'thread',
   'onAppStall',
   'onWait',
+  'backup',
   'zookeeper',
   'minToken',
   'timing',
@@ -186,6 +195,7 @@ export function resolveOptions(given: unknown): PeerOptions {
     maxSilentPeerMs,
     limits,
     givenLimits: Object.keys(numbersOption(options.limits, 'limits', Object.keys(defaultLimits))),
+    archive: archiveOption(options.backup),
     zookeeper,
     onWait,
     minEpoch,
@@ -224,6 +234,11 @@ function membershipOptions(
   }
   const members = [...listed].sort((a, b) => a.id - b.id)
   return { id, members, discovery: null, network: listedNetwork(bag, listed, self) }
+}
+
+/** Returns true if closing the peer does more than stop it, so that only the last process that shares it may do so. */
+export function hasDeparture({ discovery, archive }: PeerOptions): boolean {
+  return discovery !== null || archive !== null
 }
 
 /** Checks options that have only `signal` and `timeoutMs`. */

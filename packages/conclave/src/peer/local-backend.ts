@@ -32,11 +32,11 @@ import { describeHungDisk, isLeftBehind } from './hung-disk.ts'
 import { answerQuery, type QueryResults, type Query } from './inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
-import type { PeerOptions } from '../options/options.ts'
+import { hasDeparture, type PeerOptions } from '../options/options.ts'
 import { openSession, type SessionOpener } from '../session/local/session-opening.ts'
 import { lostSessionsIn, OtherPeers, type OwnReport } from './other-peers.ts'
 import type { BackupChunks, PeerBackend } from './peer-backend.ts'
-import type { Member, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
+import type { BackupStatus, Member, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
 import { ReadyWaits } from './ready-waits.ts'
 import { changeMembers, type Reconfigured, type ReconfigureOptions } from './reconfiguration.ts'
 import { closeTimeoutMs, type CloseBudget } from './close-budget.ts'
@@ -170,6 +170,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       changes: view.formation?.changes ?? [],
       otherEnsembles: view.formation?.otherEnsembles ?? [],
       ...(this.lastRestart === undefined ? {} : { lastRestart: this.lastRestart }),
+      ...(view.archive && { backup: backupStatusOf(view.archive, view.formation) }),
       thread: this.#options.thread,
       role: isOver ? 'looking' : roleIn(status),
       leader: isOver || status.leader === 0 ? undefined : status.leader,
@@ -379,7 +380,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const { driver } = this.#requireParts()
     return new Promise((resolve) => {
       let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
-        if (signal?.aborted === true || this.#view().formation?.isInOvertime !== true) resolve()
+        const { formation, archive } = this.#view()
+        if (signal?.aborted === true || !(formation?.isInOvertime ?? archive?.isEnding)) resolve()
         else release = onCancelled({ signal, timeoutMs: overtimeMs }, this.#clock, () => resolve())
       })
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
@@ -388,7 +390,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
         session.life.closeWithPeer(() => session.close(), budget.stepMs),
       )
       const handOver = async (): Promise<void> => {
-        const stays = this.#options.discovery !== null && (await this.#hasStandbyProcess())
+        const stays = hasDeparture(this.#options) && (await this.#hasStandbyProcess())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
         // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
@@ -465,6 +467,13 @@ export class LocalBackend implements PeerBackend, DriverListener {
       this.events.emit<keyof PeerEvents>(event, ...args)
     })
   }
+}
+
+function backupStatusOf(
+  { label, ageMs, failure }: NonNullable<CoreView['archive']>,
+  formation: CoreView['formation'],
+): BackupStatus {
+  return { url: label, ageMs, failure, votersWithout: formation?.votersWithoutArchive ?? [] }
 }
 
 function isReady(status: CoreStatus | undefined): boolean {

@@ -107,6 +107,19 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ driver }) => (driver.core.inspect().formation?.bootstrappedAtMs ?? 0) / 1_000,
   ),
   gauge(
+    'conclave.backup.age',
+    's',
+    'How long ago the backup last had all writes. Only the leader has it.',
+    ({ status: { backup } }) => (backup?.ageMs === undefined ? undefined : backup.ageMs / 1_000),
+  ),
+  gauge(
+    'conclave.backup.failing',
+    '',
+    '1 while the leader cannot use the backup, or a voter lacks the option. Missing without the option.',
+    ({ status: { backup } }) =>
+      backup && Number(backup.failure !== undefined || backup.votersWithout.length > 0),
+  ),
+  gauge(
     'conclave.discovery.failing',
     '',
     '1 while the lookup of the replicas fails.',

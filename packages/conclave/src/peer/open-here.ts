@@ -9,6 +9,7 @@ import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
 import { warn } from '../platform/warning.ts'
+import { openArchive } from './archive/open-archive.ts'
 import type { Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { listenCandidates } from '../options/network-options.ts'
@@ -50,6 +51,7 @@ export async function openHere(
   const memory = new MemoryWatch({ container, limitsTree, warn: emitWarning })
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
+  const archive = options.archive && openArchive(options.archive)
   const started = await startPeer(options, {
     onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
     clock: systemClock,
@@ -76,6 +78,9 @@ export async function openHere(
     // These run only after `replacement` is assigned below: the peer's first step is in a later turn.
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
+    archive: archive
+      ? { archive, prepareStore: (restore) => replacement.prepare(restore) }
+      : undefined,
     guests: application?.guests,
   })
   const parts = { options, store: started.store, lookUp: find, warn: emitWarning }

@@ -68,6 +68,18 @@ export interface Restart {
   readonly message: string
 }
 
+/** The state of the option `backup`. Only the leader uploads, so only its status has an age or a failure. */
+export interface BackupStatus {
+  /** The bucket or folder, without its settings. */
+  readonly url: string
+  /** How long ago the backup last had all writes, in ms: 0 if it has them now, and usually below 11,000. */
+  readonly ageMs: number | undefined
+  /** Why the leader cannot use the backup. */
+  readonly failure: string | undefined
+  /** With discovery: the ids of the voters that lack the option. Nothing is backed up while one of them leads. */
+  readonly votersWithout: readonly number[]
+}
+
 /** Another ensemble that answers among the discovered replicas. */
 export interface OtherEnsemble {
   /** Its id. */
@@ -144,10 +156,12 @@ export interface Status {
   /** Other ensembles with data that discovery has found. There should be none. */
   readonly otherEnsembles: readonly OtherEnsemble[]
   /**
-   * Set after a recovery of this running replica, a bootstrap after total data loss, or a switch to a recovered
-   * ensemble.
+   * Set after a recovery of this running replica, a bootstrap after total data loss, a switch to a recovered
+   * ensemble, or a restore from the `backup` that may have lost writes.
    */
   readonly lastRestart?: Restart | undefined
+  /** Set if the peer has the option `backup`. */
+  readonly backup?: BackupStatus | undefined
   /** Where the peer runs: in its own thread, or on the application's event loop. */
   readonly thread: 'worker' | 'inline'
   /** The role of the peer. */

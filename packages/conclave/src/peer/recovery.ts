@@ -7,19 +7,30 @@ import type { Zxid } from '@conclave/core'
 import {
   CoordinationError,
   formatAddress,
+  isOutdated,
   isWildcard,
   messageOf,
   recoveryRefusal,
   silentAnnouncement,
   type Announcement,
+  type Configuration,
   type MemberAddress,
+  type Replica,
   type Survivor,
 } from '@conclave/core/internal'
 import { Prober } from '@conclave/net'
-import { CorruptionError, seedStore, type RestartNote, type StoppedStore } from '@conclave/storage'
+import {
+  CorruptionError,
+  seedStore,
+  type RestartNote,
+  type SeedOfStore,
+  type StoppedStore,
+} from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
+import type { ArchiveLocation } from '../options/archive-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
+import { openArchive } from './archive/open-archive.ts'
 
 /** The result of `recover`. */
 export interface Recovered {
@@ -45,8 +56,10 @@ export interface Seeding {
   readonly minEpoch: number
   /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */
   readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
+  /** Refuses a survivor whose data is older than that of this archive. */
+  readonly archive?: ArchiveLocation | null
   /** The new ensemble's id and first epoch. Only an automatic recovery sets them. */
-  readonly chosen?: { readonly ensembleId: number; readonly epoch: number }
+  readonly chosen?: SeedOfStore['chosen']
   /** Returns the notice for the operator, given the id of the new ensemble. */
   readonly restart?: (ensembleId: number) => RestartNote
 }
@@ -61,6 +74,7 @@ export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<R
     const survivor = { configuration: former, id: store.peerIdIn(former), epoch, last: tail.last }
     const silent = await seeding.check(survivor)
     const state = await store.load(found)
+    if (seeding.archive) await refuseOutdated(store.path, seeding.archive, state.replica, former)
     const { ensembleId, keptIn } = await seedStore(store, state, {
       former,
       directoryId: newDirectoryId(systemEntropy),
@@ -76,6 +90,23 @@ export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<R
   } finally {
     await store.close()
   }
+}
+
+/** An archive that does not answer is no obstacle: the operator may be recovering from its outage too. */
+async function refuseOutdated(
+  dir: string,
+  location: ArchiveLocation,
+  replica: Replica,
+  former: Configuration,
+): Promise<void> {
+  const archive = openArchive(location)
+  const reading = await archive.readHead().catch(() => null)
+  archive.place.close()
+  if (!reading?.head || !isOutdated(replica, former, reading.head)) return
+  throw notRecovered(
+    dir,
+    `the backup at ${location.label} is newer. Start all replicas on empty directories, so that they restore it; or use force`,
+  )
 }
 
 /**

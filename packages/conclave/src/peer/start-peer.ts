@@ -12,9 +12,11 @@ import {
   ReplicaBuilder,
   sameMembers,
   type Announcement,
+  type ArchiveOptions,
   type Configuration,
   type DirectoryId,
   type FormationOptions,
+  type Member,
   type MemberAddress,
   type PageEnd,
   type Reopening,
@@ -22,6 +24,7 @@ import {
 import type { Identity, Transport, TransportListener } from '@conclave/net'
 import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
+import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
 import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
@@ -61,7 +64,9 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   readonly warn?: Warn | undefined
   /** Called again and again while a snapshot is loaded, with the footprint of the tree so far. */
   readonly onLoading?: (treeBytes: number) => void
-  /** With `volumes: false`: stops the peer at once, and replaces its store. */
+  /** With the option `backup`. */
+  readonly archive?: ArchiveHost | undefined
+  /** With `volumes: false` or `backup`: stops the peer at once, and replaces its store. */
   readonly reopen?: (reopening: Reopening) => void
   /** Sessions of another thread, which the peer hosts. */
   readonly guests?: GuestSessions | undefined
@@ -99,7 +104,14 @@ export async function startPeer<S extends Store<Replica>>(
     refuseSuperseded(store, options)
     refuseOtherMembers(configuration, options)
     const formation = formationOptions(options, store)
-    const settings = { limits, timing, maxSilentPeerMs, minEpoch, formation }
+    const settings = {
+      limits,
+      timing,
+      maxSilentPeerMs,
+      minEpoch,
+      formation,
+      archive: archiveOptions(options),
+    }
     const core = new PeerCore(
       { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
       recovered,
@@ -116,7 +128,8 @@ export async function startPeer<S extends Store<Replica>>(
       warn: dependencies.warn,
       reopen: dependencies.reopen,
     })
-    driver.start({ core, log, snapshot, transport, form })
+    const archive = archiveWork(options, dependencies, { core, store })
+    driver.start({ core, log, snapshot, transport, form, archive })
     return { peer, backend, driver, core, store }
   } catch (error) {
     // Report the first error, not one from closing the store.
@@ -178,6 +191,29 @@ function formationOptions(
   throw new CoordinationError('CONFIG_MISMATCH', `ensemble uses discovery, but ${dir} ${refusal}`, {
     path: dir,
   })
+}
+
+/** Returns the core's options for `backup`. Members that keep their disks neither depend on it nor yield to it. */
+function archiveOptions({ archive, discovery, network }: PeerOptions): ArchiveOptions | undefined {
+  if (archive === null) return undefined
+  const isStandalone = network === null
+  return {
+    label: archive.label,
+    name: discovery?.name ?? null,
+    closes: isStandalone || (discovery !== null && discovery.volumes !== true),
+    replacesData: isStandalone || discovery?.volumes === false,
+  }
+}
+
+function archiveWork(
+  { archive: location, members }: PeerOptions,
+  { archive: host, clock, entropy, warn = () => undefined }: Dependencies,
+  parts: Pick<ArchiveParts, 'core' | 'store'>,
+): ArchiveWork | undefined {
+  if (location === null || host === undefined) return undefined
+  const newMember = (): Member =>
+    members[0] ?? { id: 1, role: 'voter', directoryId: newDirectoryId(entropy) }
+  return new ArchiveWork({ ...parts, ...host, location, clock, newMember, warn })
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Replaces the store of a running peer, in an ensemble that uses discovery. There are three cases: a recovery starts a
- * new ensemble from this peer's data; `set-aside` archives the data to join a recovered ensemble; `take-back` restores
- * that archive.
+ * Replaces the store of a running peer, with discovery or the option `backup`. A recovery starts a new ensemble
+ * from this peer's data; `set-aside` moves the data away to join a recovered ensemble; `take-back` undoes that; and
+ * `restore` switches to the data from the archive.
  *
  * The peer stops at once, but holds the directory lock until the new store is in place, so no process can open the old
  * one meanwhile. reopener.ts then opens the next backend. A crash leaves the old store, or a switch that the next start
@@ -18,9 +18,12 @@ import {
   type Survivor,
 } from '@conclave/core/internal'
 import {
+  prepareStore,
   pruneKeptStores,
+  removeDirectory,
   setStoreAside,
   StoppedStore,
+  switchToPrepared,
   takeStoreBack,
   type DiskStore,
   type LockedDirectory,
@@ -29,6 +32,7 @@ import {
 import { systemClock } from '@conclave/runtime'
 import type { PeerOptions } from '../options/options.ts'
 import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
+import type { PreparedRestore } from './archive/archive-work.ts'
 import { closedError, storageError } from './driver/failures.ts'
 import type { Warn } from './driver/formation-work.ts'
 import {
@@ -67,6 +71,8 @@ const maxKeptCount = 3
 export class StoreReplacement {
   readonly #started: StartedPeer
   readonly #parts: ReplacementParts
+  /** What the prepared store may lack. */
+  #loss: string | null = null
 
   constructor(started: StartedPeer, parts: ReplacementParts) {
     this.#started = started
@@ -87,7 +93,11 @@ export class StoreReplacement {
     this.#requireRecoverable()
     const { backend } = this.#started
     if (backend.isClosing) throw closedError(backend.id)
-    const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent }
+    const seeding = {
+      minEpoch: Math.max(minEpoch, options.minEpoch),
+      archive: force ? null : options.archive,
+      check: () => silent,
+    }
     return this.#replace('it is being recovered', this.#seed('`conclave recover` was run', seeding))
   }
 
@@ -109,6 +119,13 @@ export class StoreReplacement {
       const message = `the peer in ${this.#parts.options.dir} has stopped, because ${why}. That has failed, and it is opened again: ${messageOf(error)}`
       this.#parts.warn('CONCLAVE_PEER_FAILED', message)
     })
+  }
+
+  /** Builds the store for the reopening `restore`. */
+  async prepare({ backup, seed, loss }: PreparedRestore): Promise<void> {
+    const { dir, id } = this.#parts.options
+    await prepareStore(backup, { ...seed, dir, peerId: id, clock: systemClock })
+    this.#loss = loss
   }
 
   /** Forwards a warning of the core. A bootstrap after total data loss is also recorded in `status().lastRestart`. */
@@ -149,6 +166,8 @@ export class StoreReplacement {
           'it joins the ensemble that has replaced its own',
           this.#setAside(reopening.successorId),
         ]
+      case 'restore':
+        return ['it restores its backup', this.#restore(reopening.hasData)]
       case 'take-back':
         return [
           'it takes its former data back',
@@ -171,7 +190,7 @@ export class StoreReplacement {
     }
   }
 
-  /** Returns a change that archives this peer's data, so that it can join the ensemble `successorId`. */
+  /** Returns a change that sets this peer's data aside, so that it can join the ensemble `successorId`. */
   #setAside(successorId: number): Change<void> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
     const restart = noteOf(
@@ -180,6 +199,21 @@ export class StoreReplacement {
     return async (directory) => {
       const next = { directoryId: newDirectoryId(systemEntropy), restart }
       this.#announce(restart, await setStoreAside(directory, next, systemClock))
+    }
+  }
+
+  /** Returns a change that switches to the prepared store. A restore that has lost nothing is no news. */
+  #restore(hasData: boolean): Change<void> {
+    const { options, warn } = this.#parts
+    const replaced = `this replica has replaced its data by the newer backup at ${options.archive?.label ?? ''}`
+    const message = this.#loss ?? (hasData ? replaced : null)
+    const restart = message === null ? null : noteOf(message)
+    return async (directory) => {
+      const keptIn = await switchToPrepared(directory, restart, systemClock)
+      if (!hasData) await removeDirectory(keptIn)
+      if (restart === null) return
+      if (hasData) this.#announce(restart, keptIn)
+      else warn(restartCode, restart.message)
     }
   }
 

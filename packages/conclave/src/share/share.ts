@@ -10,6 +10,7 @@ import { assertOwner } from '@conclave/storage'
 import { checkCall, onAbort, systemClock } from '@conclave/runtime'
 import { warningIfAlone } from '../open.ts'
 import {
+  hasDeparture,
   resolveCall,
   resolveOptions,
   type OpenOptions,
@@ -300,8 +301,8 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
       return session.backend.life.closeWithPeer(close, budget.stepMs)
     })
     await Promise.allSettled(closing)
-    // The last process to close must host the peer, in order to take it out of the ensemble.
-    if (this.#options.discovery !== null) await this.#keeper.inherit(budget.stepMs, signal)
+    // The last process to close must host the peer, in order to take it out of the ensemble, or to close its backup.
+    if (hasDeparture(this.#options)) await this.#keeper.inherit(budget.stepMs, signal)
     await this.#keeper.close(budget)
   }
 }

@@ -1,9 +1,16 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
 import { isDate } from 'node:util/types'
 import type { Limits, Timing } from '@conclave/core/internal'
-import { flagOption, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import {
+  badOption,
+  flagOption,
+  integerOption,
+  refuseUnknownKeys,
+  requireBag,
+} from '@conclave/runtime'
 import type { EnsembleDiscovery } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
+import { memoryBackup } from './memory-archive.ts'
 import { defaultStartMs } from './virtual-time.ts'
 
 /** Options of `ensemble`. */
@@ -15,6 +22,8 @@ export interface EnsembleOptions {
    * `add` and `replace` replicas. Default: false.
    */
   readonly discovery?: boolean | Pick<EnsembleDiscovery, 'voters' | 'replaceAfterMs'> | undefined
+  /** With `discovery`: gives the replicas the option `backup`, with a bucket in memory. See `replaceAll`. Default: false. */
+  readonly backup?: boolean | undefined
   /**
    * The source of all randomness, an integer from 0. The same test with the same seed runs the same way.
    * Default: 1.
@@ -52,11 +61,23 @@ const startBounds = { min: 0, max: Date.UTC(10_000, 0), what: 'a Date, or ms sin
 /** Checks the options of `ensemble()`. Throws `BAD_OPTION` for the first invalid one. */
 export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSettings {
   const bag = requireBag(given, 'the argument of ensemble()')
-  refuseUnknownKeys(bag, ['peers', 'discovery', 'seed', 'startsAt', 'realTime', 'timing', 'limits'])
+  refuseUnknownKeys(bag, [
+    'peers',
+    'discovery',
+    'backup',
+    'seed',
+    'startsAt',
+    'realTime',
+    'timing',
+    'limits',
+  ])
   const { peers = 3, discovery = false, seed = 1, timing, limits } = given
   const policy = typeof discovery === 'boolean' ? {} : requireBag(discovery, 'option discovery')
   refuseUnknownKeys(policy, ['voters', 'replaceAfterMs'], 'discovery.')
-  const replica = discovery === false ? null : replicaOptions(policy, { timing, limits })
+  const backup = flagOption(given.backup, 'backup') ? memoryBackup : undefined
+  if (backup !== undefined && discovery === false)
+    throw badOption('backup', true, 'it needs discovery: true')
+  const replica = discovery === false ? null : replicaOptions(policy, { timing, limits, backup })
   const count = integerOption(peers, 'peers', {
     min: replica === null ? 1 : (replica.discovery?.voters ?? 3),
     max: maxPeers,
@@ -81,7 +102,7 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
 /** Returns the options of a replica. `discover` is a placeholder: the test ensemble supplies the addresses. */
 export function replicaOptions(
   policy: Omit<EnsembleDiscovery, 'discover'>,
-  others: Pick<EnsembleOptions, 'timing' | 'limits'>,
+  others: Pick<EnsembleOptions, 'timing' | 'limits'> & { readonly backup?: string | undefined },
 ): PeerOptions {
   return inMemory({ ensemble: { ...policy, discover: () => [] }, ...others })
 }

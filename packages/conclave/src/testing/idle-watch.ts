@@ -30,13 +30,13 @@ export class IdleWatch {
     this.#fingerprint = fingerprint
     const leader = peers.find(({ peer }) => peer.role === 'leader')
     if (time.peerMs < this.#busyUntilMs || leader === undefined) return 0
-    const { lastLogged } = leader.peer.status()
+    const { lastLogged, backup } = leader.peer.status()
     const { hasEmptied, nextExpiring } = leader.core.replica.tree.reapables
     const isBehind = peers.some(
       ({ peer }) => peer.role !== 'looking' && peer.lastApplied !== lastLogged,
     )
     // `hasEmptied`: the leader has yet to delete a container znode that has lost its last child.
-    if (hasEmptied || isBehind) return 0
+    if (hasEmptied || isBehind || (backup?.ageMs ?? 0) > 0) return 0
     return nextExpiring === undefined ? Infinity : Math.max(0, dueAt(nextExpiring) - time.wallMs)
   }
 }

@@ -5,6 +5,7 @@ import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import type { Clock } from '@conclave/recipes'
 import { Random, type HistoryEntry } from '@conclave/sim'
+import { MemoryPlace } from '@conclave/storage'
 import { zoneOption } from '../options/discovery-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
@@ -71,7 +72,14 @@ export class TestEnsemble implements AsyncDisposable {
       this.#members
         .filter((member) => member.isRunning || member.isStarting)
         .map(({ place }) => ({ host: memoryHost, port: place }))
-    const dependencies = { seed, time, network: this.#network, recorder: this.#recorder, discover }
+    const dependencies = {
+      seed,
+      time,
+      network: this.#network,
+      recorder: this.#recorder,
+      discover,
+      bucket: new MemoryPlace(),
+    }
     this.#dependencies = dependencies
     this.#replica = peers.find(({ discovery }) => discovery !== null)
     this.#members = peers.map((options, index) => new TestMember(index + 1, options, dependencies))
@@ -85,8 +93,8 @@ export class TestEnsemble implements AsyncDisposable {
   async start(): Promise<void> {
     this.#refuseClosed('start()')
     const stopped = this.#members.filter((member) => !member.isRunning && !member.isStarting)
-    const peers = await Promise.all(stopped.map((member) => member.start()))
-    await Promise.all(peers.map((peer) => peer.ready()))
+    await Promise.all(stopped.map((member) => member.start()))
+    await Promise.all(stopped.map((member) => member.ready()))
   }
 
   /**
@@ -99,9 +107,8 @@ export class TestEnsemble implements AsyncDisposable {
     this.#lastPlace += 1
     const member = new TestMember(this.#lastPlace, { ...replica, discovery }, this.#dependencies)
     this.#members = [...this.#members, member]
-    const peer = await this.#time.whileAwaited('add()', member.start())
-    await peer.ready()
-    return peer
+    await this.#time.whileAwaited('add()', member.start())
+    return member.ready()
   }
 
   /**
@@ -115,6 +122,21 @@ export class TestEnsemble implements AsyncDisposable {
     if (member.isRunning) await member.peer.close()
     this.#members = this.#members.filter((one) => one !== member)
     return this.add({ zone })
+  }
+
+  /**
+   * Replaces all replicas at once, as `Recreate` does: closes the peers that run, deletes all disks, and starts as many
+   * new replicas. With the option `backup` they restore the data; `crash` the peers first to lose its last seconds.
+   */
+  async replaceAll(): Promise<readonly Peer[]> {
+    this.#replicaOptions('replaceAll()')
+    const former = this.#members
+    await Promise.all(former.filter(({ isRunning }) => isRunning).map(({ peer }) => peer.close()))
+    this.#members = []
+    this.#onFault()
+    return Promise.all(
+      former.map(({ inside }) => this.add({ zone: inside.options.discovery?.zone })),
+    )
   }
 
   /** The virtual time since the ensemble was created, in ms. */

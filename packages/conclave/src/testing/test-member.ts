@@ -10,7 +10,7 @@ import {
   type SessionId,
 } from '@conclave/core/internal'
 import type { MemoryNetwork } from '@conclave/net'
-import { MemoryStore, pageCodec } from '@conclave/storage'
+import { fillStore, MemoryStore, pageCodec, type Place } from '@conclave/storage'
 import { hash, Random } from '@conclave/sim'
 import type { PeerOptions } from '../options/options.ts'
 import {
@@ -19,6 +19,7 @@ import {
   type StartedPeer,
   type Dependencies,
 } from '../peer/start-peer.ts'
+import { archiveIn } from './memory-archive.ts'
 import { PeerClock } from './peer-clock.ts'
 import type { Recorder } from './recorder.ts'
 import { TestPeer } from './test-peer.ts'
@@ -38,6 +39,8 @@ export interface MemberDependencies {
   readonly recorder: Recorder
   /** With discovery: returns the addresses that this member finds. */
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
+  /** The bucket of the option `backup`. */
+  readonly bucket?: Place
   /** Default: no warnings, because a test causes bootstraps and stops on purpose. */
   readonly warn?: Dependencies['warn']
   /** Replaces parts of each start, for simulations with other disks or clocks. */
@@ -65,7 +68,10 @@ export class TestMember {
   readonly #number: number
   readonly #options: PeerOptions
   readonly #dependencies: MemberDependencies
-  readonly #store: MemoryStore<Replica>
+  readonly #newStore: () => MemoryStore<Replica>
+  #store: MemoryStore<Replica>
+  /** The start that follows a restore from the bucket. */
+  #restarting: Promise<unknown> | undefined
   /** The factory of the peer that opened the store last. */
   #replicas: ReplicaFactory | undefined
   #run: Run | undefined
@@ -80,12 +86,14 @@ export class TestMember {
     this.#dependencies = dependencies
     const { seed, time } = dependencies
     const random = new Random(seed, 'disk-sync', number)
-    this.#store = new MemoryStore({
-      sinkFactory: () => this.#replicaFactory().sinkFactory(),
-      emptyReplica: () => this.#replicaFactory().emptyReplica(),
-      endOf: (replica) => this.#replicaFactory().endOf(replica),
-      scheduleSync: (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
-    })
+    this.#newStore = () =>
+      new MemoryStore({
+        sinkFactory: () => this.#replicaFactory().sinkFactory(),
+        emptyReplica: () => this.#replicaFactory().emptyReplica(),
+        endOf: (replica) => this.#replicaFactory().endOf(replica),
+        scheduleSync: (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
+      })
+    this.#store = this.#newStore()
   }
 
   /** The id of the running peer, or of the last one that ran. */
@@ -134,6 +142,19 @@ export class TestMember {
       return await this.#start()
     } finally {
       this.#isStarting = false
+    }
+  }
+
+  /** Returns the peer when it is ready. That is another one if the member restores the backup meanwhile. */
+  async ready(): Promise<TestPeer> {
+    const [{ peer }, before] = [this, this.#restarting]
+    try {
+      await peer.ready()
+      return peer
+    } catch (error) {
+      if (this.#restarting === before) throw error
+      await this.#dependencies.time.whileAwaited('a restore', this.#restarting ?? Promise.resolve())
+      return this.ready()
     }
   }
 
@@ -214,6 +235,31 @@ export class TestMember {
     }
   }
 
+  /** Adds the bucket. A restore switches to the new store by a restart. */
+  #withBucket(given: Dependencies): Dependencies {
+    const { bucket } = this.#dependencies
+    if (bucket === undefined || this.#options.archive === null) return given
+    let restored = this.#store
+    const restart = async (): Promise<void> => {
+      this.crash()
+      this.#store = restored
+      await this.start()
+    }
+    return {
+      ...given,
+      archive: {
+        archive: archiveIn(bucket, given),
+        prepareStore: async ({ backup, seed }) => {
+          const store = this.#newStore()
+          await fillStore(backup, seed, (listener, newId) => store.open(listener, newId))
+          restored = store
+        },
+      },
+      // After the step that has asked for it.
+      reopen: () => void (this.#restarting = Promise.resolve().then(restart)),
+    }
+  }
+
   async #start(): Promise<TestPeer> {
     const { time, recorder, seed, adapt } = this.#dependencies
     this.#starts += 1
@@ -221,7 +267,7 @@ export class TestMember {
     const stream =
       this.#number + streamsPerStart * this.#starts + 2 ** 20 * Math.floor(this.#number / 256)
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
-    const dependencies = this.#dependenciesOf(clock, stream)
+    const dependencies = this.#withBucket(this.#dependenciesOf(clock, stream))
     const started = await startPeer(this.#options, adapt?.(dependencies) ?? dependencies)
     const testPeer = new TestPeer(started.peer, time, recorder)
     const run: Run = { ...started, clock, testPeer }

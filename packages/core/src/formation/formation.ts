@@ -11,6 +11,7 @@
  *   probe-targets.ts    whom the peer probes in each phase
  *   membership/         keeps a living ensemble's members: bootstrap, admission, votes and departures
  *   recovery/           replaces an ensemble that has lost its quorum
+ *   archive/            keeps the data outside the replicas; archive-link.ts has what that changes here
  *   discovery/          lookups and probes, and what they have found
  *   support/            all intervals and timeouts, and the texts of the status and of warnings
  *
@@ -37,6 +38,8 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
+import type { Archiver } from './archive/archiver.ts'
+import { ArchiveLink } from './archive-link.ts'
 import { ChosenEnsemble } from './chosen-ensemble.ts'
 import { DiscoveredPeers } from './discovery/discovered-peers.ts'
 import { Neighbours } from './discovery/neighbours.ts'
@@ -66,6 +69,8 @@ export interface FormationParts {
   readonly zab: Zab
   readonly random: Random
   readonly replica: () => Replica
+  /** Only with the option `backup`. */
+  readonly archiver: Archiver | undefined
 }
 
 type Phase =
@@ -82,6 +87,7 @@ export class Formation {
   readonly #neighbours: Neighbours
   readonly #chosen: ChosenEnsemble
   readonly #autoRecovery: AutoRecovery | null
+  readonly #archive: ArchiveLink | null
   /** A random id of this run of the peer, by which it recognizes its own announcement. */
   readonly #boot: number
   readonly #address: OwnAddress
@@ -127,12 +133,16 @@ export class Formation {
       options.volumes === false
         ? new AutoRecovery({ ...parts, options, discovered, voterCount })
         : null
+    this.#archive = parts.archiver
+      ? new ArchiveLink(parts.archiver, state, options.founderCount, voterCount)
+      : null
     this.#addressToCheck = this.#chosen.member?.address
   }
 
   get announcement(): Announcement {
     const { id, ensembleId, configurations, currentEpoch, history, nowMs } = this.#state
-    const { directoryId, zone, name, founderCount } = this.#options
+    const { directoryId, zone, name } = this.#options
+    const { founderCount } = this.#archive ?? this.#options
     const phase = this.#phase
     const { ready, leader } = this.#parts.zab.status
     const { before, inForce } = configurations
@@ -167,6 +177,7 @@ export class Formation {
       isDiskHung,
       isDamaged: this.#state.damaged !== null,
       jointVoters: before && inForce ? [votersOf(before.members), votersOf(inForce.members)] : [],
+      ...(this.#archive && { hasArchive: true }),
     }
   }
 
@@ -179,6 +190,7 @@ export class Formation {
       otherEnsembles: otherEnsemblesAmong(this.#discovered.introduced, this.#state.ensembleId),
       seesLeader: this.#chosen.hasLeader,
       isInOvertime: this.#isInOvertime,
+      votersWithoutArchive: this.#reconciler?.votersWithoutArchive ?? [],
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },
     }
@@ -191,7 +203,10 @@ export class Formation {
     return {
       ...status,
       hasJoined,
-      reason: this.#obstacle === null ? status.reason : describe(this.#obstacle),
+      reason:
+        this.#obstacle === null
+          ? status.reason
+          : (this.#archive?.reasonFor(this.#obstacle) ?? describe(this.#obstacle)),
     }
   }
 
@@ -249,6 +264,7 @@ export class Formation {
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leaderMember = this.#findLeader()
+    if (!this.#synced.is) this.#archive?.watch(this.#hasData, this.#synced.sinceMs)
     this.#stepReconciler()
     this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
     if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
@@ -305,7 +321,9 @@ export class Formation {
   #stepRecovery(): void {
     const { type } = this.#phase
     if (this.#autoRecovery === null || type === 'left' || type === 'stopped') return
-    const action = this.#autoRecovery.step(this.announcement, this.#wallMs)
+    const wanted = this.#autoRecovery.step(this.announcement, this.#wallMs)
+    const action =
+      wanted && (this.#archive ? this.#archive.clear(wanted, type === 'leaving') : wanted)
     if (action === null) return
     if (action.type === 'bootstrap') return this.#chosen.switchTo(action.configuration)
     this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
@@ -341,7 +359,12 @@ export class Formation {
       return null
     }
     if (this.#parts.zab.role !== 'looking') return null
-    const choice = search.choose(this.announcement, nowMs)
+    const wanted = search.choose(
+      this.announcement,
+      nowMs,
+      this.#parts.archiver?.hasSeenClosedHead === true,
+    )
+    const choice = this.#archive?.clearChoice(wanted) ?? wanted
     if (choice.type === 'bootstrap') this.#chosen.switchTo(choice.configuration)
     else this.#chosen.id = choice.type === 'join' ? choice.ensembleId : 0
     // Restart the timer, so that the newly chosen ensemble gets the full time to elect a leader.
@@ -459,9 +482,11 @@ export class Formation {
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
       // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.
-      if (isUnusual && this.#options.volumes !== true) {
+      const isArchived = result === 'last' && this.#parts.archiver?.isPaused === true
+      if (isUnusual && this.#options.volumes !== true && !isArchived) {
         outbox.add(noHandoverWarning(result))
       }
+      if (result !== 'released') this.#parts.archiver?.warnIfUnfinished()
     }
     this.#phase = { type: 'left', hasJoined: this.#hasJoined }
     this.#parts.zab.close()

@@ -1,6 +1,6 @@
 /** What `status()` shows of formation. support/reasons.ts has the text of `waitsFor`. */
 import { formatAddress } from '../ensemble/configuration.ts'
-import type { DirectoryId, EnsembleId } from '../ids.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Change } from './chosen-ensemble.ts'
 import type { Heard } from './discovery/discovered-peers.ts'
 
@@ -18,6 +18,8 @@ export interface FormationView {
   readonly seesLeader: boolean
   /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
   readonly isInOvertime: boolean
+  /** From a leader with the option `backup`: the voters that lack it. */
+  readonly votersWithoutArchive: readonly PeerId[]
   /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
   readonly bootstrappedAtMs: number
   /** The pending automatic recovery: its kind, and the time until it starts. */

@@ -14,6 +14,14 @@ import { normalizeAcl } from '../access/acl.ts'
 import { assert } from '../assert.ts'
 import { noSession } from '../ids.ts'
 import type { Limits } from '../limits.ts'
+import {
+  encodeMarker,
+  markerAcl,
+  markerParent,
+  markerPath,
+  markerTxn,
+  type ArchiveMarker,
+} from '../state/archive-marker.ts'
 import { parentOf, pathFault } from '../tree/path.ts'
 import { isReapable } from '../tree/reapables.ts'
 import { isSystemPath } from '../tree/system-znodes.ts'
@@ -130,6 +138,25 @@ export class Preparation {
       zxid,
     )
     return { timeMs, session: noSession, requestId: 0, type: 'delete', path }
+  }
+
+  /** Returns the txn that writes the archive's marker. No limit and no ACL can refuse it. */
+  mark(marker: ArchiveMarker, zxid: Zxid, timeMs: number): Txn {
+    const { changes } = this.#validator
+    const [znode, data] = [changes.get(markerPath), encodeMarker(marker)]
+    const created = { data, acl: markerAcl, owner: null }
+    const next =
+      znode === undefined
+        ? {
+            parentCreateCount: changes.create(
+              markerPath,
+              this.#validator.existing(markerParent),
+              created,
+              zxid,
+            ),
+          }
+        : { version: changes.set(znode, data, zxid) }
+    return { timeMs, session: noSession, requestId: 0, ...markerTxn(data, next) }
   }
 
   #set(operation: SetOperation): TreeTxn | Refusal {

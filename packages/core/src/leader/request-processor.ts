@@ -27,6 +27,7 @@ import { Preparation } from './prepare.ts'
 import { validateReconfiguration } from './reconfiguration.ts'
 import { ReadIndexQueue, type PendingReadIndex } from './read-index-queue.ts'
 import { Reaper } from './reaper.ts'
+import type { ArchiveMarker } from '../state/archive-marker.ts'
 import type { Replica } from '../state/replica.ts'
 import type {
   ForwardedRequest,
@@ -58,6 +59,7 @@ type Work =
   | { readonly type: 'expire-session'; readonly session: SessionId }
   | { readonly type: 'configure'; readonly configuration: Configuration }
   | { readonly type: 'reap'; readonly path: string }
+  | { readonly type: 'mark'; readonly marker: ArchiveMarker }
 
 /** Keeps absurd session timeouts out of the log. The real validation happens when a session is opened. */
 const maxSessionTimeoutMs = 24 * 60 * 60 * 1_000
@@ -81,7 +83,9 @@ export class RequestProcessor {
   readonly #expiry: SessionExpiry
   readonly #reaper: Reaper
   readonly #readIndexes = new ReadIndexQueue()
-  readonly #work = new Fifo<Work>()
+  #work = new Fifo<Work>()
+  /** While the archive pauses the ensemble: the work that would change what sessions see. Otherwise `null`. */
+  #held: Fifo<Work> | null = null
   readonly #senders = new Map<PeerId, Sender>()
   #wallMs: number
   /** Once `walkedCount`, the total of visited znodes, reaches this value, further requests wait for the next step. */
@@ -152,6 +156,21 @@ export class RequestProcessor {
   drain(): void {
     this.#isDraining = true
     this.#work.clear()
+    this.#held?.clear()
+  }
+
+  /** While it is paused, the leader only changes the configuration and the marker. Other work waits, in its order. */
+  pause(isPaused: boolean): void {
+    if (isPaused) this.#held ??= new Fifo()
+    if (isPaused || this.#held === null) return
+    for (const work of this.#work) this.#held.push(work)
+    this.#work = this.#held
+    this.#held = null
+  }
+
+  /** Queues a new marker of the archive. */
+  mark(marker: ArchiveMarker): void {
+    this.#work.push({ type: 'mark', marker })
   }
 
   tick(nowMs: number, wallMs: number, memory = unlimitedMemory): void {
@@ -283,6 +302,10 @@ export class RequestProcessor {
     while (this.#changes.walkedCount < this.#walksUpTo) {
       const work = this.#work.shift()
       if (work === undefined) return null
+      if (this.#held !== null && work.type !== 'configure' && work.type !== 'mark') {
+        this.#held.push(work)
+        continue
+      }
       const txn = this.#validate(work, zxid)
       if (txn !== null) return txn
     }
@@ -314,6 +337,8 @@ export class RequestProcessor {
       }
       case 'reap':
         return this.#preparation.reap(work.path, zxid, this.#wallMs)
+      case 'mark':
+        return this.#preparation.mark(work.marker, zxid, this.#wallMs)
       case 'configure': {
         const header = { timeMs: this.#wallMs, session: noSession, requestId: 0 }
         return { ...header, ...this.#configure(work.configuration, zxid) }

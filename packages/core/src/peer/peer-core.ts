@@ -11,6 +11,7 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { Event } from '../step/events.ts'
 import type { Announcement } from '../step/announcement.ts'
+import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
@@ -53,6 +54,8 @@ export interface CoreView {
   readonly digest: string
   /** `null` without discovery. */
   readonly formation: FormationView | null
+  /** `null` without the option `backup`. */
+  readonly archive: ArchiveView | null
 }
 
 export class PeerCore {
@@ -62,10 +65,11 @@ export class PeerCore {
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
   readonly #formation: Formation | null
+  readonly #archiver: Archiver | null
   #status: CoreStatus | null = null
 
   constructor(options: PeerCoreOptions, recovered: RecoveredState) {
-    const { id, codec, limits, formation } = options
+    const { id, codec, limits, formation, archive } = options
     const random = new Random(options.seed)
     this.#router = new RequestRouter({ id, codec, limits }, recovered.replica, this.#outbox)
     this.#state = new ZabState(options, recovered, this.#router, this.#outbox)
@@ -73,7 +77,19 @@ export class PeerCore {
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
     const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
-    this.#formation = formation === undefined ? null : new Formation(formation, parts)
+    const archiver =
+      archive &&
+      new Archiver({
+        ...parts,
+        options: archive,
+        checkpoints: this.#checkpoints,
+        mark: (marker) => this.#router.mark(marker),
+        mayRestore: options.members.length === 1 || archive.replacesData,
+      })
+    if (archiver !== undefined) this.#router.isPaused = () => archiver.isPaused
+    this.#archiver = archiver ?? null
+    this.#formation =
+      formation === undefined ? null : new Formation(formation, { ...parts, archiver })
   }
 
   /** This peer's server id. With discovery, it is 0 until the peer becomes a member. */
@@ -133,7 +149,8 @@ export class PeerCore {
    */
   get restsUntilMs(): number {
     if (this.#formation?.isSettled === false || this.#state.isThrottled) return -Infinity
-    return Math.min(this.#zab.restsUntilMs, this.#router.restsUntilMs)
+    const archiveMs = this.#archiver?.restsUntilMs ?? Infinity
+    return Math.min(this.#zab.restsUntilMs, this.#router.restsUntilMs, archiveMs)
   }
 
   /**
@@ -144,9 +161,13 @@ export class PeerCore {
     for (const event of events) this.#on(event)
     // Check timeouts last: after a pause, queued messages must be handled before a peer is declared silent.
     if (events[0]?.type === 'tick') this.#zab.onTick()
+    this.#archiver?.step()
     this.#formation?.step()
+    const wasPaused = this.#router.isPaused()
     this.#router.flush()
     this.#zab.endStep()
+    // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
+    if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
     this.#report()
     return this.#outbox.take()
@@ -171,6 +192,7 @@ export class PeerCore {
       behind: this.#router.behind,
       digest: this.replica.digest,
       formation: this.#formation?.view ?? null,
+      archive: this.#archiver?.view ?? null,
     }
   }
 
@@ -195,6 +217,7 @@ export class PeerCore {
         this.#state.tick(event.nowMs, event.dueMs)
         this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs, event.skippedMs)
         this.#formation?.tick(event.wallMs)
+        this.#archiver?.tick(event.wallMs)
         return
       case 'link-up':
         return this.#zab.onLinkUp(event.peer, event.directoryId)
@@ -234,9 +257,11 @@ export class PeerCore {
       case 'hand-over-requested':
         return this.#zab.handOver(event.to)
       case 'close-requested':
-        if (this.#formation === null || event.stays === true) this.#zab.close()
-        else this.#formation.leave(event.withinMs, event.overtimeMs)
-        return
+        return this.#close(event)
+      case 'head-accessed':
+      case 'uploaded':
+      case 'restore-prepared':
+        return this.#archiver?.handle(event)
       case 'discovered':
       case 'discovery-failed':
       case 'probed':
@@ -249,9 +274,16 @@ export class PeerCore {
     }
   }
 
+  #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {
+    if (stays === true) this.#zab.close()
+    else if (this.#formation !== null) this.#formation.leave(withinMs, overtimeMs)
+    else if (this.#archiver !== null) this.#archiver.closeAfterEnding(withinMs, overtimeMs)
+    else this.#zab.close()
+  }
+
   get #currentStatus(): CoreStatus {
-    const { status } = this.#zab
-    return this.#formation?.amend(status) ?? status
+    const status = this.#formation?.amend(this.#zab.status) ?? this.#zab.status
+    return this.#archiver?.amend(status) ?? status
   }
 
   #report(): void {

@@ -29,6 +29,7 @@ import { Hosting, type SessionEvent } from '../host/hosting.ts'
 import type { Event } from '../step/events.ts'
 import { unlimitedMemory } from '../budgets.ts'
 import { RequestProcessor } from '../leader/request-processor.ts'
+import type { ArchiveMarker } from '../state/archive-marker.ts'
 import type { Replica } from '../state/replica.ts'
 import type { ForwardedRequest, SessionMove, SessionRequest } from '../state/request.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
@@ -54,6 +55,8 @@ export class RequestRouter implements StateMachine {
   agreement: Agreement | null = null
   /** See `memory-measured` in events.ts. */
   memory = unlimitedMemory
+  /** Returns true while the archive forbids serving. Requests wait, and no session's lease is extended. */
+  isPaused: () => boolean = () => false
   #replica: Replica
   /** Sessions that have expired in earlier epochs of this peer. */
   #expirationCount = 0
@@ -142,7 +145,7 @@ export class RequestRouter implements StateMachine {
   flush(): void {
     const upstream = this.#upstream
     // A draining leader accepts no requests. Left unsent, they are known not to be applied.
-    if (upstream === null || this.#processor?.isDraining === true) return
+    if (upstream === null || this.#processor?.isDraining === true || this.isPaused()) return
     const { sessions, arriving, quorumReads, deadlines } = this.#hosting
     this.#sendRequests(sessions.forward())
     this.#sendSessionRequests(arriving.created.takeUnsent(deadlines.nowMs))
@@ -214,6 +217,7 @@ export class RequestRouter implements StateMachine {
 
   nextDraft(previous: PageEnd): PageDraft | null {
     const processor = this.#processor
+    processor?.pause(this.isPaused())
     const draft = processor?.draft(previous) ?? null
     if (draft === null && processor?.hasDeferredRequests === true) this.#outbox.stepAgain()
     return draft
@@ -234,6 +238,11 @@ export class RequestRouter implements StateMachine {
   /** Leader: proposes a new configuration, as the last txn of a page. */
   configure(configuration: Configuration): void {
     this.#processor?.configure(configuration)
+  }
+
+  /** Leader: proposes a new marker of the archive. */
+  mark(marker: ArchiveMarker): void {
+    this.#processor?.mark(marker)
   }
 
   get isReconfiguring(): boolean {
@@ -282,7 +291,7 @@ export class RequestRouter implements StateMachine {
 
   /** Leader: returns the number of the last list of session heartbeats (*proofs*) to acknowledge to `peer`. */
   proofsAcknowledged(peer: PeerId): number {
-    return this.#processor?.proofsAcknowledged(peer) ?? 0
+    return this.isPaused() ? 0 : (this.#processor?.proofsAcknowledged(peer) ?? 0)
   }
 
   onHeartbeatsAcknowledged(number: number, proposed: Zxid): void {

@@ -76,6 +76,8 @@ export interface Announcement {
    * and those of that one. The sender needs a majority of both (Z18).
    */
   readonly jointVoters?: readonly (readonly PeerId[])[] | undefined
+  /** True if the sender has the option `backup`. */
+  readonly hasArchive?: boolean | undefined
 }
 
 /** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */

@@ -14,6 +14,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from './events.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
+import type { ArchiveEffect } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
 import type { HoldRecord } from './recovered-state.ts'
 import type { Reopening } from './reopening.ts'
@@ -184,6 +185,7 @@ export type Effect =
       readonly detail: string
     }
   | FormationEffect
+  | ArchiveEffect
 
 /** The effects of a peer with discovery. */
 export type FormationEffect =

@@ -2,6 +2,7 @@
  * Events: the input of the pure core. The driver, which does all I/O, passes them in batches. Many report the result of
  * an effect (effects.ts). Their names are past participles.
  */
+import type { ArchiveEvent } from './archive.ts'
 import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
@@ -191,6 +192,7 @@ export type Event =
       readonly overtimeMs?: number
     }
   | FormationEvent
+  | ArchiveEvent
 
 /** The events of a peer with discovery. */
 export type FormationEvent =

@@ -1,5 +1,6 @@
 /** The input of a new peer: its options, and the durable state from its store. */
 import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
+import type { ArchiveOptions } from './archive.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
@@ -53,6 +54,8 @@ export interface PeerCoreOptions {
   readonly minEpoch?: number
   /** For a peer with discovery. */
   readonly formation?: FormationOptions | undefined
+  /** For a peer with the option `backup`. */
+  readonly archive?: ArchiveOptions | undefined
 }
 
 /** The discovery options, and the metadata stored in the data directory. */

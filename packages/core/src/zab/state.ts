@@ -78,6 +78,8 @@ export class ZabState {
   retention: LogRetention
   /** The highest epoch that another ensemble may have used. This peer only chooses higher ones (F18). */
   knownEpoch = 0
+  /** The same for the ensemble that has used the archive before (B4). */
+  claimedEpoch = 0
 
   #nowMs = 0
   #checksSilence = true
@@ -201,9 +203,10 @@ export class ZabState {
     return this.#acceptedEpoch
   }
 
-  /** A new epoch must be above this one: acceptedEpoch, or more because of `knownEpoch` or `minEpoch`. */
+  /** A new epoch must be above this one: acceptedEpoch, or more because of other ensembles or `minEpoch`. */
   get epochFloor(): number {
-    return Math.max(this.#acceptedEpoch, this.knownEpoch, (this.options.minEpoch ?? 0) - 1)
+    const { knownEpoch, claimedEpoch, options } = this
+    return Math.max(this.#acceptedEpoch, knownEpoch, claimedEpoch, (options.minEpoch ?? 0) - 1)
   }
 
   /** The leader to which acceptedEpoch is promised. */

@@ -64,6 +64,11 @@ export class Zab implements Agreement {
     return this.#phase instanceof Leading ? this.#phase.pinned : null
   }
 
+  /** True if this peer is synced with another peer that leads. */
+  get isFollowing(): boolean {
+    return this.#phase instanceof Following && this.#phase.phase === 'broadcast'
+  }
+
   get receivesSnapshot(): boolean {
     return this.#phase instanceof Following && this.#phase.receivesSnapshot
   }

@@ -54,14 +54,15 @@ function laterFields({
   isDiskHung = false,
   isDamaged = false,
   jointVoters = [],
+  hasArchive = false,
 }: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
-  if (isDiskHung || isDamaged || jointVoters.length > 0) {
-    return [...fields, recovery, isDiskHung, isDamaged, jointVoters]
-  }
+  const logState = [isDiskHung, isDamaged, jointVoters]
+  if (hasArchive) return [...fields, recovery, ...logState, true]
+  if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
   return recovery === null ? fields : [...fields, recovery]
 }
 
@@ -99,6 +100,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     ...readLaterFields(tuple),
     healing: readHealing(tuple.more ? tuple.tupleOrNull('healing') : null),
     ...(tuple.more ? readLogState(tuple) : {}),
+    ...(tuple.more ? { hasArchive: tuple.boolean('hasArchive') } : {}),
   }
 }
 

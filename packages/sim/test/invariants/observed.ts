@@ -94,6 +94,7 @@ export class SyntheticRun implements Observed {
 
 const idle: CoreView = {
   formation: null,
+  archive: null,
   isDiskHung: false,
   status: {
     id: 1,

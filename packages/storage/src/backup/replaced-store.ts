@@ -29,9 +29,14 @@ import {
   restoringName,
   switchStores,
 } from '../directory/store-switch.ts'
-import { makeDirectory, pooledFiles, removeDirectory } from '../files/files.ts'
+import { makeDirectory, pooledFiles, removeDirectory, rename } from '../files/files.ts'
 import { createLevelSnapshot } from '../snapshot/level-snapshot.ts'
 import type { LockedDirectory } from '../store/store.ts'
+import type { BackupReader } from './backup-reader.ts'
+import { buildStore, type RestoredStoreOptions } from './restored-store.ts'
+
+/** Exists while a running peer builds a store from its archive. */
+const preparedName = 'downloading'
 
 /**
  * Calls `build` to create a store in a temporary folder, adds the fields from `marksFor` to its `conclave.json`, and
@@ -84,6 +89,32 @@ export async function setStoreAside(
   return keptIn
 }
 
+/** Builds a store from a backup, while the peer still uses the current one. `switchToPrepared` follows. */
+export async function prepareStore(
+  backup: BackupReader,
+  options: RestoredStoreOptions,
+): Promise<void> {
+  const dir = join(options.dir, preparedName)
+  try {
+    await removeDirectory(dir)
+    await buildStore(backup, { ...options, dir })
+  } catch (error) {
+    await removeDirectory(dir).catch(() => undefined)
+    throw replacementError(options.dir, error)
+  }
+}
+
+/** Replaces the store with that of `prepareStore`. Returns the folder of the old one. */
+export async function switchToPrepared(
+  directory: LockedDirectory,
+  restart: RestartNote | null,
+  clock: Clock,
+): Promise<string> {
+  const move = (dir: string): Promise<object> =>
+    rename(join(directory.path, preparedName), dir).then(() => ({}))
+  return (await replaceStore(directory, () => ({ restart }), clock, move)).keptIn
+}
+
 /** Undoes `setStoreAside`, and deletes the current store. Does nothing if the old store is gone. */
 export async function takeStoreBack(directory: LockedDirectory, clock: Clock): Promise<void> {
   const { path, identity } = directory
@@ -110,7 +141,9 @@ async function switchTo(
 ): Promise<void> {
   await makeDirectory(join(path, keptIn))
   await writeIdentity(join(path, keptIn), identity)
-  const formatVersion = directoryFormats.bound
+  // A standalone peer must be able to complete the switch.
+  const formatVersion =
+    identity.directoryId === null ? identity.formatVersion : directoryFormats.bound
   await writeIdentity(path, {
     ...identity,
     formatVersion,

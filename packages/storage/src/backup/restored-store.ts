@@ -24,12 +24,15 @@ import {
   InvariantError,
   isError,
   makeZxid,
+  markerTxnFor,
   maxEpoch,
   messageOf,
   noSession,
   Replica,
   ReplicaBuilder,
+  type ArchiveMarker,
   type Configuration,
+  type DirectoryId,
   type EnsembleId,
   type LogRecord,
   type Member,
@@ -54,7 +57,8 @@ import type { DatabaseEntry } from '../snapshot/database.ts'
 import { isRecordKey, readEntry, summaryChange } from '../snapshot/keyspace.ts'
 import type { Snapshot } from '../snapshot/snapshot.ts'
 import { ChunkPacker, TransferError } from '../snapshot/snapshot-transfer.ts'
-import { openStore } from '../store/store.ts'
+import { openStore, type Store } from '../store/store.ts'
+import type { LogListener } from '../wal/log.ts'
 import type { BackupReader } from './backup-reader.ts'
 
 /**
@@ -73,9 +77,8 @@ export const maxRestoreAttempt = 100
 const maxPageTxns = 1_000
 const maxPagePathLength = 512 * 1024
 
-export interface RestoredStoreOptions {
-  readonly dir: string
-  readonly peerId: PeerId
+/** The ensemble that a restored store begins. */
+export interface SeedOfStore {
   readonly members: readonly Member[]
   /** Distinguishes ensembles that are restored one after another; from 1 to `maxRestoreAttempt`. */
   readonly attempt: number
@@ -84,9 +87,17 @@ export interface RestoredStoreOptions {
   /** With discovery: why, and from which ensembles, the new ensemble was recovered. Its only member is this peer. */
   readonly lineage?: Required<Pick<Configuration, 'cause' | 'supersedes'>>
   /**
-   * The ensemble id and first epoch, if a peer has chosen them. Default: derived from the backup and the other options.
+   * The ensemble id, the first epoch and the archive's marker, if a peer has chosen them. Default: derived from the
+   * backup and the other options.
    */
-  readonly chosen?: { readonly ensembleId: EnsembleId; readonly epoch: number } | undefined
+  readonly chosen?:
+    | { readonly ensembleId: EnsembleId; readonly epoch: number; readonly marker?: ArchiveMarker }
+    | undefined
+}
+
+export interface RestoredStoreOptions extends SeedOfStore {
+  readonly dir: string
+  readonly peerId: PeerId
   readonly clock: Clock
 }
 
@@ -193,13 +204,36 @@ async function removeRemains(path: string): Promise<void> {
   for (const name of [identityName, ...parts, ...inside]) await removeDirectory(join(path, name))
 }
 
+/** Creates a complete store in `dir`, and closes it. */
+export function buildStore(
+  backup: BackupReader,
+  options: RestoredStoreOptions,
+): Promise<RestoredStore> {
+  const { dir, peerId, clock } = options
+  return fillStore(backup, options, (listener, newDirectoryId) =>
+    openStore<Replica>({
+      dir,
+      peerId,
+      newDirectoryId,
+      codec: pageCodec,
+      sinkFactory: () => new ReplicaBuilder(),
+      emptyReplica: () => Replica.empty(),
+      endOf: (replica) => replica.end,
+      listener,
+      clock,
+      files: pooledFiles,
+    }),
+  )
+}
+
 /**
- * Creates a complete store in `dir`: installs the backup as its snapshot, then writes one append with the new epoch,
+ * Fills the new store that `open` returns: installs the backup as its snapshot, then writes one append with the new epoch,
  * the new configuration, and pages (batches of txns) that expire the old sessions.
  */
-export async function buildStore(
+export async function fillStore(
   backup: BackupReader,
-  { dir, peerId, members, attempt, minEpoch = 0, chosen, lineage, clock }: RestoredStoreOptions,
+  { members, attempt, minEpoch = 0, chosen, lineage }: SeedOfStore,
+  open: (listener: LogListener, newDirectoryId: DirectoryId | undefined) => Promise<Store<Replica>>,
 ): Promise<RestoredStore> {
   let onAppended: (error?: unknown) => void = () => undefined
   const appended = new Promise<void>((resolve, reject) => {
@@ -209,22 +243,12 @@ export async function buildStore(
   // Avoid an unhandled rejection if the log fails before this is awaited. The restore reports the first error.
   appended.catch(() => undefined)
   const newDirectoryId = members[0]?.directoryId
-  const store = await openStore<Replica>({
-    dir,
-    peerId,
-    newDirectoryId,
-    codec: pageCodec,
-    sinkFactory: () => new ReplicaBuilder(),
-    emptyReplica: () => Replica.empty(),
-    endOf: (replica) => replica.end,
-    listener: {
-      onSynced: () => onAppended(),
-      onFailed: (error) => onAppended(error),
-      onPurged: () => undefined,
-    },
-    clock,
-    files: pooledFiles,
-  })
+  const listener: LogListener = {
+    onSynced: () => onAppended(),
+    onFailed: (error) => onAppended(error),
+    onPurged: () => undefined,
+  }
+  const store = await open(listener, newDirectoryId)
   try {
     const replica = await install(backup, store.snapshot)
     const { last } = replica.end
@@ -235,7 +259,7 @@ export async function buildStore(
     const origin = isDefaultEpoch ? `${attempt}` : `${attempt}@${epoch}`
     const ensembleId =
       chosen?.ensembleId ?? ensembleIdOf(backup.sha256, members, `${origin}${newDirectoryId ?? ''}`)
-    const pages = endSessions(replica, epoch, backup.header.takenMs)
+    const pages = endSessions(replica, epoch, backup.header.takenMs, chosen?.marker)
     const records: LogRecord[] = [
       { type: 'accepted-epoch', epoch, leader: 0 },
       { type: 'snapshot-installed', at: replica.end },
@@ -312,12 +336,18 @@ function ensembleIdOf(sha256: Buffer, members: readonly Member[], origin: string
   return Math.max(1, (hashed.readUInt32BE(0) % 2 ** 21) * 2 ** 32 + hashed.readUInt32BE(4))
 }
 
-/** Returns the pages that end all sessions, and delete their ephemerals. */
-export function endSessions(replica: Replica, epoch: number, timeMs: number): readonly Page[] {
+/** Returns the pages that end all sessions, and delete their ephemerals. The first one writes the marker, if any. */
+export function endSessions(
+  replica: Replica,
+  epoch: number,
+  timeMs: number,
+  marker?: ArchiveMarker,
+): readonly Page[] {
   const pages: Page[] = []
   const header = { timeMs, session: noSession, requestId: 0 }
   // Changes nothing, but begins the new epoch, so that the zxid rises even without sessions.
   let txns: Txn[] = [{ ...header, type: 'check', path: '/' }]
+  if (marker !== undefined) txns.push({ ...header, ...markerTxnFor(replica.tree, marker) })
   let pathLength = 0
   let counter = 1
   const endPage = (): void => {

@@ -48,14 +48,13 @@ export async function setbacks(world: World): Promise<Healed> {
   return run.end()
 }
 
-class Run {
+export class Run {
   readonly #world: World
   readonly #service: Service
   readonly #size: number
   #isCalm = false
 
-  constructor(world: World) {
-    const service = new Service(world)
+  constructor(world: World, service = new Service(world)) {
     this.#world = world
     this.#service = service
     this.#size = world.pick([3, 3, 3, 4, 5])
@@ -69,7 +68,7 @@ class Run {
   }
 
   async deploy(): Promise<void> {
-    await this.#replace()
+    await this.replace()
     await this.#world.settle()
     this.#service.dns.maxRecords = this.#world.pick([Infinity, Infinity, Infinity, 3])
   }
@@ -120,19 +119,25 @@ class Run {
     await this.#world.pick(setbacks)()
   }
 
-  async end(): Promise<Healed> {
+  /** Ends all faults, and waits until DNS lists only pods that run. */
+  async calmDown(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
-    if (world.pick([true, false])) await this.#bringBack()
+    if (world.pick([true, false])) await this.bringBack()
     // Corrupt stores without any intact one wait for an operator, who replaces their pods.
     if (!service.running.some(hasIntactData)) {
       for (const pod of service.running) if (factsOf(pod).hasData) service.lose(pod)
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
-    await this.#replace()
+    await this.replace()
     await world.until('DNS is right', () =>
       service.listed.every(({ replica }) => replica.isRunning),
     )
+  }
+
+  async end(): Promise<Healed> {
+    const [world, service] = [this.#world, this.#service]
+    await this.calmDown()
     const [fromMs, count] = [world.nowMs, world.oracle.writeCount]
     const isUnrelated = (): boolean => service.referee.hasStrangers
     await world.until(
@@ -159,7 +164,7 @@ class Run {
   }
 
   /** Starts new pods until enough run. One at a time may have a wrong clock. */
-  async #replace(): Promise<void> {
+  async replace(): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     const existing = (): Pod[] => service.pods.filter((pod) => world.replicas.includes(pod.replica))
     while (existing().filter((pod) => pod.unlistedMs === Infinity).length < this.#size) {
@@ -181,7 +186,7 @@ class Run {
       if (areNodesDead) pod.unlistedMs += world.pick([0, 20_000, 40_000])
       await world.advance(world.pick([0, 0, 500]))
     }
-    await this.#replace()
+    await this.replace()
     await this.#untilUnlisted(victims)
   }
 
@@ -196,7 +201,7 @@ class Run {
       this.#service.crash(pod)
       this.#service.unlist(pod)
     }
-    await this.#replace()
+    await this.replace()
   }
 
   /** The last replicas with data are replaced too, after the new ones have met them. */
@@ -205,7 +210,7 @@ class Run {
     for (const pod of this.#service.running) {
       if (pod.replica.inside.started.core.announce().hasData) this.#service.lose(pod)
     }
-    await this.#replace()
+    await this.replace()
   }
 
   /** The old directories return just before a recovery, during it, or after it. */
@@ -216,10 +221,10 @@ class Run {
       service.dns.staleMs + world.pick([world.random.integer(33_000, 35_000), 40_000])
     await world.reaches(() => service.reopenings.length > count, withinMs)
     await world.advance(world.pick([0, 300, 3_000]))
-    await (world.pick([true, true, false]) ? this.#bringBack() : this.#partition(false))
+    await (world.pick([true, true, false]) ? this.bringBack() : this.#partition(false))
   }
 
-  async #bringBack(): Promise<void> {
+  async bringBack(): Promise<void> {
     for (const pod of this.#service.stopped) {
       if (this.#service.stopped.includes(pod)) await this.#service.start(pod)
     }
@@ -258,7 +263,7 @@ class Run {
     const replicasOf = (pods: readonly Pod[]): Pod['replica'][] =>
       pods.map(({ replica }) => replica)
     this.#world.cutOff(replicasOf(stopped), replicasOf([...running, ...cut]))
-    await this.#bringBack()
+    await this.bringBack()
   }
 
   async #pause(): Promise<void> {
@@ -311,7 +316,7 @@ class Run {
       return service.probeLiveness(pod, pace, () => world.nowMs > endMs)
     })
     const returning = world.pick([true, false, false]) ? [this.#returnLate()] : []
-    await this.#watch([...probes, ...returning])
+    await this.watch([...probes, ...returning])
   }
 
   /** The replicas with data get SIGTERM while they wait for a recovery. */
@@ -321,8 +326,8 @@ class Run {
     const survivors = service.running.filter(hasIntactData)
     const keepsDisks = world.pick([true, false, false])
     const end = (pod: Pod): void => (keepsDisks ? service.unlist(pod) : service.lose(pod))
-    await this.#watch(survivors.map((pod) => service.close(pod).then(() => end(pod))))
-    await this.#replace()
+    await this.watch(survivors.map((pod) => service.close(pod).then(() => end(pod))))
+    await this.replace()
   }
 
   /** Dead nodes stay listed. An operator deletes the stopped pods, and recovers a survivor, which must then serve. */
@@ -330,7 +335,7 @@ class Run {
     const [world, service] = [this.#world, this.#service]
     const dead = this.#victims()
     for (const pod of dead) world.vanish(pod.replica)
-    await this.#replace()
+    await this.replace()
     await world.advance(world.pick([4_000, 10_000]))
     for (const pod of service.stopped) service.lose(pod)
     const lines = new Set(service.running.map((pod) => factsOf(pod).ensembleId).filter(Boolean))
@@ -340,7 +345,7 @@ class Run {
       break
     }
     for (const pod of dead) service.lose(pod)
-    await this.#replace()
+    await this.replace()
   }
 
   /** A member is cut off and removed. The others stop unlisted, at times for long enough that it recovers, and return. */
@@ -362,7 +367,7 @@ class Run {
     const closing = isClosing ? [service.close(former).then(() => service.lose(former))] : []
     await world.advance(world.random.integer(0, 40_000))
     await this.#bringBackBehind([])
-    await this.#watch([...closing, world.sleep(8_000)])
+    await this.watch([...closing, world.sleep(8_000)])
     world.heal()
   }
 
@@ -387,7 +392,7 @@ class Run {
       }
     }
     const leaving = world.shuffled(service.running).slice(0, world.random.integer(0, 1))
-    await this.#watch(leaving.map((pod) => service.close(pod).then(() => service.lose(pod))))
+    await this.watch(leaving.map((pod) => service.close(pod).then(() => service.lose(pod))))
     for (const { replica } of stalled.keys()) world.stall(replica, 0)
   }
 
@@ -396,7 +401,7 @@ class Run {
     const [world, service] = [this.#world, this.#service]
     const pods = world.shuffled(service.running)
     for (const pod of pods) {
-      await this.#watch([service.close(pod)])
+      await this.watch([service.close(pod)])
       service.unlist(pod)
       await world.advance(world.pick([0, 2_000]))
     }
@@ -404,7 +409,7 @@ class Run {
     for (const pod of early) await service.start(pod)
     await world.advance(service.dns.staleMs + 35_000)
     if (service.reopenings.length > 0) throw new Error('F14: replicas that had left recover alone')
-    await this.#bringBack()
+    await this.bringBack()
   }
 
   /** One pod returns from a crash with a corrupt store, and most others are lost. */
@@ -416,12 +421,12 @@ class Run {
     for (const pod of others.slice(world.random.integer(0, 1) * Number(others.length > 1)))
       service.lose(pod)
     await service.start(corrupt)
-    await this.#replace()
+    await this.replace()
     world.covered.push('a corrupt store')
   }
 
   /** Checks the invariants until the tasks have ended. */
-  async #watch(tasks: readonly Promise<void>[]): Promise<void> {
+  async watch(tasks: readonly Promise<void>[]): Promise<void> {
     let isOver = false
     const all = Promise.all(tasks).finally(() => (isOver = true))
     all.catch(() => undefined)

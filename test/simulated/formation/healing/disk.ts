@@ -8,7 +8,8 @@ import {
   type RecoveredState,
   type Reopening,
 } from '@conclave/core/internal'
-import { MemoryStore, pageCodec, type LogListener, type Store } from '@conclave/storage'
+import { fillStore, MemoryStore, pageCodec, type LogListener, type Store } from '@conclave/storage'
+import type { PreparedRestore } from '../../../../packages/conclave/src/peer/archive/archive-work.ts'
 import { endSessions } from '../../../../packages/storage/src/backup/restored-store.ts'
 
 const noObserver = { onApplying: () => false, onChanged() {}, onApplied() {} }
@@ -25,6 +26,7 @@ export class Disk {
   readonly #scheduleSync: (sync: () => void) => void
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
+  #prepared: MemoryStore<Replica> | null = null
   /** For the stores that replace a corrupt one: what the directory still knows of its ensemble. */
   readonly #remains = new WeakMap<object, Pick<RecoveredState, 'ensembleId' | 'configuration'>>()
 
@@ -41,6 +43,12 @@ export class Disk {
     this.#store.crash()
   }
 
+  async prepare({ backup, seed }: PreparedRestore): Promise<void> {
+    const store = this.#newStore()
+    await fillStore(backup, seed, (listener, newId) => store.open(listener, newId))
+    this.#prepared = store
+  }
+
   async open(listener: LogListener, newId: DirectoryId): Promise<Store<Replica>> {
     if (this.isCorrupt) await this.#quarantine()
     const { order } = this
@@ -52,6 +60,9 @@ export class Disk {
       this.#kept = this.#store
       this.#store = this.#newStore()
       await (await this.#store.open(deaf, newId)).mark('hasSeenData')
+    } else if (order?.type === 'restore') {
+      this.#store = this.#prepared!
+      this.#kept = null
     } else if (order?.type === 'take-back') {
       this.#store = this.#kept!
       this.#kept = null
@@ -77,7 +88,7 @@ export class Disk {
   }
 
   async #seed(
-    { ensembleId, epoch, isManual = false }: Order & { readonly type: 'recover' },
+    { ensembleId, epoch, marker, isManual = false }: Order & { readonly type: 'recover' },
     directoryId: DirectoryId,
   ): Promise<MemoryStore<Replica>> {
     const former = await this.#store.open(deaf)
@@ -109,7 +120,7 @@ export class Disk {
         { type: 'accepted-epoch', epoch, leader: 0 },
         { type: 'snapshot-installed', at: replica.end },
         { type: 'configuration', configuration },
-        ...endSessions(replica, epoch, 0).map((page) => ({ type: 'page' as const, page })),
+        ...endSessions(replica, epoch, 0, marker).map((page) => ({ type: 'page' as const, page })),
         { type: 'current-epoch', epoch },
       ])
     })

@@ -9,6 +9,11 @@ import {
   type Reopening,
 } from '@conclave/core/internal'
 import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
+import {
+  archiveIn,
+  memoryBackup,
+} from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import type { Bucket } from '../backup/bucket.ts'
 import type { Policy, Replica, World } from '../world.ts'
 import { Disk } from './disk.ts'
 import { factsOf, isClosing, Referee } from './referee.ts'
@@ -35,6 +40,8 @@ export interface Dns {
 export class Service {
   readonly world: World
   readonly referee: Referee
+  /** With the option `backup`. */
+  readonly bucket: Bucket | undefined
   /** All pods so far. */
   readonly pods: Pod[] = []
   readonly dns: Dns = { staleMs: 0, maxRecords: Infinity, isFailing: false, apart: [] }
@@ -42,6 +49,8 @@ export class Service {
   readonly reopenings: (Reopening & { readonly pod: Pod; readonly atMs: number })[] = []
   /** Is called when a peer has stopped for its new store. Returns false if its process ends there. */
   onReopening: (pod: Pod, reopening: Reopening) => boolean = () => true
+  /** Is called when an operator recovers a pod. */
+  onOperator: (ensembleId: number) => void = () => undefined
   /** The time of day when the run began. */
   originMs = Date.UTC(2027, 0, 1)
   readonly #policy: Policy
@@ -49,9 +58,10 @@ export class Service {
   readonly #reopened = new Map<Pod, Promise<void>>()
   #portCount = 0
 
-  constructor(world: World, policy: Policy = {}) {
+  constructor(world: World, policy: Policy = {}, bucket?: Bucket) {
     this.world = world
-    this.#policy = { volumes: false, ...policy }
+    this.bucket = bucket
+    this.#policy = { volumes: false, backup: bucket && memoryBackup, ...policy }
     this.referee = new Referee(this)
     world.oracle.also = () => this.referee.look()
     world.dns = (asker) => {
@@ -166,6 +176,7 @@ export class Service {
     this.world.covered.push('manual recovery')
     this.crash(pod)
     const ensembleId = this.world.random.integer(1, 2 ** 30) * 2 ** 22
+    this.onOperator(ensembleId)
     pod.disk.order = { type: 'recover', ensembleId, epoch: own.epoch + 10_000, isManual: true }
     await this.world.start(pod.replica)
     return true
@@ -190,6 +201,10 @@ export class Service {
         soon: (callback) => clock.soon(callback),
       },
       openStore: (_, listener, newId) => pod.disk.open(listener, newId!),
+      archive: this.bucket && {
+        archive: archiveIn(this.bucket.connect(pod), given),
+        prepareStore: (restore) => pod.disk.prepare(restore),
+      },
       // After the step that has asked for it.
       reopen: (reopening) => queueMicrotask(() => this.#reopen(pod, reopening)),
     }

@@ -89,6 +89,7 @@ const recoverFlags = {
   'tls-ca': serveFlags['tls-ca'],
   'tls-servername': serveFlags['tls-servername'],
   'min-token': serveFlags['min-token'],
+  backup: { value: 'URL', about: 'the backup of the service: refuse if that has newer data' },
   force: { about: 'do not ask the other replicas; two ensembles may work afterwards' },
   'next-start': { about: 'change nothing now, and let the next start of the replica do it' },
 } as const
@@ -122,7 +123,13 @@ recovered ensemble answers. It cannot see a quorum that is only cut off: stop th
       return undefined
     }
     const recovered = await backup
-      .recover({ ...order, ensemble: otherReplicasIn(options), secret, tls })
+      .recover({
+        ...order,
+        ensemble: otherReplicasIn(options),
+        secret,
+        tls,
+        backup: options.backup,
+      })
       .catch(rethrowWithFlagAdvice)
     const shown = { dir, ...recovered, lastZxid: zxidText(recovered.lastZxid), forced: given.force }
     await screen.write(isJson ? jsonLine(shown) : onLines(reportOf(recovered, order)))

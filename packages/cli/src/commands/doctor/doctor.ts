@@ -10,6 +10,7 @@ import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
+import { bucketFindings, uploadFindings } from './backup.ts'
 import {
   accessFindings,
   discoveryFindings,
@@ -24,16 +25,34 @@ import { diskFindings, processFindings } from './machine.ts'
 export const doctor = defineCommand({
   name: 'doctor',
   about: 'Measures disk, network and machine, and says what to improve',
+  flags: {
+    backup: {
+      value: 'URL',
+      about: 'check only this bucket or folder, and name a missing permission',
+    },
+  },
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it
 measures the way to the servers. If a quorum answers, it also writes to a znode /conclave-doctor-…, and deletes it.
 With discovery, it checks that lookups work, and that there is no second ensemble.
 It warns if other machines can use the port for clients without credentials.
 The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use conclave check.`,
-  examples: ['doctor --dir data', 'doctor --to a:2181,b:2181,c:2181', 'doctor --dir data --json'],
+  examples: [
+    'doctor --dir data',
+    'doctor --to a:2181,b:2181,c:2181',
+    'doctor --dir data --json',
+    'doctor --backup s3://bucket/shop',
+  ],
   isWriting: true,
   async run(invocation) {
-    const { screen, isJson } = invocation
-    const findings = await findingsOf(invocation)
+    const {
+      screen,
+      isJson,
+      flags: { backup },
+      limits,
+    } = invocation
+    const findings = await (backup === undefined
+      ? findingsOf(invocation)
+      : bucketFindings(backup, limits))
     const ok = findings.every((finding) => finding.ok)
     if (isJson) {
       await screen.write(jsonLine({ ok, checks: findings.map(findingJson) }))
@@ -61,9 +80,11 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   })
   const isRunning = await directory.isRunning()
   const source = sourceOf(ensemble, limits)
+  const facts = await source.facts()
   const findings = [
     ...discoveryFindings(isRunning ? await source.alarms() : undefined),
-    ...accessFindings(await source.facts()),
+    ...accessFindings(facts),
+    ...uploadFindings(facts?.backup),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
     ...(await diskFindings(directory.dir)),
     ...(await roundTrips(await otherMembers(directory, limits), limits)),

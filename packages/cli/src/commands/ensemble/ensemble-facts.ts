@@ -22,6 +22,7 @@ export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
       | 'changes'
       | 'otherEnsembles'
       | 'zookeeper'
+      | 'backup'
     >
   >
 
@@ -65,7 +66,14 @@ export function factsJson(facts: EnsembleFacts | undefined): object {
   const { ensembleId, failuresTolerated, waitsFor, discoveryFailure, changes, otherEnsembles } =
     facts ?? {}
   const found = usesDiscovery(facts) ? { changes, otherEnsembles, discoveryFailure } : {}
-  return { ensembleId, failuresTolerated, waitsFor, ...found, exposure: facts?.zookeeper?.exposure }
+  return {
+    ensembleId,
+    failuresTolerated,
+    waitsFor,
+    ...found,
+    backup: facts?.backup,
+    exposure: facts?.zookeeper?.exposure,
+  }
 }
 
 /** Returns the summary and change history to print below the peer table. Empty for a standalone peer. */

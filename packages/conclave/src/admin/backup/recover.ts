@@ -9,6 +9,7 @@ import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
 import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
 import { flagOption, refuseUnknownKeys, requireBag, systemClock, type Bag } from '@conclave/runtime'
+import { archiveOption } from '../../options/archive-options.ts'
 import { discoveryOption, type EnsembleDiscovery } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
@@ -34,11 +35,13 @@ export interface RecoverOptions {
    * above those of the previous ensemble anyway; set this if another survivor was recovered before. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
+  /** The option `backup` of the replicas, so that a survivor with older data is refused. Default: none. */
+  readonly backup?: string | undefined
   /** Recovers without asking the other replicas. Two ensembles may work afterwards. Default: false. */
   readonly force?: boolean | undefined
 }
 
-type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch'> & {
+type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch' | 'archive'> & {
   readonly force: boolean
 }
 
@@ -56,7 +59,7 @@ const orderValidMs = 60 * 60 * 1_000
  *
  * A quorum behind a network partition goes undetected: stop those replicas first. A rejection changes no data:
  *
- * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; or the
+ * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; the backup is newer; or the
  *   peer runs and has a leader, even with `force`.
  * - `PEER_REFUSED`: a replica refuses the secret or the certificate, or discovery fails, so nothing is known.
  * - `DIR_LOCKED`: the peer runs without discovery, or in an older version. Stop it, or use `orderRecovery`.
@@ -64,11 +67,16 @@ const orderValidMs = 60 * 60 * 1_000
  */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
   const bag = requireBag(options, 'the argument of recover()')
-  refuseUnknownKeys(bag, ['dir', 'ensemble', 'secret', 'tls', 'minToken', 'force'])
+  refuseUnknownKeys(bag, ['dir', 'ensemble', 'secret', 'tls', 'minToken', 'backup', 'force'])
   const discovery = bag['ensemble'] === undefined ? null : discoveryOption(bag['ensemble'])
   const protection = protectionOption(bag, discovery?.source ?? { type: 'list', addresses: [] })
   const network = { listen: {}, addresses: [], ...protection }
-  const recovery = { ...orderOption(bag), discovery, network }
+  const recovery = {
+    ...orderOption(bag),
+    discovery,
+    network,
+    archive: archiveOption(bag['backup']),
+  }
   return recoverStopped(recovery).catch((error: unknown) => {
     if (!(error instanceof CoordinationError) || error.code !== 'DIR_LOCKED') throw error
     return recoverRunning(recovery, options.minToken?.toString(), error)
@@ -126,6 +134,7 @@ async function recoverStopped(recovery: Recovery): Promise<Recovered> {
   const { dir, minEpoch, force } = recovery
   return seedFrom(await StoppedStore.open(dir), {
     minEpoch,
+    archive: force ? null : recovery.archive,
     check: (survivor) => (force ? [] : askOthers(survivor, recovery, lookUp(recovery))),
   })
 }

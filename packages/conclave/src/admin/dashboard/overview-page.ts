@@ -15,7 +15,7 @@ import { cell, html, moment, visible, type Content, type Markup } from './markup
 import { schedulesRows } from './plans-page.ts'
 import type { RecentEvent } from './recent-events.ts'
 import { storeRows } from './store-rows.ts'
-import { capitalized, counted, listed } from './words.ts'
+import { capitalized, counted, listed, peers } from './words.ts'
 
 /** What the page shows. */
 export interface OverviewFacts {
@@ -289,7 +289,8 @@ export function warningsOf(status: Status): readonly string[] {
     reason,
     silentVoters,
   } = status
-  const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles } = status
+  const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
+  const { failure: backupFailure, votersWithout = [] } = backup ?? {}
   return [
     ...otherEnsembles
       .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
@@ -300,6 +301,8 @@ export function warningsOf(status: Status): readonly string[] {
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
     diskFailure !== undefined && `This peer cannot write: ${diskFailure}`,
+    backupFailure !== undefined && `Nothing is backed up: ${backupFailure}`,
+    votersWithout.length > 0 && `The option backup is missing on ${peers(votersWithout)}.`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,
     ...refusals,

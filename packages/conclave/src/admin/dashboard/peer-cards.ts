@@ -20,7 +20,7 @@ export function peerCards(status: Status): Markup {
   </section>`
 }
 
-function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup {
+function peerCard(member: Member, { id: ownId, peers, leader, backup }: Status): Markup {
   const { id, host, port, hasLeft } = member
   const report = peers.find((one) => one.id === id)
   const isLeader = id === leader
@@ -33,6 +33,7 @@ function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup 
       ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member)}
     </p>
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
+    ${id === ownId && backup?.ageMs !== undefined && html`<p class="dim">${ageOf(backup.ageMs)}</p>`}
   </article>`
 }
 
@@ -40,6 +41,10 @@ function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup 
 function placeOf({ directoryId, role, zone }: Member): string {
   if (directoryId === undefined) return ''
   return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
+}
+
+function ageOf(ageMs: number): string {
+  return ageMs === 0 ? 'backup up to date' : `backup ${duration(ageMs)} behind`
 }
 
 function toneOf(report: PeerReport | undefined): string {

@@ -26,6 +26,7 @@ import type { Log, LogListener, Snapshot } from '@conclave/storage'
 import { sleptMs, type Clock } from '@conclave/runtime'
 import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
 import { ReplicaState } from '../../session/local/applied-state.ts'
+import type { ArchiveWork } from '../archive/archive-work.ts'
 import { Alarm } from './alarm.ts'
 import type { ClientSessions } from './client-sessions.ts'
 import { storeChannel } from '../../platform/diagnostics.ts'
@@ -52,6 +53,8 @@ export interface DriverWorld {
   readonly transport: Transport | null
   /** Performs the effects of a peer with discovery. */
   readonly form?: FormationWork
+  /** Performs the effects of a peer with the option `backup`. */
+  readonly archive?: Pick<ArchiveWork, 'perform' | 'close'> | undefined
 }
 
 export class Driver implements SessionHost {
@@ -255,9 +258,9 @@ export class Driver implements SessionHost {
     this.#listener.onFailed(error, this.#recorder.lines())
   }
 
-  /** Frees the resources of snapshot transfers. The caller closes everything else. Never rejects. */
+  /** Ends the transfers of snapshots, and those of the archive. The caller closes everything else. Never rejects. */
   async release(): Promise<void> {
-    await this.#transfers?.closeAll()
+    await Promise.all([this.#transfers?.closeAll(), this.#world?.archive?.close()])
   }
 
   #started(): DriverWorld {
@@ -362,7 +365,7 @@ export class Driver implements SessionHost {
   }
 
   #performOne(effect: Effect): void {
-    const { transport, form } = this.#started()
+    const { transport, form, archive } = this.#started()
     const store = this.#storeWork
     const transfers = this.#transfers
     switch (effect.type) {
@@ -382,6 +385,12 @@ export class Driver implements SessionHost {
         return transfers?.write(effect.transfer, effect.number, effect.bytes, effect.last)
       case 'close-snapshot':
         return transfers?.close(effect.transfer)
+      case 'read-head':
+      case 'write-head':
+      case 'upload-snapshot':
+      case 'upload-log':
+      case 'prepare-restore':
+        return void archive?.perform(effect).then((event) => this.#enqueue(event))
       case 'send':
         return transport?.send(effect.to, effect.messages)
       case 'disconnect':

@@ -36,6 +36,9 @@ export function formationWork({
   reopen,
 }: FormationParts): FormationWork {
   return async (effect) => {
+    // With an archive, a standalone peer also warns and reopens.
+    if (effect.type === 'warn') warn?.(effect.code, effect.message)
+    if (effect.type === 'reopen') reopen?.(effect.reopening)
     if (transport === null) return null
     switch (effect.type) {
       case 'discover':
@@ -61,10 +64,7 @@ export function formationWork({
         store.noteHold(effect.record)
         return null
       case 'warn':
-        warn?.(effect.code, effect.message)
-        return null
       case 'reopen':
-        reopen?.(effect.reopening)
         return null
       case 'connect': {
         const { id, ensembleId, configuration, peers } = effect

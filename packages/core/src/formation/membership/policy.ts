@@ -27,6 +27,7 @@ export interface AnnouncedState {
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
   readonly isLeaving: boolean
+  readonly hasArchive?: boolean | undefined
 }
 
 /** A member as the leader sees it. */

@@ -7,7 +7,7 @@
  */
 import { isBound, memberWith, sameAddress, votersOf } from '../../ensemble/configuration.ts'
 import type { Configuration, Member, MemberAddress } from '../../ensemble/configuration.ts'
-import type { PeerId } from '../../ids.ts'
+import type { EnsembleId, PeerId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Learner } from '../../zab/learner.ts'
 import type { ZabState } from '../../zab/state.ts'
@@ -38,6 +38,14 @@ export interface ReconcilerParts {
   readonly isListFixed: boolean
   readonly replaceAfterMs: number
   readonly maxId: PeerId
+  readonly archiver: ArchiveEnding | undefined
+}
+
+/** What a leader that leaves needs of archive/archiver.ts. */
+interface ArchiveEnding {
+  readonly progress: 'running' | 'failing' | 'done'
+  readonly isClosed: boolean
+  end(ending: 'none' | 'flush' | 'close'): void
 }
 
 type Learners = ReadonlyMap<PeerId, Readonly<Learner>>
@@ -69,6 +77,8 @@ export class Reconciler {
   reached: readonly number[] = []
   /** The members to probe soon, because they are not known to be running and reachable. */
   unverified: readonly Member[] = []
+  /** With an archive: the voters that have announced none. */
+  votersWithoutArchive: readonly PeerId[] = []
   readonly #parts: ReconcilerParts
   /** Since when each member has been silent (not following this leader), synced, or leaving. */
   readonly #silent = new SinceTimes()
@@ -143,7 +153,8 @@ export class Reconciler {
     const next = planMembers({
       ...{ configuration, leader: state.id, conditionOf, applicants, hasSessions },
       ...{ voterCount, shrink, replaceAfterMs, maxId },
-      successor: this.#expectedSuccessor(configuration),
+      successor:
+        this.#endArchive(configuration, own, conditionOf) ?? this.#expectedSuccessor(configuration),
       sinceSpreadMs: state.nowMs - this.#spreadMs,
     })
     if (next?.spreads === true) this.#spreadMs = state.nowMs
@@ -159,6 +170,51 @@ export class Reconciler {
       !own.isLeaving &&
       voters.map(conditionOf).every((one) => one.isCaughtUp && one.leaving === null)
     return next?.configuration ?? null
+  }
+
+  /**
+   * Lets a leader that leaves upload at once, and close the archive's head if nobody stays. Returns `none` once that has
+   * made a successor needless, and `coming` while the last voters must wait for the upload.
+   */
+  #endArchive(
+    { members, ensembleId }: Configuration,
+    own: Announcement,
+    conditionOf: (member: Member) => Condition,
+  ): Situation['successor'] | undefined {
+    const { archiver, discovered, state } = this.#parts
+    if (archiver === undefined) return undefined
+    const lacksArchive = (one: Member): boolean => {
+      const { claims } = conditionOf(one)
+      return (
+        one.role === 'voter' && !one.hasLeft && claims !== undefined && claims.hasArchive !== true
+      )
+    }
+    this.votersWithoutArchive = members.filter(lacksArchive).map(({ id }) => id)
+    const stays = (one: Member): boolean => {
+      const { leaving, silentMs } = conditionOf(one)
+      return one.id !== state.id && leaving === null && silentMs === 0
+    }
+    // A successor that has answered gets the data faster from this leader.
+    const isSuccessorThere =
+      own.isNearDeadline !== true &&
+      discovered.introduced.some((one) => this.#isFreshSuccessor(one, ensembleId))
+    const isLast =
+      own.isLeaving &&
+      !members.some(stays) &&
+      !isSuccessorThere &&
+      this.votersWithoutArchive.length === 0
+    archiver.end(isLast ? 'close' : own.isLeaving ? 'flush' : 'none')
+    if (!isLast) return undefined
+    return archiver.isClosed ? 'none' : archiver.progress === 'running' ? 'coming' : undefined
+  }
+
+  /** Returns true for a replica that has just answered, stays, and could take this ensemble's data. */
+  #isFreshSuccessor({ isLeaving, hasData, ensembleId, atMs }: Heard, ownId: EnsembleId): boolean {
+    return (
+      !isLeaving &&
+      (!hasData || ensembleId === ownId) &&
+      this.#parts.state.nowMs - atMs < freshRequestMs
+    )
   }
 
   #ownCondition(configuration: Configuration, own: Announcement): Condition {
@@ -225,9 +281,7 @@ export class Reconciler {
     if (!areLookupsDone) discovered.lookUp(state.nowMs, successorLookups.everyMs)
     const isSuccessor = (one: Heard | undefined): boolean =>
       one !== undefined &&
-      !one.isLeaving &&
-      (!one.hasData || one.ensembleId === configuration.ensembleId) &&
-      state.nowMs - one.atMs < freshRequestMs &&
+      this.#isFreshSuccessor(one, configuration.ensembleId) &&
       memberWith(configuration, one.directoryId) === undefined
     const hasAnswered = discovered.introduced.some(isSuccessor)
     const closing = discovered.heard.filter(

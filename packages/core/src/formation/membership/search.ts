@@ -54,15 +54,16 @@ export class Search {
     this.#parts = parts
   }
 
-  /** Chooses an ensemble to join, preferring the one whose configuration the peer has stored, or bootstraps one. */
-  choose(own: Announcement, nowMs: number): Choice {
+  /** Chooses an ensemble to join, preferring the one whose configuration the peer has stored, or bootstraps one. `hasEnded` is
+   * true if the archive proves that the ensemble which the peers may have seen has stopped. */
+  choose(own: Announcement, nowMs: number, hasEnded = false): Choice {
     const before = this.#agreement
     this.view = 0
     this.#agreement = null
     const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
-    if (first === undefined) return this.#bootstrap(own, before, nowMs)
+    if (first === undefined) return this.#bootstrap(own, before, nowMs, hasEnded)
     if (best.length === 1) return { type: 'join', ensembleId: first }
     return waitFor({ type: 'several-ensembles', ensembleIds: best })
   }
@@ -72,7 +73,12 @@ export class Search {
    * peer may have seen data, and all listed peers must answer with the same view for `agreementMs` and further lookups.
    * Then only the peer with the lowest directory id bootstraps, and the others join it.
    */
-  #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
+  #bootstrap(
+    own: Announcement,
+    before: Agreement | null,
+    nowMs: number,
+    hasEnded: boolean,
+  ): Choice {
     const { discovered, neighbours, random, voterCount } = this.#parts
     const answers = survey(own, discovered, nowMs)
     const allAnswered = Array.isArray(answers)
@@ -80,7 +86,7 @@ export class Search {
     if (own.founderCount === 0) {
       return waitFor({ type: 'bootstrap-off', problem: allAnswered ? null : answers })
     }
-    if ([own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
+    if (!hasEnded && [own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
       return waitFor({
         type: 'data-seen-earlier',
         networkProblem: neighbours.networkProblemAmong([]),

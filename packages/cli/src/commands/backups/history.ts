@@ -1,0 +1,108 @@
+/** `conclave backups`: works with the bucket or folder of the option `backup`. It needs no peer. */
+import type { BackupHistory } from 'conclave/backup'
+import { UsageError } from '../../configuration/usage.ts'
+import { wallMs } from '../../frame/clock.ts'
+import { defineCommand } from '../../frame/command.ts'
+import { jsonLine, tableOf } from '../../text/printable.ts'
+import { zxidText } from '../../text/znode-text.ts'
+import { saveBackup } from './backup-file.ts'
+
+const forms = {
+  list: 'list URL',
+  rewind: 'rewind URL TIME',
+  reset: 'reset URL --force',
+  export: 'export URL FILE',
+}
+const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+
+const afterChange = `Running replicas stop serving within 10 s. With volumes=false, or standalone, they then restore this data by themselves;
+replace all others by empty ones. Nothing is deleted: to undo this, rewind to the time before it.
+`
+
+export const backups = defineCommand({
+  name: 'backups',
+  about: 'Lists, rewinds, resets or exports the backup in a bucket',
+  form: 'ACTION URL [VALUE]',
+  flags: {
+    at: { value: 'TIME', about: 'with export: the data of this time; default: the newest' },
+    name: {
+      value: 'NAME',
+      about: 'with rewind and reset: a new name of the ensemble; default: the present one',
+    },
+    force: { about: 'with reset: confirms that the service loses all data' },
+  },
+  details: `URL is the option backup of the service. list shows the times that it has kept. rewind makes the data of TIME the
+newest, and reset an empty tree; the replicas then restore that. export writes a file for conclave restore.
+TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d.`,
+  examples: [
+    'backups list s3://bucket/shop',
+    'backups rewind s3://bucket/shop 15m',
+    'backups reset s3://bucket/shop --force',
+    'backups export s3://bucket/shop monday.backup --at 2027-01-31T14:30Z',
+  ],
+  async run(invocation) {
+    const {
+      values: [action = '', url = '', value],
+      flags,
+      limits: { signal },
+      screen,
+      isJson,
+    } = invocation
+    if (!Object.hasOwn(forms, action))
+      throw new UsageError(`unknown action ${action}; expected ${Object.keys(forms).join(', ')}`)
+    const isComplete =
+      action === 'reset'
+        ? flags.force && value === undefined
+        : (action === 'list') === (value === undefined)
+    if (!isComplete || (flags.at !== undefined && action !== 'export')) {
+      throw new UsageError(`usage: conclave backups ${forms[action as keyof typeof forms]}`)
+    }
+    const library = await import('conclave/backup')
+    const change = { name: flags.name, signal }
+    if (action === 'list') {
+      const history = await library.listBackups(url, { signal })
+      await screen.write(isJson ? jsonLine(history) : historyText(history))
+    } else if (action === 'export') {
+      const at = flags.at === undefined ? undefined : timeIn(flags.at)
+      await saveBackup(library.exportBackup(url, { at, signal }), value ?? '', invocation)
+    } else if (action === 'rewind') {
+      const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? ''), change)
+      const text = `The backup now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`
+      await screen.write(isJson ? jsonLine({ upTo, zxid: zxidText(zxid) }) : text)
+    } else {
+      await library.resetBackup(url, change)
+      await screen.write(
+        isJson ? jsonLine({ reset: true }) : `The backup is now an empty tree.\n${afterChange}`,
+      )
+    }
+    return undefined
+  },
+})
+
+function timeIn(text: string): Date {
+  const [, count, unit] = /^(\d+)([smhd])$/.exec(text) ?? []
+  const isDated = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/.test(text)
+  const time = new Date(
+    isDated ? text : wallMs() - Number(count) * unitMs[unit as keyof typeof unitMs],
+  )
+  if (!Number.isNaN(time.getTime())) return time
+  throw new UsageError(`${text} is no time: write 2027-01-31T14:30Z, or how long ago, such as 15m`)
+}
+
+function historyText({ state, spans }: BackupHistory): string {
+  const meaning = {
+    empty: 'nothing is backed up here',
+    open: 'an ensemble runs, or has crashed',
+    closed: 'the ensemble has stopped, and all its writes are here',
+    broken:
+      'the head is corrupt or deleted; rewind or reset writes a new one, and needs the --name of the ensemble, if it has one',
+  }
+  const rows = spans.map(({ from, to, bytes, isCurrent }) => [
+    from.toISOString(),
+    to.toISOString(),
+    String(bytes),
+    isCurrent ? 'current' : '',
+  ])
+  const table = rows.length === 0 ? '' : `\n${tableOf([['FROM', 'TO', 'BYTES', ''], ...rows])}`
+  return `${state}: ${meaning[state]}\n${table}`
+}

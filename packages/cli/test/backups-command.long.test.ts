@@ -1,0 +1,65 @@
+/** `backups`, and `doctor --backup`. */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { open } from 'conclave'
+import { expect, test } from 'vitest'
+import { run } from './captured-screen.ts'
+import { folderWith } from './temporary-folder.ts'
+
+async function backedUp(): Promise<string> {
+  const backup = pathToFileURL(await folderWith({})).href
+  await using peer = await open({
+    dir: await folderWith({}),
+    id: 1,
+    ensemble: 'standalone',
+    backup,
+  })
+  await (await peer.session()).create('/app')
+  return backup
+}
+
+test('lists, exports, rewinds and resets a backup', async () => {
+  const [url, file] = [await backedUp(), join(await folderWith({}), 'exported')]
+  const exported = async (...flags: string[]): Promise<unknown> =>
+    JSON.parse((await run(['backups', 'export', url, file, '--json', ...flags])).out)
+  const beforeReset = new Date().toISOString()
+
+  expect((await run(['backups', 'list', url])).out).toMatch(
+    /^closed: .*\n\nFROM .*\n\S+Z +\S+Z +\d+ +current\n$/,
+  )
+  expect((await run(['backups', 'reset', url, '--force'])).code).toBe(0)
+  expect(await exported()).toMatchObject({ znodeCount: 4 })
+  expect(await exported('--at', beforeReset)).toMatchObject({ znodeCount: 6 })
+  expect((await run(['backups', 'rewind', url, beforeReset])).out).toContain(
+    'The backup now ends at',
+  )
+  expect(await exported()).toMatchObject({ znodeCount: 6 })
+})
+
+test.each([
+  [['reset'], 'reset URL --force'],
+  [['rewind'], 'rewind URL TIME'],
+  [['rewind', 'yesterday'], 'yesterday is no time'],
+  [['rewind', '2d'], 'it has no data'],
+  [['restore'], 'unknown action restore'],
+])('explains the mistake in %j', async ([action = '', ...rest], advice) => {
+  const { code, notes } = await run([
+    'backups',
+    action,
+    pathToFileURL(await folderWith({})).href,
+    ...rest,
+  ])
+
+  expect(code).not.toBe(0)
+  expect(notes).toContain(advice)
+})
+
+test('doctor checks a folder, and fails for one that is missing', async () => {
+  const url = pathToFileURL(await folderWith({})).href
+
+  expect((await run(['doctor', '--backup', url])).code).toBe(0)
+  expect(await run(['doctor', '--backup', `${url}/unmounted`])).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('mount its volume') as string,
+  })
+})

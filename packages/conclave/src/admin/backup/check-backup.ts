@@ -1,0 +1,31 @@
+/** Tests whether a peer could use the bucket or folder of the option `backup`. */
+import type { Call } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { refuseAborted } from '../../platform/cancellation.ts'
+import { usingArchive } from './using-archive.ts'
+
+/** One test of `checkBackup`. */
+export interface BackupCheck {
+  /** `write` includes the conditional writes that keep a second ensemble out. */
+  readonly access: 'list' | 'read' | 'write' | 'delete'
+  /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
+  readonly failure: string | undefined
+}
+
+/** Tries each kind of request that a peer makes to `backup`, a URL as for `open`. Changes no data. */
+export function checkBackup(backup: string, call?: Call): Promise<readonly BackupCheck[]> {
+  return usingArchive('checkBackup()', backup, call, async (archive) => {
+    const attempts: [BackupCheck['access'], () => Promise<unknown>][] = [
+      ['list', () => archive.hasChains()],
+      ['read', () => archive.readHead()],
+      ['write', () => archive.probe()],
+      ['delete', () => archive.removeProbe()],
+    ]
+    const checks: BackupCheck[] = []
+    for (const [access, attempt] of attempts) {
+      checks.push({ access, failure: await attempt().then(() => undefined, messageOf) })
+    }
+    refuseAborted(call, 'checkBackup()')
+    return checks
+  })
+}

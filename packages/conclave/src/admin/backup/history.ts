@@ -1,0 +1,248 @@
+/** Lists what the bucket or folder of the option `backup` has kept, exports it, goes back to a time, and starts afresh. */
+import { isDate } from 'node:util/types'
+import type { Call, Zxid } from '@conclave/core'
+import {
+  CoordinationError,
+  decodeMarker,
+  epochOf,
+  makeZxid,
+  markerPath,
+  rewoundHead,
+  systemRecords,
+  type Chain,
+  type Head,
+} from '@conclave/core/internal'
+import { badOption, callKeys, checkCallOptions, systemClock } from '@conclave/runtime'
+import {
+  backupOfReplica,
+  backupOfZnodes,
+  CorruptHead,
+  loadCurrent,
+  runsUpTo,
+  tryLoad,
+  type Archive,
+  type LoadedChain,
+  type StoredChain,
+} from '@conclave/storage'
+import { systemEntropy } from '../../platform/entropy.ts'
+import { usingArchive } from './using-archive.ts'
+
+/** A snapshot, and the log that continues it. The data can be restored to any time of its span. */
+export interface BackupSpan {
+  /** The name of its folder below `chains/`. */
+  readonly id: string
+  /** When the snapshot was taken. */
+  readonly from: Date
+  /** When its last write was uploaded. */
+  readonly to: Date
+  /** Its size in the bucket. */
+  readonly bytes: number
+  /** True for the span that empty replicas would restore. */
+  readonly isCurrent: boolean
+}
+
+/** The result of `listBackups`. */
+export interface BackupHistory {
+  /** `open`: an ensemble runs, or has crashed. `closed`: it has stopped, and lost nothing. `broken`: the head is corrupt or deleted. */
+  readonly state: 'empty' | 'open' | 'closed' | 'broken'
+  /** The oldest first. */
+  readonly spans: readonly BackupSpan[]
+}
+
+/** Options of `resetBackup` and `rewindBackup`. */
+export interface RewindOptions extends Call {
+  /** The `name` of the ensemble that may use the backup from now on. Default: the present one. */
+  readonly name?: string | undefined
+}
+
+/** The result of `rewindBackup`. */
+export interface Rewound {
+  /** The time of the last write that is kept, or of the snapshot that has it. */
+  readonly upTo: Date
+  /** That write's zxid. */
+  readonly zxid: Zxid
+}
+
+/** Stands for the timeout of the sessions if the head is lost. */
+const unknownSessionMs = 60_000
+
+/** Lists the spans of time that `backup`, a URL as for `open`, has kept. Rejects with `STORAGE_FAILED` if it is unreachable. */
+export function listBackups(backup: string, call?: Call): Promise<BackupHistory> {
+  return usingArchive('listBackups()', backup, call, async (archive) => {
+    const [{ head }, chains] = [await findHead(archive), await archive.chains()]
+    const spans = chains
+      .filter(({ snapshot }) => snapshot !== null)
+      .map((chain) => ({
+        id: chain.id,
+        from: new Date(chain.fromMs),
+        to: new Date(runsUpTo(chain).at(-1)?.atMs ?? chain.fromMs),
+        bytes: chain.objects.reduce((sum, { bytes }) => sum + bytes, 0),
+        isCurrent: chain.id === head?.chain?.id,
+      }))
+    if (head === null) return { state: chains.length === 0 ? 'empty' : 'broken', spans }
+    return { state: head.isClosed ? 'closed' : 'open', spans }
+  })
+}
+
+/**
+ * Yields a backup file, for `restore`, with the data that `backup` had `at` a time; by default its current data. Needs
+ * the memory of that data. Throws `BAD_BACKUP` if it has none from then, or if a part is corrupt.
+ */
+export async function* exportBackup(
+  backup: string,
+  options: Call & { readonly at?: Date | undefined } = {},
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const { at, ...call } = checkCallOptions(options, [...callKeys, 'at']) as typeof options
+  const atMs = at === undefined ? undefined : timeOption(at, 'at')
+  const { replica, upToMs } = await usingArchive(
+    'exportBackup()',
+    backup,
+    call,
+    async (archive) => {
+      const { head } = atMs === undefined ? await findHead(archive) : { head: null }
+      return intact(
+        await (head === null ? loadAt(archive, atMs ?? Infinity) : loadCurrent(archive, head)),
+      )
+    },
+  )
+  yield* backupOfReplica(replica, upToMs)
+}
+
+/**
+ * Makes the data that `backup` had at a time its newest data. A running ensemble stops serving within 10 s, and then
+ * restores it, as empty replicas do. Nothing is deleted, so another call can undo this. Rejects like `exportBackup`.
+ */
+export function rewindBackup(
+  backup: string,
+  to: Date,
+  options: RewindOptions = {},
+): Promise<Rewound> {
+  return withName('rewindBackup()', backup, options, async (archive, name) => {
+    const { chain, replica, upToMs } = intact(await loadAt(archive, timeOption(to, 'to')))
+    const { id, generation } = chain
+    await replaceHead(archive, name, async () => ({
+      id,
+      generation,
+      end: replica.end,
+      upToMs,
+      runCount: 0,
+      logBytes: 0,
+    }))
+    return { upTo: new Date(upToMs), zxid: replica.end.last }
+  })
+}
+
+/** Does the same as `rewindBackup` with an empty tree, so that the service starts afresh. Fencing tokens still rise. */
+export function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
+  return withName('resetBackup()', backup, options, (archive, name) =>
+    replaceHead(archive, name, ({ generation, chain }) => {
+      const [last, upToMs] = [chain?.end.last ?? makeZxid(1, 1), Math.floor(systemClock.wallMs())]
+      const start = { end: { last, crc: 0 }, generation: generation + 1, upToMs }
+      return archive.uploadSnapshot(backupOfZnodes(systemRecords(), last, upToMs), start)
+    }),
+  )
+}
+
+async function withName<T>(
+  what: string,
+  backup: string,
+  options: RewindOptions,
+  work: (archive: Archive, name: string | undefined) => Promise<T>,
+): Promise<T> {
+  const { name, ...call } = checkCallOptions(options, [...callKeys, 'name']) as RewindOptions
+  if (name !== undefined && typeof name !== 'string')
+    throw badOption('name', name, 'expected the name of an ensemble')
+  return usingArchive(what, backup, call, (archive) => work(archive, name))
+}
+
+function timeOption(time: unknown, name: string): number {
+  if (isDate(time) && !Number.isNaN(time.getTime())) return time.getTime()
+  throw badOption(name, time, 'expected a Date')
+}
+
+/** Reads the head. It is `null` if it is missing or corrupt. */
+async function findHead(
+  archive: Archive,
+): Promise<{ readonly head: Head | null; readonly version: string | null }> {
+  try {
+    const reading = await archive.readHead()
+    return reading.head === null ? { head: null, version: null } : reading
+  } catch (error) {
+    if (error instanceof CorruptHead) return { head: null, version: error.version }
+    throw error
+  }
+}
+
+/** Loads the data of a time from the last chain that had begun by then. */
+async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
+  const chains = (await archive.chains()).filter(({ snapshot }) => snapshot !== null)
+  const chain = chains.findLast(({ fromMs }) => fromMs <= atMs)
+  if (chain === undefined) {
+    const [first] = chains
+    const why =
+      first === undefined
+        ? 'it has no data'
+        : `its oldest data is from ${new Date(first.fromMs).toISOString()}: choose a later time`
+    throw new CoordinationError('BAD_BACKUP', why)
+  }
+  const loaded = await tryLoad(archive, chain, { upToMs: atMs })
+  if (typeof loaded !== 'string') return atMs > loaded.upToMs ? loaded : { ...loaded, damage: null }
+  throw new CoordinationError(
+    'BAD_BACKUP',
+    `${loaded}: choose a time before ${new Date(chain.fromMs).toISOString()}`,
+  )
+}
+
+function intact(loaded: LoadedChain): LoadedChain {
+  if (loaded.damage === null) return loaded
+  throw new CoordinationError(
+    'BAD_BACKUP',
+    `${loaded.damage}: choose a time up to ${new Date(loaded.upToMs).toISOString()}`,
+  )
+}
+
+/** Writes the head of the next generation. Repeats that if a leader renews the head meanwhile. */
+async function replaceHead(
+  archive: Archive,
+  name: string | undefined,
+  chainFor: (head: Head) => Promise<Chain>,
+): Promise<void> {
+  const operatorId = systemEntropy.seed() + 1
+  let chain: Chain | undefined
+  for (;;) {
+    const found = await findHead(archive)
+    // A conflict can be a retry that has met its own write.
+    if (found.head?.lineage.includes(operatorId) === true) return
+    const head = found.head ?? (await guessHead(archive))
+    chain ??= await chainFor(head)
+    const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name }
+    if ((await archive.writeHead(next, found.version)) !== null) return
+  }
+}
+
+/** Returns a substitute for a head that is lost, which is at least as new as all chains. */
+async function guessHead(archive: Archive): Promise<Head> {
+  const chains = await archive.chains()
+  const lastOf = ({ snapshot, runs }: StoredChain): Zxid =>
+    runs.at(-1)?.last ?? snapshot?.last ?? makeZxid(1, 1)
+  let service: number | undefined
+  for (const chain of chains.toReversed()) {
+    const loaded = await tryLoad(archive, chain, { upTo: 0 })
+    if (typeof loaded !== 'string')
+      service = decodeMarker(loaded.replica.tree.get(markerPath)?.data)?.service
+    if (service !== undefined) break
+  }
+  return {
+    service: service ?? systemEntropy.seed(),
+    name: null,
+    // An earlier rewind may have begun a generation that has no chain yet.
+    generation: 1 + Math.max(0, ...chains.map(({ generation }) => generation)),
+    counter: 0,
+    lineage: [],
+    epoch: Math.max(0, ...chains.map((one) => epochOf(lastOf(one)))),
+    claimant: 0,
+    sessionMs: chains.length === 0 ? 0 : unknownSessionMs,
+    isClosed: chains.length === 0,
+    chain: null,
+  }
+}

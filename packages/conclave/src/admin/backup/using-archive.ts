@@ -1,0 +1,52 @@
+/** Opens the bucket or folder of the option `backup` for one call of an operator. */
+import type { Call } from '@conclave/core'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { badOption, systemClock } from '@conclave/runtime'
+import type { Archive } from '@conclave/storage'
+import { archiveOption } from '../../options/archive-options.ts'
+import { resolveCall } from '../../options/options.ts'
+import { openArchive } from '../../peer/archive/open-archive.ts'
+import {
+  cancellationError,
+  onCancelled,
+  refuseAborted,
+  type Cancellation,
+} from '../../platform/cancellation.ts'
+
+/** Runs `work`, and names the archive in its errors. A failure of the place becomes `STORAGE_FAILED`. */
+export async function usingArchive<T>(
+  what: string,
+  backup: string,
+  given: Call | undefined,
+  work: (archive: Archive) => Promise<T>,
+): Promise<T> {
+  const [location, call] = [archiveOption(backup), resolveCall(given)]
+  if (location === null)
+    throw badOption('backup', backup, "expected a URL such as 's3://bucket/shop'")
+  refuseAborted(call, what)
+  const archive = openArchive(location)
+  let cancellation: Cancellation | undefined
+  const release = onCancelled(call, systemClock, (one) => {
+    cancellation = one
+    archive.place.close()
+  })
+  try {
+    return await work(archive)
+  } catch (error) {
+    if (cancellation)
+      throw cancellationError(cancellation, what, {
+        outcome: 'unknown',
+        so: 'it may be incomplete',
+      })
+    const code = error instanceof CoordinationError ? error.code : 'STORAGE_FAILED'
+    if (code === 'BAD_OPTION') throw error
+    throw new CoordinationError(
+      code,
+      `cannot use the backup at ${location.label}: ${messageOf(error)}`,
+      { cause: error },
+    )
+  } finally {
+    release?.()
+    archive.place.close()
+  }
+}

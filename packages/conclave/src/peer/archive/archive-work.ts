@@ -1,0 +1,202 @@
+/** Performs the transfers that the core requests for the option `backup`. A failure is an event, and never stops the peer. */
+import {
+  formatZxid,
+  markerPath,
+  messageOf,
+  type ArchiveEffect,
+  type ArchiveEvent,
+  type Chain,
+  type Head,
+  type Member,
+  type PeerCore,
+  type Replica,
+} from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
+import {
+  backupOfReplica,
+  BackupReader,
+  loadCurrent,
+  packBackup,
+  type Archive,
+  type LoadedChain,
+  type SeedOfStore,
+  type Store,
+} from '@conclave/storage'
+import type { ArchiveLocation } from '../../options/archive-options.ts'
+
+type Effect<Type> = Extract<ArchiveEffect, { readonly type: Type }>
+
+/** A store to build from the archive. */
+export interface PreparedRestore {
+  readonly backup: BackupReader
+  readonly seed: SeedOfStore
+  /** Says which writes may be lost; `null` if none is. */
+  readonly loss: string | null
+}
+
+/** What the host of a peer provides for the option `backup`. */
+export interface ArchiveHost {
+  readonly archive: Archive
+  /** Builds the store beside the one in use. The reopening `restore` switches to it. */
+  readonly prepareStore: (restore: PreparedRestore) => Promise<void>
+}
+
+export interface ArchiveParts extends ArchiveHost {
+  readonly location: ArchiveLocation
+  readonly core: PeerCore
+  readonly store: Pick<Store<Replica>, 'log' | 'snapshot'>
+  readonly clock: Clock
+  /** Returns the only member of a restored ensemble, which is this peer. */
+  readonly newMember: () => Member
+  readonly warn: (code: string, message: string) => void
+}
+
+/** Retention runs after a new snapshot, but not more often than this. */
+const pruneMs = 3_600_000
+/** A restore that has lost writes skips as many epochs as one after a crash, so that topics notice. */
+const epochsSkippedAfterDamage = 100
+
+export class ArchiveWork {
+  readonly #parts: ArchiveParts
+  readonly #running = new Set<Promise<unknown>>()
+  #nextPruneMs = -Infinity
+  #isClosed = false
+
+  constructor(parts: ArchiveParts) {
+    this.#parts = parts
+  }
+
+  /** Returns the event that answers the effect. Never rejects. */
+  perform(effect: ArchiveEffect): Promise<ArchiveEvent> {
+    switch (effect.type) {
+      case 'read-head':
+      case 'write-head':
+        return this.#answer('head-accessed', this.#accessHead(effect))
+      case 'upload-snapshot':
+      case 'upload-log':
+        return this.#answer(
+          'uploaded',
+          this.#upload(effect).then((chain) => ({ chain })),
+        )
+      case 'prepare-restore':
+        return this.#answer(
+          'restore-prepared',
+          this.#prepareRestore(effect).then(() => ({})),
+        )
+    }
+  }
+
+  /** Cancels all transfers. Resolves when they no longer use the data directory. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#parts.archive.place.close()
+    await Promise.all(this.#running)
+  }
+
+  #answer(type: ArchiveEvent['type'], work: Promise<object>): Promise<ArchiveEvent> {
+    const answered = work.then(
+      (result): ArchiveEvent => ({ type, ...result }),
+      (error: unknown): ArchiveEvent => ({ type, failure: messageOf(error) }),
+    )
+    this.#running.add(answered)
+    return answered.finally(() => this.#running.delete(answered))
+  }
+
+  async #accessHead(
+    effect: Effect<'read-head' | 'write-head'>,
+  ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
+    const { archive } = this.#parts
+    if (effect.type === 'read-head') {
+      if (effect.probes) await archive.probe()
+      return { reading: await archive.readHead() }
+    }
+    const version = await archive.writeHead(effect.head, effect.version)
+    return version === null ? {} : { reading: { head: effect.head, version } }
+  }
+
+  async #upload(effect: Effect<'upload-snapshot' | 'upload-log'>): Promise<Chain> {
+    const { archive, store, core } = this.#parts
+    const upToMs = Math.floor(effect.upToMs)
+    if (effect.type === 'upload-log')
+      return archive.uploadLog(store.log, effect.chain, effect.upTo, upToMs)
+    const reader = await store.snapshot.openReader()
+    try {
+      const backup = packBackup(reader, {
+        ensembleId: core.inspect().ensembleId,
+        peerId: core.id,
+        takenMs: upToMs,
+      })
+      return await archive.uploadSnapshot(backup, {
+        end: reader.summary.end,
+        generation: effect.generation,
+        upToMs,
+      })
+    } finally {
+      // Also after a failure, which may be due to a full bucket.
+      this.#maybePrune()
+      await reader.close()
+    }
+  }
+
+  #maybePrune(): void {
+    const { archive, clock, location, warn } = this.#parts
+    if (clock.nowMs() < this.#nextPruneMs) return
+    this.#nextPruneMs = clock.nowMs() + pruneMs
+    archive.prune(clock.wallMs() - location.keepMs).catch((error: unknown) => {
+      if (this.#isClosed) return
+      warn(
+        'CONCLAVE_BACKUP_FAILED',
+        `old data cannot be deleted from the backup at ${location.label}, so it grows: ${messageOf(error)}`,
+      )
+    })
+  }
+
+  async #prepareRestore({ head, seed, supersedes }: Effect<'prepare-restore'>): Promise<void> {
+    const { archive, location, newMember, prepareStore } = this.#parts
+    const { bytes, loss, isDamaged } = await loadCurrent(archive, head).then((loaded) => ({
+      // Only the stream refers to the replica, so that it can be freed before the store loads its own.
+      bytes: backupOfReplica(loaded.replica, loaded.upToMs),
+      loss: lossOf(head, loaded, location.label),
+      isDamaged: loaded.damage !== null,
+    }))
+    const epoch = seed.epoch + (isDamaged ? epochsSkippedAfterDamage : 0)
+    const lineage = { cause: 'restored from the backup', supersedes }
+    const backup = await BackupReader.open(this.#untilClosed(bytes))
+    try {
+      await prepareStore({
+        backup,
+        loss,
+        seed: { members: [newMember()], attempt: 1, chosen: { ...seed, epoch }, lineage },
+      })
+    } finally {
+      await backup.close()
+    }
+  }
+
+  async *#untilClosed(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      if (this.#isClosed) throw new Error('the peer has closed')
+      yield chunk
+    }
+  }
+}
+
+function lossOf(
+  { chain, isClosed, generation }: Head,
+  { replica, upToMs, damage }: LoadedChain,
+  label: string,
+): string | null {
+  const restored = `this replica has restored the backup at ${label}`
+  if (replica.tree.get(markerPath) === undefined) return `${restored}, which an operator has reset`
+  const isRewound = chain?.generation !== generation
+  if (isClosed && damage === null && !isRewound) return null
+  const time = new Date(damage === null ? (chain?.upToMs ?? upToMs) : upToMs).toISOString()
+  const since = `after ${time} (zxid ${formatZxid(replica.end.last)})`
+  const what =
+    damage !== null
+      ? `Writes ${since} are lost, because ${damage}`
+      : isRewound
+        ? `An operator has discarded the writes ${since}`
+        : `The previous ensemble did not close, so its writes ${since} may be lost, even acknowledged ones`
+  return `${restored}. ${what}`
+}

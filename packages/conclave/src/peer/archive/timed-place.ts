@@ -1,0 +1,81 @@
+/** Gives every request to a place a time limit, and ends all of them at `close()`. */
+import type { Clock } from '@conclave/runtime'
+import type { Place, StoredObject } from '@conclave/storage'
+
+/** A renewal of the head that hangs must leave time for others within the hold. */
+const briefMs = 5_000
+/** For objects of up to a few MiB, and for long lists. */
+const transferMs = 60_000
+const briefBytes = 64 * 1024
+
+export class TimedPlace implements Place {
+  readonly #place: Place
+  readonly #clock: Clock
+  readonly #running = new Set<(error: Error) => void>()
+  #isClosed = false
+
+  constructor(place: Place, clock: Clock) {
+    this.#place = place
+    this.#clock = clock
+  }
+
+  get(key: string): Promise<Uint8Array | null> {
+    return this.#within(transferMs, (signal) => this.#place.get(key, signal))
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#within(bytes.length > briefBytes ? transferMs : briefMs, (signal) =>
+      this.#place.put(key, bytes, signal),
+    )
+  }
+
+  getVersioned(key: string): ReturnType<Place['getVersioned']> {
+    return this.#within(briefMs, (signal) => this.#place.getVersioned(key, signal))
+  }
+
+  swap(key: string, bytes: Uint8Array, version: string | null): Promise<string | null> {
+    return this.#within(briefMs, (signal) => this.#place.swap(key, bytes, version, signal))
+  }
+
+  list(folder: string, maxCount?: number): Promise<StoredObject[]> {
+    return this.#within(maxCount === undefined ? transferMs : briefMs, (signal) =>
+      this.#place.list(folder, maxCount, signal),
+    )
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#within(briefMs, (signal) => this.#place.delete(key, signal))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const fail of this.#running) fail(closedError())
+    this.#place.close()
+  }
+
+  /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
+  #within<T>(ms: number, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(closedError())
+    return new Promise((resolve, reject) => {
+      const cancelling = new AbortController()
+      const fail = (error: Error): void => {
+        release()
+        reject(error)
+        cancelling.abort(error)
+      }
+      const cancelTimer = this.#clock.after(ms, () =>
+        fail(new Error(`it has not answered within ${ms / 1_000} s: check the network`)),
+      )
+      const release = (): void => {
+        cancelTimer()
+        this.#running.delete(fail)
+      }
+      this.#running.add(fail)
+      request(cancelling.signal).finally(release).then(resolve, reject)
+    })
+  }
+}
+
+function closedError(): Error {
+  return new Error('the peer has closed')
+}

@@ -1,0 +1,226 @@
+/** The option `backup` with real peers and a folder, and the functions that manage it. */
+import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Peer, Session } from 'conclave'
+import {
+  checkBackup,
+  exportBackup,
+  inspectBackup,
+  listBackups,
+  recover,
+  resetBackup,
+  rewindBackup,
+} from 'conclave/backup'
+import { describe, expect, test } from 'vitest'
+import { openPeer, temporaryFolder } from '../workspace.ts'
+
+class Shop {
+  readonly folder: string
+  readonly backup: string
+  /** A thread takes long to start from the sources. */
+  thread: 'inline' | 'worker' = 'inline'
+
+  constructor(folder: string) {
+    this.folder = folder
+    this.backup = pathToFileURL(folder).href
+  }
+
+  async open(dir?: string): Promise<Peer> {
+    return openPeer({
+      dir: dir ?? (await temporaryFolder()),
+      id: 1,
+      ensemble: 'standalone',
+      backup: this.backup,
+      thread: this.thread,
+      onWait: () => undefined,
+    })
+  }
+
+  /** Runs a peer, by default on an empty directory, and closes it. */
+  async run<T>(work: (session: Session, peer: Peer) => Promise<T>, dir?: string): Promise<T> {
+    await using peer = await this.open(dir)
+    return await work(await peer.session(), peer)
+  }
+
+  create(path: string, dir?: string): Promise<number> {
+    return this.run(async (session) => (await session.create(path)).stat.czxid, dir)
+  }
+
+  /** Returns the names in the root of a new peer, and what it says of its restore. */
+  restored(dir?: string): Promise<[string[], string | undefined]> {
+    return this.run(
+      async (session, peer) => [
+        (await session.children('/')).filter((one) => one !== 'zookeeper').sort(),
+        peer.status().lastRestart?.message,
+      ],
+      dir,
+    )
+  }
+
+  async files(part: string): Promise<string[]> {
+    const all = await readdir(this.folder, { recursive: true })
+    return all
+      .filter((one) => one.includes(part))
+      .sort()
+      .map((one) => join(this.folder, one))
+  }
+}
+
+const newShop = async (): Promise<Shop> => new Shop(await temporaryFolder())
+const cutShort = async (file: string): Promise<void> =>
+  truncate(file, (await readFile(file)).length - 9)
+
+test('a standalone peer keeps its data without its directory, and its tokens rise', async () => {
+  const shop = await newShop()
+  shop.thread = 'worker'
+  const tokens = [await shop.create('/a'), await shop.create('/b'), await shop.create('/c')]
+
+  expect(await shop.restored()).toEqual([['a', 'b', 'c'], undefined])
+  expect(tokens).toEqual(tokens.toSorted((a, b) => a - b))
+  expect(await listBackups(shop.backup)).toMatchObject({
+    state: 'closed',
+    spans: [{ isCurrent: true }],
+  })
+})
+
+test('values that need several parts of a snapshot come back whole', async () => {
+  const [shop, dir] = [await newShop(), await temporaryFolder()]
+  const valueOf = (index: number): Buffer => Buffer.alloc(900_000, index)
+  const indexes = [1, 2, 3, 4, 5, 6]
+  const without = await openPeer({ dir, id: 1, ensemble: 'standalone' })
+  for (const index of indexes) await (await without.session()).create(`/${index}`, valueOf(index))
+  await without.close()
+  await shop.create('/last', dir)
+  const isWhole = await shop.run((session) =>
+    Promise.all(
+      indexes.map(async (one) => valueOf(one).equals((await session.get(`/${one}`)).data)),
+    ),
+  )
+
+  expect(isWhole).toEqual(indexes.map(() => true))
+  expect((await shop.files('snapshot-')).length).toBeGreaterThan(1)
+})
+
+test('an older directory gives way to the backup, and recover refuses it without force', async () => {
+  const [shop, dir] = [await newShop(), await temporaryFolder()]
+  await shop.create('/a', dir)
+  await shop.create('/b')
+
+  await expect(recover({ dir, backup: shop.backup })).rejects.toThrow('is newer')
+  expect(await shop.restored(dir)).toEqual([['a', 'b'], expect.stringContaining('newer backup')])
+})
+
+test('an older copy of a directory gives way to the backup', async () => {
+  const [shop, dir, copy] = [await newShop(), await temporaryFolder(), await temporaryFolder()]
+  await shop.create('/a', dir)
+  await cp(dir, copy, { recursive: true })
+  const before = await shop.create('/b', dir)
+
+  expect(await shop.create('/c', copy)).toBeGreaterThan(before)
+  expect((await shop.restored())[0]).toEqual(['a', 'b', 'c'])
+})
+
+describe('damage', () => {
+  test('a rewind refuses a time beyond a gap, and names one that works', async () => {
+    const shop = await newShop()
+    await shop.create('/a')
+    const count = (await shop.files('log-')).length
+    await shop.create('/b')
+    await shop.create('/c')
+    await rm((await shop.files('log-'))[count]!)
+    const refusal = await rewindBackup(shop.backup, new Date()).then(() => '', String)
+    await rewindBackup(shop.backup, new Date(refusal.split('choose a time up to ')[1]!))
+
+    expect((await shop.restored())[0]).toEqual(['a'])
+  })
+
+  test.each([
+    ['cut short', cutShort],
+    ['empty', (file: string) => truncate(file)],
+    ['missing', rm],
+  ])('a run that is %s costs only the writes from there on', async (_, damage) => {
+    const shop = await newShop()
+    await shop.create('/a')
+    const count = (await shop.files('log-')).length
+    await shop.create('/b')
+    await damage((await shop.files('log-'))[count]!)
+
+    expect(await shop.restored()).toEqual([
+      ['a'],
+      expect.stringMatching(/Writes after .* are lost, because/),
+    ])
+    await shop.create('/c')
+    expect(await shop.restored()).toEqual([['a', 'c'], undefined])
+  })
+
+  test.each([
+    ['snapshot-', 'no earlier chain can replace it'],
+    ['head/', 'its head is corrupt'],
+  ])('a peer waits, and says why, if a file %s is cut short', async (part, reason) => {
+    const shop = await newShop()
+    await shop.create('/a')
+    for (const file of await shop.files(part)) await cutShort(file)
+    const peer = await shop.open()
+
+    await expect.poll(() => peer.status().waitsFor).toContain(reason)
+  })
+
+  test('a rewind replaces a head that is corrupt', async () => {
+    const shop = await newShop()
+    await shop.create('/a')
+    for (const file of await shop.files('head/')) await writeFile(file, '')
+    expect((await listBackups(shop.backup)).state).toBe('broken')
+    await rewindBackup(shop.backup, new Date())
+
+    expect((await listBackups(shop.backup)).state).toBe('open')
+    expect((await inspectBackup(exportBackup(shop.backup))).znodeCount).toBe(6)
+  })
+})
+
+describe('an operator', () => {
+  async function nowApart(): Promise<Date> {
+    const between = Date.now() + 2
+    await expect.poll(() => Date.now()).toBeGreaterThan(between + 2)
+    return new Date(between)
+  }
+
+  test('goes back to a time, and undoes that', async () => {
+    const shop = await newShop()
+    await shop.create('/a')
+    const beforeMistake = await nowApart()
+    await shop.create('/b')
+    const beforeRewind = await nowApart()
+    await rewindBackup(shop.backup, beforeMistake)
+    expect(await shop.restored()).toEqual([
+      ['a'],
+      expect.stringContaining('An operator has discarded'),
+    ])
+    await rewindBackup(shop.backup, beforeRewind)
+
+    expect((await shop.restored())[0]).toEqual(['a', 'b'])
+    await expect(rewindBackup(shop.backup, new Date(0))).rejects.toThrow('its oldest data is from')
+  })
+
+  test('starts afresh, also on the old directory, with higher tokens', async () => {
+    const [shop, dir] = [await newShop(), await temporaryFolder()]
+    const before = await shop.create('/a', dir)
+    await resetBackup(shop.backup)
+
+    expect(await shop.restored(dir)).toEqual([[], expect.stringContaining('reset')])
+    expect(await shop.create('/b')).toBeGreaterThan(before)
+    expect((await shop.restored())[0]).toEqual(['b'])
+  })
+
+  test('learns what is wrong with a folder', async () => {
+    const { backup } = await newShop()
+    const failuresOf = async (url: string): Promise<unknown[]> => [
+      ...new Set((await checkBackup(url)).map(({ failure }) => failure)),
+    ]
+
+    expect(await failuresOf(backup)).toEqual([undefined])
+    expect(await failuresOf(`${backup}/unmounted`)).toEqual([
+      expect.stringContaining('does not exist'),
+    ])
+  })
+})

@@ -1,0 +1,63 @@
+/** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
+import type { ZabState } from '../zab/state.ts'
+import type { Archiver } from './archive/archiver.ts'
+import type { Choice } from './membership/search.ts'
+import type { RecoveryAction } from './recovery/automatic.ts'
+import type { Obstacle } from './support/obstacle.ts'
+import { describe } from './support/reasons.ts'
+import { leaderlessMs } from './support/timing.ts'
+
+export class ArchiveLink {
+  /** With `bootstrap=false`, the replicas still gather as for a bootstrap, but only to restore. */
+  readonly founderCount: number
+  readonly #archiver: Archiver
+  readonly #state: ZabState
+  readonly #mayStartEmpty: boolean
+
+  constructor(archiver: Archiver, state: ZabState, founderCount: number, voterCount: number) {
+    this.founderCount = founderCount || voterCount
+    this.#archiver = archiver
+    this.#state = state
+    this.#mayStartEmpty = founderCount > 0
+  }
+
+  /** Lets a peer without a leader watch the head. An ordinary election causes no request. */
+  watch(hasData: boolean, leaderlessSinceMs: number): void {
+    if (!hasData || this.#state.nowMs - leaderlessSinceMs >= leaderlessMs)
+      this.#archiver.watch(this.#mayStartEmpty)
+  }
+
+  /** Returns the action as the archive allows it, or `null` if it must wait. */
+  clear(action: RecoveryAction, isClosing: boolean): RecoveryAction | null {
+    if (action.type !== 'bootstrap' && action.type !== 'recover') return action
+    const { ensembleId } = action.type === 'bootstrap' ? action.configuration : action
+    const seed = this.#archiver.clear({ ensembleId, mayStartEmpty: this.#mayStartEmpty, isClosing })
+    if (seed === null) return null
+    if (action.type === 'recover')
+      return { ...action, ...seed, epoch: Math.max(action.epoch, seed.epoch ?? 0) }
+    return {
+      ...action,
+      configuration: { ...action.configuration, ensembleId: seed.ensembleId ?? ensembleId },
+    }
+  }
+
+  /** The same for the choice of a peer without data. */
+  clearChoice(choice: Choice): Choice {
+    if (choice.type !== 'bootstrap') return choice
+    const cleared = this.clear(choice, false)
+    if (cleared?.type === 'bootstrap') return cleared
+    return {
+      type: 'wait',
+      obstacle: { type: 'bootstrap-pending', count: choice.configuration.members.length },
+    }
+  }
+
+  /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays that. */
+  reasonFor(obstacle: Obstacle): string | null {
+    const reason = this.#archiver.startReason
+    if (reason === null) return null
+    if (obstacle.type === 'bootstrap-pending') return reason
+    if (obstacle.type !== 'recovery-pending') return null
+    return obstacle.inMs === 0 ? reason : `${describe(obstacle)}; ${reason}`
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * Wins the head of the archive for an ensemble that does not own it, and restores the chain if that is the newest data.
+ * The claimant is a replica that is about to bootstrap or recover, or a leader that may not serve yet.
+ *
+ * A claim only keeps other claimants out. It changes neither the chain nor the owner, and an owner that still serves
+ * removes it with its next renewal.
+ *
+ * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and only after
+ * its sessions have expired; B5 nobody starts empty beside a chain.
+ */
+import type { EnsembleId } from '../../ids.ts'
+import type { Random } from '../../random.ts'
+import type { ArchiveOptions, Head, Seed } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import { recoveredIdOf } from '../recovery/epochs.ts'
+import { sessionMarginMs } from '../support/timing.ts'
+import type { HeadAccess } from './head-access.ts'
+import {
+  closedMarkerOf,
+  firstEpochAfter,
+  firstGeneration,
+  isChainNewer,
+  isForeign,
+  joinLineages,
+  type OwnData,
+} from './own-data.ts'
+import type { ArchiveBlocker } from './reasons.ts'
+import { backoffMs, headHoldMs, pollMs, renewMs } from './timing.ts'
+
+export interface ClaimParts {
+  readonly state: ZabState
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+  readonly random: Random
+  readonly wallMs: () => number
+}
+
+export interface Claimant {
+  readonly data: OwnData
+  /** The ensemble that continues with `data`, unless the chain is newer. */
+  readonly ensembleId: EnsembleId
+  /** False if nothing may replace the store. */
+  readonly mayRestore: boolean
+  /** False with `bootstrap=false`. */
+  readonly mayStartEmpty: boolean
+}
+
+/** A restore of one chain. The driver builds the new store while this peer renews the claim. */
+interface Restore {
+  /** Changes with the data that the head names, and with its owner. */
+  readonly key: string
+  readonly ensembleId: EnsembleId
+  failure?: string | undefined
+  failureCount: number
+  nextMs: number
+  /** When the store was complete. */
+  preparedMs?: number
+}
+
+export class Claim {
+  readonly #parts: ClaimParts
+  /** The id in this peer's last claim for its own data. Formation draws a new one each time that it asks. */
+  #claimedId: EnsembleId = 0
+  #restore: Restore | null = null
+  /** The restore that the driver works on, which may be an outdated one. */
+  #preparing: Restore | null = null
+  #hasReopened = false
+
+  constructor(parts: ClaimParts) {
+    this.#parts = parts
+  }
+
+  /** Returns a head for an archive that has none. */
+  newHead({ marker }: OwnData): Head {
+    const { random, options } = this.#parts
+    const service = marker?.service ?? random.identifier()
+    const generation = Math.max(marker?.generation ?? 0, firstGeneration)
+    const owner = { lineage: [], epoch: 0, claimant: 0, sessionMs: 0, isClosed: false }
+    return { service, name: options.name, generation, counter: 0, ...owner, chain: null }
+  }
+
+  /** Returns why the claimant could not claim the head now, or `null` if it could. */
+  blockerOf({ data, ensembleId, mayRestore, mayStartEmpty }: Claimant): ArchiveBlocker | null {
+    const { access, options } = this.#parts
+    const { reading, failure } = access
+    if (reading === undefined)
+      return failure === undefined ? { type: 'reading' } : { type: 'failing', failure }
+    const { head } = reading
+    if (head === null && reading.hasChains) return { type: 'head-missing' }
+    if (head !== null && isForeign(head, data, options.name))
+      return { type: 'foreign', name: head.name }
+    if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
+    if (head === null) return null
+    if (isChainNewer(head, data) && !mayRestore) return { type: 'data-is-older' }
+    const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId]
+    if (head.claimant !== 0 && ownIds.includes(head.claimant)) return null
+    const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
+    const holdMs =
+      head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
+    return access.unchangedMs >= holdMs ? null : { type: 'in-use' }
+  }
+
+  /**
+   * Advances the claim. Returns the seed once the claimant may continue with its own data; its id is the claimant's
+   * at the time of the claim. A restore never returns: it ends with the effect `reopen`.
+   */
+  step(claimant: Claimant): Seed | ArchiveBlocker {
+    const { access } = this.#parts
+    const blocker = this.blockerOf(claimant)
+    if (blocker !== null || access.reading === undefined) {
+      access.read(true, pollMs)
+      return blocker ?? { type: 'reading' }
+    }
+    const { data } = claimant
+    const head = access.reading.head ?? this.newHead(data)
+    if (isChainNewer(head, data)) return this.#stepRestore(head, data)
+    const ensembleId = head.claimant
+    if (ensembleId !== 0 && [claimant.ensembleId, this.#claimedId].includes(ensembleId)) {
+      // An id begins at most one ensemble.
+      this.#claimedId = 0
+      const marker = { ...closedMarkerOf(data, head), ensembleId }
+      return { ensembleId, epoch: firstEpochAfter(head), marker }
+    }
+    if (!access.isBusy) this.#claimedId = claimant.ensembleId
+    access.write({ ...head, claimant: claimant.ensembleId })
+    return { type: 'opening' }
+  }
+
+  onPrepared(failure: string | undefined): void {
+    const restore = this.#preparing
+    const { nowMs } = this.#parts.state
+    this.#preparing = null
+    if (restore === null) return
+    restore.failure = failure
+    if (failure === undefined) restore.preparedMs = nowMs
+    else restore.nextMs = nowMs + backoffMs((restore.failureCount += 1))
+  }
+
+  #stepRestore(head: Head, data: OwnData): ArchiveBlocker {
+    const { state, access, random, wallMs } = this.#parts
+    const { nowMs, outbox } = state
+    const key = JSON.stringify([head.generation, head.chain, head.lineage, firstEpochAfter(head)])
+    if (this.#restore?.key !== key) {
+      this.#restore = {
+        key,
+        ensembleId: recoveredIdOf(wallMs(), random.uint32()),
+        failureCount: 0,
+        nextMs: nowMs,
+      }
+    }
+    const restore = this.#restore
+    const { ensembleId, preparedMs, failure } = restore
+    // The last renewal comes after the restore, so that the switch of the stores follows a valid claim at once.
+    const renewAfterMs = Math.max(nowMs - renewMs, preparedMs ?? -Infinity)
+    if (head.claimant !== ensembleId || access.writtenMs < renewAfterMs) {
+      access.write({ ...head, claimant: ensembleId })
+    } else if (preparedMs !== undefined) {
+      if (!this.#hasReopened)
+        outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !data.isPristine } })
+      this.#hasReopened = true
+    } else if (this.#preparing === null && nowMs >= restore.nextMs) {
+      const { service, generation, chain } = head
+      const marker = { service, generation, ensembleId, closedAt: chain?.end.last ?? null }
+      const seed = {
+        ensembleId,
+        epoch: Math.max(firstEpochAfter(head), state.epochFloor + 1),
+        marker,
+      }
+      const supersedes = joinLineages(head.lineage, data.lineage)
+      this.#preparing = restore
+      outbox.add({ type: 'prepare-restore', head, seed, supersedes })
+    }
+    return failure === undefined ? { type: 'restoring' } : { type: 'failing', failure }
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Compares a peer's data with the head of the archive: whether both belong to one service, and which is newer.
+ *
+ * Invariant B2: the newest data wins, by generation and then by zxid. Data that an operator has put in place counts as
+ * the newest.
+ */
+import type { Configuration } from '../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../ids.ts'
+import { decodeMarker, markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { Head } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zxid } from '../../zxid.ts'
+import { maxSuperseded } from '../recovery/manual.ts'
+import { epochsSkippedAfterCrash } from './timing.ts'
+
+export const firstGeneration = 1
+/** In the marker of an older copy of the owner's data, such as a restored volume. Every chain is newer. */
+export const outdatedGeneration = 0
+
+export interface OwnData {
+  readonly ensembleId: EnsembleId
+  /** The ensembles that the own one descends from, and then the own one. Empty for a peer without data. */
+  readonly lineage: readonly EnsembleId[]
+  readonly marker: ArchiveMarker | null
+  /** True if no session has ever left a trace. */
+  readonly isPristine: boolean
+  readonly last: Zxid
+}
+
+/** Returns true if the replica has neither a session nor a znode of its own. */
+export function isPristine({ tree, sessions }: Replica): boolean {
+  return sessions.size === 0 && tree.size === systemZnodeCount
+}
+
+const systemZnodeCount = 4
+
+/** Describes the data of an established leader, which has applied its history. */
+export function appliedData(
+  state: ZabState,
+  replica: Replica,
+  marker: ArchiveMarker | null,
+): OwnData {
+  const { ensembleId, configuration, history, currentEpoch } = state
+  const lineage = currentEpoch === 0 ? [] : [...(configuration?.supersedes ?? []), ensembleId]
+  return { ensembleId, lineage, marker, isPristine: isPristine(replica), last: history.end.last }
+}
+
+/** Describes the data of a peer without a leader, including the pages of its log that it has not applied. */
+export function loggedData(state: ZabState, replica: Replica): OwnData {
+  let data = replica.tree.get(markerPath)?.data
+  let hasWrites = false
+  for (const page of state.history.pagesAfter(replica.end.last) ?? []) {
+    for (const txn of state.options.codec.decode(page)) {
+      hasWrites ||= txn.type !== 'configure'
+      if ('data' in txn && txn.path === markerPath) data = txn.data
+    }
+  }
+  const applied = appliedData(state, replica, decodeMarker(data))
+  return { ...applied, isPristine: applied.isPristine && !hasWrites }
+}
+
+export function ownerOf({ lineage }: Head): EnsembleId {
+  return lineage.at(-1) ?? 0
+}
+
+/** Returns true if the head is that of another service. Without data, only the `name` can tell. */
+export function isForeign(head: Head, data: OwnData, name: string | null): boolean {
+  if (data.isPristine) return head.name !== name
+  if (data.marker !== null) return data.marker.service !== head.service
+  // The ensemble has just got the option, and may have created the head.
+  return head.lineage.length > 0 && !head.lineage.some((id) => data.lineage.includes(id))
+}
+
+/** Returns true if `conclave recover` or a restore from a file has begun the ensemble, and it has written no marker yet. */
+export function isFromOperator({ marker, ensembleId }: OwnData): boolean {
+  return marker !== null && marker.ensembleId !== ensembleId
+}
+
+/**
+ * Returns the closed marker that states how new the data is. The zxids after a closed marker do not count: a recovery
+ * or an election raises them without adding a write.
+ */
+export function closedMarkerOf(
+  data: OwnData,
+  head: Pick<Head, 'service' | 'generation' | 'lineage'>,
+): ArchiveMarker & { readonly closedAt: Zxid } {
+  const { ensembleId, marker, last } = data
+  const isOwner = head.lineage.at(-1) === ensembleId && marker?.generation !== outdatedGeneration
+  const isCurrent = isOwner || isFromOperator(data) || data.isPristine
+  const generation = isCurrent ? head.generation : (marker?.generation ?? firstGeneration)
+  const closedAt = isCurrent ? last : (marker?.closedAt ?? last)
+  return { service: head.service, generation, ensembleId, closedAt }
+}
+
+/** Returns true if the head's chain must replace the data. */
+export function isChainNewer(head: Head, data: OwnData): boolean {
+  if (head.chain === null || isFromOperator(data)) return false
+  const { generation, closedAt } = closedMarkerOf(data, head)
+  return data.isPristine || (head.generation - generation || head.chain.end.last - closedAt) > 0
+}
+
+/** The same for a stopped peer, whose replica has applied its whole log. */
+export function isOutdated(
+  replica: Replica,
+  { ensembleId, supersedes = [] }: Configuration,
+  head: Head,
+): boolean {
+  const marker = decodeMarker(replica.tree.get(markerPath)?.data)
+  const data = {
+    ensembleId,
+    lineage: [...supersedes, ensembleId],
+    marker,
+    isPristine: false,
+    last: replica.end.last,
+  }
+  return !isForeign(head, data, null) && isChainNewer(head, data)
+}
+
+/** Returns the lowest epoch whose fencing tokens are above all those of the head's owner (B4). */
+export function firstEpochAfter(head: Head): number {
+  if (head.lineage.length === 0) return 0
+  return head.epoch + (head.isClosed ? 1 : epochsSkippedAfterCrash)
+}
+
+/** Joins two lineages, so that the last ensemble of `later` supersedes all others. */
+export function joinLineages(
+  earlier: readonly EnsembleId[],
+  later: readonly EnsembleId[],
+): EnsembleId[] {
+  const own = later.at(-1)
+  const others = [...new Set([...earlier, ...later])].filter((id) => id !== own)
+  return [...others, ...later.slice(-1)].slice(-maxSuperseded)
+}

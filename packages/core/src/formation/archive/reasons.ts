@@ -1,0 +1,37 @@
+/** Why the archive keeps an ensemble from starting or serving, as data, and as sentences for the status. */
+
+export type ArchiveBlocker =
+  | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
+  | { readonly type: 'failing'; readonly failure: string }
+  | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
+  | { readonly type: 'foreign'; readonly name: string | null }
+
+/** `label` is the URL of the archive. */
+export function describeBlocker(blocker: ArchiveBlocker, label: string): string {
+  const backup = `the backup at ${label}`
+  switch (blocker.type) {
+    case 'reading':
+      return `waits for an answer from ${backup}`
+    case 'restoring':
+      return `restores ${backup}`
+    case 'opening':
+      return `takes ${backup} into use`
+    case 'closed':
+      return `accepts no writes until the leader has taken ${backup} into use; its status says what it waits for`
+    case 'failing':
+      return `cannot use ${backup}: ${blocker.failure}`
+    case 'head-missing':
+      return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
+    case 'in-use':
+      return `another ensemble uses ${backup}, or has done so lately: this one continues when that has closed, or has been silent for 30 s and the timeout of its sessions`
+    case 'data-is-older':
+      return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
+    case 'nothing-to-restore':
+      return `${backup} is empty, and bootstrap is false`
+    case 'foreign': {
+      const name =
+        blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`
+      return `${backup} belongs to another service, ${name}: give each service its own prefix, and keep the name of the ensemble`
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** The times and sizes of the archive's rules. */
+
+/** The interval of uploads, and of the renewals of a head or a claim. */
+export const renewMs = 10_000
+/** How long an open head must stay unchanged before it can be claimed. */
+export const headHoldMs = 30_000
+/** The interval at which a peer that waits reads the head, and after which a leader that waits repeats a request. */
+export const pollMs = 2_000
+/** The delay after a failure while the ensemble serves. */
+export const retryMs = 5_000
+/** The interval at which a leader looks whether the head of another service is still there. */
+export const foreignPollMs = 60_000
+/** A peer that has not read the head for this long was paused, and begins its hold again. */
+export const maxPollGapMs = 15_000
+/** How long the first leader after a start waits for the head before it serves, in case it has been replaced. */
+export const firstLookMs = 1_000
+/** The interval of a serving leader's decisions. */
+export const calmMs = 500
+/** A failure causes a warning if it lasts this long, or if nothing has worked yet. It is repeated after `rewarnMs`. */
+export const warnAfterMs = 30_000
+export const rewarnMs = 600_000
+
+/** Returns the delay after a transfer has failed this often in a row. */
+export function backoffMs(failureCount: number): number {
+  return Math.min(pollMs * 2 ** (failureCount - 1), 120_000)
+}
+
+/** The elections that an ensemble may have had since it last reached the archive. */
+export const epochsSkippedAfterCrash = 100
+
+/** Bounds the average rate of uploads under a flood of writes: 4 MiB a second, before compression. */
+export const maxBytesPerMs = 4_194
+/** A chain gets a new snapshot when its runs are this many, or larger than both the data and `minLogBytes`. */
+export const maxRunCount = 1_000
+export const minLogBytes = 4 * 1024 * 1024

@@ -1,0 +1,98 @@
+/**
+ * What the core exchanges with the *archive*, the bucket or folder of the option `backup`. formation/archive has the
+ * rules, and the storage package the objects.
+ *
+ * The archive holds chains, and one *head* that names the current chain and its writer. Only the head ever changes,
+ * and only by compare-and-swap.
+ */
+import type { EnsembleId } from '../ids.ts'
+import type { ArchiveMarker } from '../state/archive-marker.ts'
+import type { PageEnd, Zxid } from '../zxid.ts'
+
+/** A snapshot, and the runs of committed pages that continue it. */
+export interface Chain {
+  readonly id: string
+  /** The head's generation when the chain began. */
+  readonly generation: number
+  readonly end: PageEnd
+  /** The chain has all writes from before this time, in ms since 1970. */
+  readonly upToMs: number
+  readonly runCount: number
+  /** The size of the runs before compression. */
+  readonly logBytes: number
+}
+
+export interface Head {
+  /** A random id of the service, which never changes. */
+  readonly service: number
+  /** The `name` of its ensemble. */
+  readonly name: string | null
+  /** Rises when an operator goes back in time, or starts afresh. Data of a later generation is newer, whatever its zxid. */
+  readonly generation: number
+  /** Rises with each write. */
+  readonly counter: number
+  /** The ensembles that have served, oldest first. The last one is the *owner*. */
+  readonly lineage: readonly EnsembleId[]
+  /** The owner's epoch. */
+  readonly epoch: number
+  /** The ensemble that is about to replace the owner, or 0. */
+  readonly claimant: EnsembleId
+  /** The longest timeout of the owner's sessions. */
+  readonly sessionMs: number
+  /** True if the owner has stopped accepting writes, and the chain has all of them. */
+  readonly isClosed: boolean
+  readonly chain: Chain | null
+}
+
+/** The result of reading or writing the head. `version` identifies it for the next compare-and-swap. */
+export type HeadReading =
+  | { readonly head: Head; readonly version: string }
+  /** `hasChains` means that somebody has deleted the head. */
+  | { readonly head: null; readonly hasChains: boolean }
+
+/** The start of an ensemble from the data of another one. */
+export interface Seed {
+  readonly ensembleId: EnsembleId
+  readonly epoch: number
+  readonly marker: ArchiveMarker
+}
+
+export type ArchiveEffect =
+  /** Answered by `head-accessed`. With `probes`, the driver first proves that it can write to the archive. */
+  | { readonly type: 'read-head'; readonly probes: boolean }
+  /** Replace the head if it has this version, or create it. Answered by `head-accessed`. */
+  | { readonly type: 'write-head'; readonly head: Head; readonly version: string | null }
+  /** Begin a chain with the snapshot on disk. Answered by `uploaded`. */
+  | { readonly type: 'upload-snapshot'; readonly generation: number; readonly upToMs: number }
+  /** Extend the chain with the pages of the log. Answered by `uploaded`. */
+  | {
+      readonly type: 'upload-log'
+      readonly chain: Chain
+      readonly upTo: Zxid
+      readonly upToMs: number
+    }
+  /** Build a store from the head's chain, beside the one in use. Answered by `restore-prepared`. */
+  | {
+      readonly type: 'prepare-restore'
+      readonly head: Head
+      readonly seed: Seed
+      readonly supersedes: readonly EnsembleId[]
+    }
+
+/** `failure` is a sentence that says why an effect has failed, and what to do. */
+export type ArchiveEvent =
+  /** Without either field, a write has met another version. A write that has failed may still take effect. */
+  | { readonly type: 'head-accessed'; readonly reading?: HeadReading; readonly failure?: string }
+  | { readonly type: 'uploaded'; readonly chain?: Chain; readonly failure?: string }
+  | { readonly type: 'restore-prepared'; readonly failure?: string }
+
+/** The option `backup`, as the core needs it. */
+export interface ArchiveOptions {
+  /** The URL, for messages. */
+  readonly label: string
+  readonly name: string | null
+  /** Whether the last leader closes the head. If not, the ensemble restarts from its disks, without the archive. */
+  readonly closes: boolean
+  /** Whether a newer chain may replace the data of a directory. */
+  readonly replacesData: boolean
+}

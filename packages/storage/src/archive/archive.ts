@@ -1,0 +1,192 @@
+/**
+ * An archive: the head and the chains in one place. The core decides what to write and when; chain-reader.ts restores.
+ * Every method rejects with the errors of the place.
+ */
+import { gunzip, gzip } from 'node:zlib'
+import { promisify } from 'node:util'
+import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
+import type { Log } from '../wal/log.ts'
+import {
+  chainIdOf,
+  chainsAmong,
+  chainsFolder,
+  expiredAmong,
+  folderOf,
+  partKey,
+  runKey,
+  type StoredChain,
+} from './chain-objects.ts'
+import { decodeHead, encodeHead, headKey } from './head-file.ts'
+import type { Place } from './place.ts'
+
+/** gzip. Tests in virtual time pass one that does not wait for a thread. */
+export interface Compression {
+  readonly pack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
+  readonly unpack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
+}
+
+/** The fastest level, because the service shares its CPU with the uploads. */
+const pooledGzip: Compression = {
+  pack: (bytes) => promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
+  unpack: (bytes) => promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
+}
+
+/** The size of an object before compression. It bounds the memory of a transfer. */
+const objectBytes = 2 * 1024 * 1024
+
+const probeKey = 'probe'
+
+export class Archive {
+  readonly place: Place
+  readonly compression: Compression
+  /** Returns a random integer. */
+  readonly #random: () => number
+  #hasConditionalWrites = false
+
+  constructor(place: Place, random: () => number, compression = pooledGzip) {
+    this.place = place
+    this.compression = compression
+    this.#random = random
+  }
+
+  /** Also rejects for a head that is corrupt, or has a newer format. */
+  async readHead(): Promise<HeadReading> {
+    const found = await this.place.getVersioned(headKey)
+    if (found !== null)
+      return { head: decodeHead(found.bytes, found.version), version: found.version }
+    return { head: null, hasChains: await this.hasChains() }
+  }
+
+  async hasChains(): Promise<boolean> {
+    return (await this.place.list(chainsFolder, 1)).length > 0
+  }
+
+  /** Returns the new version, or `null` if the head has another version than `version`. */
+  async writeHead(head: Head, version: string | null): Promise<string | null> {
+    await this.checkConditionalWrites()
+    return this.place.swap(headKey, encodeHead(head), version)
+  }
+
+  /** Proves that the place accepts writes. */
+  async probe(): Promise<void> {
+    await this.checkConditionalWrites()
+    await this.place.put(probeKey, Buffer.from('Conclave writes this to test its permissions.\n'))
+  }
+
+  removeProbe(): Promise<void> {
+    return this.place.delete(probeKey)
+  }
+
+  /** Rejects if the place ignores the conditions of writes, as some imitations of S3 do. Checks only once. */
+  async checkConditionalWrites(): Promise<void> {
+    if (this.#hasConditionalWrites) return
+    const key = `${probeKey}-${this.#random().toString(16)}`
+    const swap = (text: string, version: string | null): Promise<string | null> =>
+      this.place.swap(key, Buffer.from(text), version)
+    try {
+      const first = await swap('first', null)
+      const second = first && (await swap('second', first))
+      if (second === null)
+        throw new Error('it has refused a conditional write whose condition holds')
+      const ignored =
+        (await swap('third', first)) !== null
+          ? 'If-Match'
+          : (await swap('fourth', null)) !== null
+            ? 'If-None-Match'
+            : null
+      if (ignored !== null)
+        throw new Error(
+          `it ignores ${ignored}, so it cannot keep a second ensemble out: use a service with conditional writes, and a current @aws-sdk/client-s3`,
+        )
+      this.#hasConditionalWrites = true
+    } finally {
+      // Retention reports a missing permission to delete.
+      await this.place.delete(key).catch(() => undefined)
+    }
+  }
+
+  /** Begins a chain with the bytes of a backup file, whose data ends at `end`. */
+  async uploadSnapshot(
+    backup: AsyncIterable<Uint8Array>,
+    start: Pick<Chain, 'end' | 'generation' | 'upToMs'>,
+  ): Promise<Chain> {
+    const id = chainIdOf(start.upToMs, start.generation, this.#random() % 2 ** 32)
+    let [chunks, bytes, number] = [[] as Uint8Array[], 0, 0]
+    // One part is compressed and sent while the next is read.
+    let sending = Promise.resolve()
+    const send = async (isLast: boolean): Promise<void> => {
+      await sending
+      sending = this.#put(partKey(id, start.end.last, (number += 1), isLast), chunks)
+      sending.catch(() => undefined)
+      ;[chunks, bytes] = [[], 0]
+    }
+    try {
+      for await (const chunk of backup) {
+        if (bytes >= objectBytes) await send(false)
+        chunks.push(chunk)
+        bytes += chunk.length
+      }
+      await send(true)
+      await sending
+    } catch (error) {
+      // Each attempt has another id, so its parts would pile up. Retention deletes those that stay.
+      this.chains(id)
+        .then((chains) => this.#delete(chains))
+        .catch(() => undefined)
+      throw error
+    }
+    return { id, ...start, runCount: 0, logBytes: 0 }
+  }
+
+  /** Extends the chain with the log's pages up to `upTo`, as far as the log still has them. */
+  async uploadLog(
+    log: Pick<Log, 'read'>,
+    given: Chain,
+    upTo: Zxid,
+    upToMs: number,
+  ): Promise<Chain> {
+    let chain = given
+    while (chain.end.last < upTo) {
+      const pages = (await log.read(chain.end.last, objectBytes)).filter(({ last }) => last <= upTo)
+      const last = pages.at(-1)
+      if (last === undefined) return chain
+      const end: PageEnd = { last: last.last, crc: last.crc }
+      await this.#put(
+        runKey(chain.id, chain.end.last, end.last, upToMs),
+        pages.flatMap(({ bytes }) => [lengthOf(bytes), bytes]),
+      )
+      const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
+      chain = { ...chain, end, runCount: chain.runCount + 1, logBytes }
+    }
+    return { ...chain, upToMs }
+  }
+
+  /** Lists all chains, the oldest first, or only the one with this id. */
+  async chains(id?: string): Promise<StoredChain[]> {
+    return chainsAmong(await this.place.list(id === undefined ? chainsFolder : folderOf(id)))
+  }
+
+  /** Deletes the chains that no time since `sinceMs` needs. */
+  async prune(sinceMs: number): Promise<void> {
+    const chains = await this.chains()
+    const { head } = await this.readHead()
+    if (head !== null) await this.#delete(expiredAmong(chains, sinceMs, head.chain?.id))
+  }
+
+  async #delete(chains: readonly StoredChain[]): Promise<void> {
+    for (const { objects } of chains) {
+      // The snapshot goes first, so that a chain that is partly deleted does not look usable.
+      for (const { key } of objects.toReversed()) await this.place.delete(key)
+    }
+  }
+
+  async #put(key: string, chunks: readonly Uint8Array[]): Promise<void> {
+    await this.place.put(key, await this.compression.pack(Buffer.concat(chunks)))
+  }
+}
+
+function lengthOf({ length }: Uint8Array): Buffer {
+  const bytes = Buffer.alloc(4)
+  bytes.writeUInt32BE(length)
+  return bytes
+}

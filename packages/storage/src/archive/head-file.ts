@@ -1,0 +1,70 @@
+/** The head of an archive as bytes: one line of JSON, with the number of its format. */
+import { isZxid, type Chain, type Head } from '@conclave/core/internal'
+import { isRecord } from '@conclave/runtime'
+
+export const headKey = 'head'
+const headFormat = 1
+
+/** A head that no version has written like this. */
+export class CorruptHead extends Error {
+  override readonly name = 'CorruptHead'
+  /** Lets an operator's command replace it. */
+  readonly version: string
+
+  constructor(version: string) {
+    super(
+      'its head is corrupt: delete it if the service runs. Otherwise choose a time with `conclave backups rewind`, or run `conclave backups reset`',
+    )
+    this.version = version
+  }
+}
+
+export function encodeHead(head: Head): Uint8Array {
+  return Buffer.from(`${JSON.stringify({ format: headFormat, ...head })}\n`)
+}
+
+/** Throws `CorruptHead`, or an error for a newer format. */
+export function decodeHead(bytes: Uint8Array, version: string): Head {
+  let parsed: unknown
+  try {
+    parsed = JSON.parse(Buffer.from(bytes).toString())
+  } catch {
+    throw new CorruptHead(version)
+  }
+  const { format, ...head } = (parsed ?? {}) as Head & { readonly format?: unknown }
+  if (typeof format === 'number' && format > headFormat) {
+    throw new Error(
+      `it has format ${format}, and this version of Conclave reads ${headFormat}: use the version that wrote it`,
+    )
+  }
+  if (format !== headFormat || !isHead(head)) throw new CorruptHead(version)
+  return head
+}
+
+function isHead({
+  service,
+  name,
+  generation,
+  counter,
+  lineage,
+  epoch,
+  claimant,
+  sessionMs,
+  isClosed,
+  chain,
+}: Head): boolean {
+  return (
+    Array.isArray(lineage) &&
+    [service, generation, counter, epoch, claimant, sessionMs, ...(lineage as unknown[])].every(
+      Number.isSafeInteger,
+    ) &&
+    (name === null || typeof name === 'string') &&
+    typeof isClosed === 'boolean' &&
+    (chain === null || (isRecord(chain) && isChain(chain)))
+  )
+}
+
+function isChain({ id, generation, end, upToMs, runCount, logBytes }: Chain): boolean {
+  const numbers = [generation, upToMs, runCount, logBytes]
+  return /^[\w.-]+$/.test(id) && isRecord(end) && isZxid(end.last) && numbers.every(Number.isFinite)
+}

@@ -1,0 +1,36 @@
+/** Where an archive keeps its objects: a bucket, a folder or memory. Keys are relative, with `/` between their parts. */
+
+export interface StoredObject {
+  readonly key: string
+  readonly bytes: number
+}
+
+/** Every method rejects with an error whose message says what has failed, and what to do. A missing place is a failure.
+ * `signal` cancels a request, if the place can. */
+export interface Place {
+  /** Returns `null` if the object does not exist. */
+  get(key: string, signal?: AbortSignal): Promise<Uint8Array | null>
+  /** Writes an object atomically and durably. */
+  put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>
+  /** Reads an object that only `swap` writes. */
+  getVersioned(
+    key: string,
+    signal?: AbortSignal,
+  ): Promise<{ readonly bytes: Uint8Array; readonly version: string } | null>
+  /**
+   * Replaces the object if it has this version, or creates it if `version` is `null`. Returns the new version, or `null`
+   * after a conflict. A conflict and a failure both leave open whether the write took effect.
+   */
+  swap(
+    key: string,
+    bytes: Uint8Array,
+    version: string | null,
+    signal?: AbortSignal,
+  ): Promise<string | null>
+  /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
+  list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
+  /** Deletes an object, if it exists. */
+  delete(key: string, signal?: AbortSignal): Promise<void>
+  /** Frees its connections. */
+  close(): void
+}

@@ -1,0 +1,88 @@
+/** A bucket in virtual time. Each pod reaches it over its own connection, which can be slow, lossy or down. */
+import type { Head } from '@conclave/core/internal'
+import { Random } from '@conclave/sim'
+import { MemoryPlace, type Place } from '@conclave/storage'
+import { decodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import type { Pod } from '../healing/service.ts'
+import type { World } from '../world.ts'
+
+/** `refuses` answers with an error, `hangs` not at all, and `read-only` refuses writes. */
+export type Outage = 'refuses' | 'hangs' | 'read-only'
+
+export class Bucket {
+  readonly place = new MemoryPlace()
+  /** The longest time that a request takes to arrive, and its answer to return. */
+  maxDelayMs = 20
+  /** How much longer an object of a chain takes to arrive. */
+  uploadMs = 0
+  /** The share of requests that lose their answer, or arrive after their sender has given up. */
+  lossRate = 0
+  outageOf: (pod: Pod) => Outage | undefined = () => undefined
+  requestCount = 0
+  /** Is called when a write of the head takes effect, and when a pod receives a head. */
+  onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
+  onRead: (head: Head, pod: Pod) => void = () => undefined
+  readonly #world: World
+  readonly #random: Random
+
+  constructor(world: World) {
+    this.#world = world
+    this.#random = new Random(world.random.integer(0, 2 ** 30), 'faults')
+  }
+
+  get head(): Head | null {
+    const found = this.place.objects.get(headKey)
+    return found === undefined ? null : decodeHead(found.bytes, found.version)
+  }
+
+  /** Returns the connection of one run of the pod's peer. */
+  connect(pod: Pod): Place {
+    const { place } = this
+    return {
+      get: (key) => this.#request(pod, 'read', () => place.get(key)),
+      list: (folder) => this.#request(pod, 'read', () => place.list(folder)),
+      put: async (key, bytes) => {
+        if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
+        await this.#request(pod, 'write', () => place.put(key, bytes))
+      },
+      delete: (key) => this.#request(pod, 'write', () => place.delete(key)),
+      getVersioned: async (key, signal) => {
+        const found = await this.#request(pod, 'read', () => place.getVersioned(key))
+        if (found && !signal?.aborted) this.onRead(decodeHead(found.bytes, found.version), pod)
+        return found
+      },
+      swap: (key, bytes, version) =>
+        this.#request(pod, 'write', async () => {
+          const before = this.head
+          const next = await place.swap(key, bytes, version)
+          if (key === headKey && next !== null) this.onHead(this.head!, before, pod)
+          return next
+        }),
+      close: () => undefined,
+    }
+  }
+
+  async #request<T>(pod: Pod, kind: 'read' | 'write', perform: () => Promise<T>): Promise<T> {
+    const [world, random] = [this.#world, this.#random]
+    const travel = (): Promise<void> => world.sleep(random.integer(1, this.maxDelayMs))
+    const never = new Promise<never>(() => undefined)
+    const whilePaused = async (): Promise<void> => {
+      while (pod.replica.isPaused) await world.sleep(100)
+    }
+    this.requestCount += 1
+    const outage = this.outageOf(pod)
+    const isLost = random.integer(0, 999) < 1_000 * this.lossRate
+    const fate = isLost ? random.integer(1, 3) : 0
+    await travel()
+    await whilePaused()
+    if (outage === 'hangs') return never
+    if (outage === 'refuses' || (outage === 'read-only' && kind === 'write')) throw new Error('503')
+    if (fate === 1) await world.sleep(random.integer(5_000, 50_000))
+    const result = await perform()
+    await travel()
+    if (fate === 2) return never
+    if (fate === 3) throw new Error('ECONNRESET')
+    await whilePaused()
+    return result
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Random runs of a service with the option `backup`: the disasters of `../healing`, the loss of all replicas, and faults
+ * of the bucket. In the end, one ensemble must serve, with every write that the backup ever had.
+ */
+import { Run } from '../healing/disasters.ts'
+import { Service, type Pod } from '../healing/service.ts'
+import type { World } from '../world.ts'
+import { Auditor } from './auditor.ts'
+import { Bucket, type Outage } from './bucket.ts'
+
+/** A recovery, the hold of a claim that was abandoned, and a restore by the winner. */
+const servesWithinMs = 130_000
+const outages: readonly Outage[] = ['refuses', 'hangs', 'read-only']
+
+export async function losses(world: World): Promise<'restored'> {
+  world.writeMs = 1_500
+  const bucket = new Bucket(world)
+  const service = new Service(world, {}, bucket)
+  const auditor = new Auditor(service, bucket)
+  const run = new Run(world, service)
+  service.onOperator = (ensembleId) => auditor.forgive(ensembleId)
+  await run.deploy()
+  await world.advance(world.pick([0, 0, 11_000]))
+  const own = [stopAll, stopAll, crashAll, crashAll, splitFromBucket].map(
+    (one) => () => one(service, run),
+  )
+  for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
+    spoil(service, bucket)
+    await world.pick([...own, () => run.disaster(), () => run.disaster(), () => run.disaster()])()
+    // Often until the moment in which the replicas claim the head.
+    const isClaimed = (): boolean => world.pick([true, false]) && (bucket.head?.claimant ?? 0) !== 0
+    await world.reaches(isClaimed, world.pick([0, 3_000, 12_000, 45_000]))
+  }
+  Object.assign(bucket, { maxDelayMs: 20, uploadMs: 0, lossRate: 0, outageOf: () => undefined })
+  await run.calmDown()
+  const isServing = (): boolean =>
+    world.isSettled() && world.statuses[0]?.ensembleId === bucket.head?.lineage.at(-1)
+  await world.until('one ensemble, which owns the head', isServing, servesWithinMs)
+  await world.settle()
+  for (const pod of service.running) auditor.check(pod)
+  await world.until(
+    'the backup has caught up',
+    () => (world.leader?.peer.status().backup?.ageMs ?? Infinity) < 12_000,
+    70_000,
+  )
+  return 'restored'
+}
+
+function spoil({ world }: Service, bucket: Bucket): void {
+  bucket.maxDelayMs = world.pick([20, 20, 300, 1_500])
+  bucket.uploadMs = world.pick([0, 0, 1_000])
+  bucket.lossRate = world.pick([0, 0, 0.05, 0.2])
+  const [outage, share] = [world.pick(outages), world.pick([0, 0, 0, 1, 2])]
+  const untilMs = world.nowMs + world.pick([3_000, 20_000, 50_000])
+  bucket.outageOf = ({ port }) =>
+    share > 0 && port % share === 0 && world.nowMs < untilMs ? outage : undefined
+}
+
+/** `Recreate`, or scaling to zero. Some directories may return. */
+async function stopAll(service: Service, run: Run): Promise<void> {
+  const { world } = service
+  const [keepsDisks, gapMs] = [world.pick([false, false, true]), world.pick([0, 300, 4_000])]
+  const stop = async (pod: Pod): Promise<void> => {
+    await world.sleep(world.random.integer(0, gapMs))
+    await service.close(pod)
+    if (keepsDisks) service.unlist(pod)
+    else service.lose(pod)
+  }
+  await run.watch(service.running.map(stop))
+  if (keepsDisks && world.pick([true, false])) await run.bringBack()
+  await run.replace()
+}
+
+async function crashAll(service: Service, run: Run): Promise<void> {
+  const { world } = service
+  await world.advance(world.random.integer(0, 10_000))
+  for (const pod of service.running) service.lose(pod)
+  await run.replace()
+}
+
+/** The pods lose DNS, and perhaps the bucket, while they run on. The platform starts others, which do not find them. */
+async function splitFromBucket(service: Service, run: Run): Promise<void> {
+  const { world, running, bucket } = service
+  const outage = world.pick([undefined, ...outages])
+  bucket!.outageOf = (pod) => (running.includes(pod) ? outage : undefined)
+  service.dns.apart = running
+  const added = await service.addMany(3)
+  world.cutOff(
+    running.map(({ replica }) => replica),
+    added.map(({ replica }) => replica),
+  )
+  await world.advance(world.pick([20_000, 45_000]))
+  bucket!.outageOf = () => undefined
+  await world.advance(world.pick([0, 20_000]))
+  service.dns.apart = []
+  world.heal()
+  await run.replace()
+}

@@ -1,0 +1,321 @@
+/** One scenario for each rule of the option `backup`. The auditor checks B1 to B6 in all of them. */
+import { rewoundHead } from '@conclave/core/internal'
+import { describe, expect, test } from 'vitest'
+import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { Service, type Pod } from '../healing/service.ts'
+import {
+  allWaitFor,
+  create,
+  epochIn,
+  has,
+  loseMajority,
+  reopeningsIn,
+  three,
+} from '../healing/steps.ts'
+import { runSeed } from '../random-runs.ts'
+import { newWorld } from '../steps.ts'
+import type { Policy } from '../world.ts'
+import { Auditor } from './auditor.ts'
+import { Bucket } from './bucket.ts'
+
+type Backed = Service & { readonly bucket: Bucket; readonly auditor: Auditor }
+
+async function backedUp(policy?: Policy): Promise<Backed> {
+  const world = newWorld()
+  world.writeMs = 2_000
+  const bucket = new Bucket(world)
+  const service = new Service(world, policy, bucket)
+  const auditor = new Auditor(service, bucket)
+  await service.addMany(3)
+  await world.settle()
+  await world.until('a chain', () => auditor.saved.length > 0)
+  return Object.assign(service, { bucket, auditor })
+}
+
+async function stopAll(service: Service): Promise<readonly Pod[]> {
+  const pods = service.running
+  await Promise.all(pods.map((pod) => service.close(pod)))
+  for (const pod of pods) service.unlist(pod)
+  return pods
+}
+
+function loseAll(service: Service): void {
+  for (const pod of service.running) service.lose(pod)
+}
+
+/** Starts three pods that neither find nor reach the running ones. */
+async function addStrangers(service: Service): Promise<readonly Pod[]> {
+  const { running, world } = service
+  service.dns.apart = running
+  const added = await service.addMany(3)
+  world.cutOff(
+    running.map(({ replica }) => replica),
+    added.map(({ replica }) => replica),
+  )
+  return added
+}
+
+const backupIn = ({ world }: Service) => world.leader!.peer.status().backup!
+const allHave = ({ running }: Service, path: string): boolean =>
+  running.every((pod) => has(pod, path))
+
+describe('the loss of all replicas', () => {
+  test('B1: an orderly stop loses nothing, and uses up few epochs', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    bucket.uploadMs = 500
+    await create(three(service)[0], '/last')
+    const [epoch, stoppedMs] = [epochIn(service), world.nowMs]
+    await stopAll(service)
+    expect(world.nowMs - stoppedMs).toBeLessThan(3_000)
+    expect(bucket.head?.isClosed).toBe(true)
+    for (const pod of service.stopped) service.lose(pod)
+    await service.addMany(3)
+    await service.timeToWrite(15_000)
+    await world.settle()
+
+    expect(allHave(service, '/last')).toBe(true)
+    expect(epochIn(service) - epoch).toBeLessThan(10)
+  })
+
+  test('B3, B4: after a crash, new replicas wait for the hold, and skip epochs', async () => {
+    const service = await backedUp()
+    const { world } = service
+    await create(three(service)[0], '/early')
+    await world.advance(11_000)
+    const epoch = epochIn(service)
+    loseAll(service)
+    await service.addMany(3)
+    await world.advance(20_000)
+    expect(world.statuses.some(({ waitsFor }) => waitsFor?.includes('another ensemble uses'))).toBe(
+      true,
+    )
+    await service.timeToWrite(25_000)
+    await world.settle()
+
+    expect(allHave(service, '/early')).toBe(true)
+    expect(epochIn(service)).toBeGreaterThanOrEqual(epoch + 100)
+  })
+
+  test('B3: a restore outwaits the longest session', async () => {
+    const service = await backedUp()
+    await create(three(service)[0], '/patient', 60_000)
+    await service.world.advance(1_000)
+    loseAll(service)
+    await service.addMany(3)
+
+    expect(await service.timeToWrite(90_000)).toBeGreaterThan(60_000)
+  })
+
+  test('B1: replicas that return after a closed head accept no write until they have reopened it', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const pods = await stopAll(service)
+    bucket.outageOf = () => 'refuses'
+    const count = world.oracle.writeCount
+    for (const pod of pods) await service.start(pod)
+    await world.advance(15_000)
+    expect(world.oracle.writeCount).toBe(count)
+    bucket.outageOf = () => undefined
+    await world.settle()
+
+    expect(bucket.head?.isClosed).toBe(false)
+    expect(reopeningsIn(service)).toEqual([])
+  })
+})
+
+describe('B5: nobody starts empty', () => {
+  async function afterStop(change: (service: Backed) => void, policy?: Policy): Promise<Backed> {
+    const service = await backedUp()
+    for (const pod of await stopAll(service)) service.lose(pod)
+    change(service)
+    const count = service.world.oracle.writeCount
+    await service.addMany(3, policy)
+    await service.world.advance(40_000)
+    expect(service.world.oracle.writeCount).toBe(count)
+    return service
+  }
+
+  test('while the bucket does not answer', async () => {
+    const service = await afterStop(({ bucket }) => (bucket.outageOf = () => 'hangs'))
+    allWaitFor(service, 'has not answered within 5 s')
+    service.bucket.outageOf = () => undefined
+    await service.world.settle()
+
+    expect(reopeningsIn(service)).toEqual(['restore'])
+  })
+
+  test('beside a chain whose head was deleted', async () => {
+    allWaitFor(
+      await afterStop(({ bucket }) => bucket.place.objects.delete(headKey)),
+      'its head was deleted',
+    )
+  })
+
+  test('while a leader replaces a head that was deleted', async () => {
+    const { world, bucket } = await backedUp()
+    bucket.uploadMs = 2_000
+    bucket.place.objects.delete(headKey)
+    await world.until('a new head', () => bucket.head !== null)
+
+    expect(bucket.head?.chain).not.toBeNull()
+  })
+
+  test('beside the backup of an ensemble with another name', async () => {
+    allWaitFor(await afterStop(() => undefined, { name: 'other' }), 'belongs to another service')
+  })
+})
+
+describe('B2: the newest data wins', () => {
+  test('the log of a survivor beats the chain', async () => {
+    const service = await backedUp()
+    service.bucket.outageOf = () => 'refuses'
+    await create(three(service)[0], '/not-uploaded')
+    await loseMajority(service)
+    service.bucket.outageOf = () => undefined
+    await service.timeToWrite(45_000)
+    await service.world.settle()
+
+    expect(allHave(service, '/not-uploaded')).toBe(true)
+  })
+
+  test('the chain beats a survivor that had fallen behind', async () => {
+    const service = await backedUp()
+    const { world } = service
+    const behind = service.running.find(({ replica }) => replica !== world.leader)!
+    service.crash(behind)
+    await create(service.running[0]!, '/uploaded')
+    await world.advance(11_000)
+    loseAll(service)
+    await service.start(behind)
+    await service.addMany(2)
+    await service.timeToWrite(60_000)
+    await world.settle()
+
+    expect(allHave(service, '/uploaded')).toBe(true)
+  })
+
+  test('a running ensemble goes back when an operator rewinds the head', async () => {
+    const service = await backedUp()
+    const { world, bucket, auditor } = service
+    const { chain } = bucket.head!
+    await create(three(service)[0], '/mistake')
+    await world.advance(11_000)
+    auditor.forgive()
+    await bucket.place.put(headKey, encodeHead(rewoundHead(bucket.head!, chain!, 7)))
+    await world.until('the restore', () => reopeningsIn(service).includes('restore'), 60_000)
+    await world.settle()
+    await world.until('a new chain', () => bucket.head?.chain?.generation === 2)
+
+    expect(service.running.some((pod) => has(pod, '/mistake'))).toBe(false)
+  })
+})
+
+describe('a second ensemble', () => {
+  test('B3: does not begin while the first reaches the bucket', async () => {
+    const service = await backedUp()
+    const added = await addStrangers(service)
+    await service.world.advance(70_000)
+
+    expect(added.map(({ replica }) => replica.peer.status().ensembleId)).toEqual([0, 0, 0])
+  })
+
+  test('B6: stops the first, also under its next leader, once that reaches the bucket again', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const [first, leader] = [service.running, world.leader!]
+    bucket.outageOf = (pod) => (first.includes(pod) ? 'hangs' : undefined)
+    const added = await addStrangers(service)
+    await world.until('the successor', () => added.every(({ replica }) => replica.isReady), 60_000)
+    bucket.outageOf = () => undefined
+    const serving = (): Pod[] =>
+      first.filter(
+        ({ replica }) => replica.isRunning && replica.peer.status().waitsFor === undefined,
+      )
+    await world.until('the first stops', () => serving().length === 0, 15_000)
+    bucket.outageOf = (pod) => (first.includes(pod) ? 'hangs' : undefined)
+    service.crash(first.find(({ replica }) => replica === leader)!)
+
+    expect(await world.reaches(() => serving().length > 0, 10_000)).toBe(false)
+  })
+})
+
+describe('a running ensemble', () => {
+  test('serves through an outage of the bucket, says so, and catches up', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    bucket.outageOf = () => 'hangs'
+    await world.advance(60_000)
+    expect(backupIn(service).ageMs).toBeGreaterThan(55_000)
+    expect(backupIn(service).failure).toContain('has not answered')
+    expect(world.warnings.get(world.leader!)).toContain('CONCLAVE_BACKUP_FAILED')
+    bucket.outageOf = () => undefined
+    await world.until('it has caught up', () => backupIn(service).ageMs! < 11_000, 30_000)
+
+    expect(world.oracle.failures.size).toBe(0)
+    expect(Math.max(...world.oracle.longestWriteMs.values())).toBeLessThan(100)
+  })
+
+  test('makes at most 7 requests a minute while it is idle', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    world.writeMs = 1_000_000
+    await world.advance(15_000)
+    const count = bucket.requestCount
+    await world.advance(60_000)
+
+    expect(bucket.requestCount - count).toBeLessThanOrEqual(7)
+    expect(backupIn(service).ageMs).toBe(0)
+  })
+
+  test('that has lost the option after a full stop serves a follower that has it again', async () => {
+    const service = await backedUp()
+    const { world } = service
+    // Without the option, nothing keeps B1.
+    world.oracle.onWritten = () => undefined
+    for (const pod of await stopAll(service)) {
+      Object.assign(pod.replica.inside.options, { archive: null })
+      await service.start(pod)
+    }
+    await world.settle()
+    const { replica } = await service.add()
+
+    await expect(
+      world.reaches(() => world.oracle.longestWriteMs.has(replica), 10_000),
+    ).resolves.toBe(true)
+  })
+
+  test('gets the option in a rollout, names the voters that lack it, and then survives a full stop', async () => {
+    const world = newWorld()
+    world.writeMs = 2_000
+    const service = new Service(world, {}, new Bucket(world))
+    const old = await service.addMany(3, { backup: undefined })
+    await world.settle()
+    await create(old[0]!, '/old')
+    const isLeader = ({ replica }: Pod): number => Number(replica === world.leader)
+    const [last, ...others] = old.toSorted((a, b) => isLeader(a) - isLeader(b))
+    const replace = async (pod: Pod): Promise<void> => {
+      const { replica } = await service.add()
+      await world.until('the newcomer is ready', () => replica.peer.status().waitsFor === undefined)
+      await service.close(pod)
+      service.lose(pod)
+      await world.settle()
+    }
+    for (const pod of others) await replace(pod)
+    if (world.leader === last!.replica) await world.leader.peer.handOver()
+    await world.until(
+      'the lack is named',
+      () => world.leader?.peer.status().backup?.votersWithout.length === 1,
+    )
+    await replace(last!)
+    for (const pod of await stopAll(service)) service.lose(pod)
+    await service.addMany(3)
+    await world.settle()
+
+    expect(allHave(service, '/old')).toBe(true)
+  })
+})
+
+test.each([1, 2])('survives random losses, seed %i', async (seed) => {
+  expect((await runSeed(seed, 'backup')).failure).toBeUndefined()
+})
