@@ -77,6 +77,12 @@ tools() {
   step 'install tools' 600 bash -euc 'needs "$@"' needs "$@"
 }
 
+# from_conda PACKAGE...: installs packages of conda-forge into `$scratch/conda`, in place of earlier ones.
+from_conda() {
+  rm -rf "$scratch/conda"
+  step "get $1" 600 micromamba create --yes --quiet --prefix "$scratch/conda" --override-channels --channel conda-forge "$@"
+}
+
 # Several steps build programs from the released commits, which a shallow clone lacks.
 fetch_history() {
   [[ $(git rev-parse --is-shallow-repository) == true ]] || return 0

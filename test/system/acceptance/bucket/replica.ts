@@ -1,0 +1,35 @@
+/** A replica without a volume, which raises a counter all the time, and reports each result. */
+import { readFileSync } from 'node:fs'
+import { join } from 'conclave/recipes'
+import { sleep } from '../../../support/processes/waiting.ts'
+
+export interface Report {
+  readonly count?: number
+  readonly failure?: string
+  readonly waitsFor?: string | undefined
+  readonly ageMs?: number | undefined
+}
+
+const { DIR = '', PORT, DNS = '', BACKUP } = process.env
+const discover = (): string[] => readFileSync(DNS, 'utf8').split(',')
+const network = {
+  listen: { host: '127.0.0.1', port: Number(PORT) },
+  ensemble: { discover, volumes: false },
+}
+const options = { dir: DIR, secret: 'a'.repeat(64), backup: BACKUP, ...network }
+const report = (one: Report): unknown => process.send?.(one)
+
+process.on('disconnect', () => process.exit(1))
+const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false })
+setInterval(() => {
+  const { waitsFor, backup } = app.peer.status().peer ?? { waitsFor: 'its peer' }
+  report({ waitsFor, ageMs: backup?.ageMs })
+}, 500)
+const counter = app.counter('count')
+for (;;) {
+  await sleep(200)
+  await counter.add(1, { timeoutMs: 10_000 }).then(
+    (count) => report({ count }),
+    (error: unknown) => report({ failure: String(error) }),
+  )
+}

@@ -1,0 +1,164 @@
+/**
+ * `npm run acceptance:bucket [-- --short] [names]`: the option `backup` with three real replicas under writes, and a real
+ * server that imitates S3. See server.ts for what must be on the PATH.
+ */
+import assert from 'node:assert/strict'
+import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
+import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { Runner, type ProgramOf } from '../runner.ts'
+import { bucketName as Bucket, credentials } from './server.ts'
+import { Shop } from './shop.ts'
+
+interface Extent {
+  readonly rounds: number
+  readonly outageMs: number
+}
+
+const maxLossMs = 15_000
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
+const highestIn = ({ counts }: Shop): number => Math.max(...counts.map(({ count }) => count))
+
+const stops: ProgramOf<Extent> = ({ rounds }, say) =>
+  Shop.run(async (shop) => {
+    await shop.start()
+    await shop.serving()
+    const [stopsMs, startsMs] = [[] as number[], [] as number[]]
+    while (stopsMs.length < rounds) {
+      const begunMs = nowMs()
+      assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
+      const [highest, stoppedMs] = [highestIn(shop), nowMs()]
+      await shop.start()
+      const found = await shop.serving()
+      assert.ok(found >= highest, `the counter went from ${highest} to ${found}`)
+      assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED/)
+      stopsMs.push(stoppedMs - begunMs)
+      startsMs.push(shop.counts[0]!.atMs - stoppedMs)
+    }
+    say(
+      `${rounds} full stops lose nothing. At most ${seconds(Math.max(...stopsMs))} to stop, and ${seconds(Math.max(...startsMs))} until the next write`,
+    )
+  })
+
+const kills: ProgramOf<Extent> = ({ rounds }, say) =>
+  Shop.run(async (shop) => {
+    await shop.start()
+    await shop.serving()
+    await sleep(11_000)
+    const lossesMs: number[] = []
+    while (lossesMs.length < rounds) {
+      // Spread over the interval of the uploads.
+      await sleep((lossesMs.length * 3_700) % 11_000)
+      const killedMs = nowMs()
+      await shop.stop('SIGKILL')
+      const { counts } = shop
+      if (lossesMs.length % 4 === 3) {
+        await shop.start()
+        const isRestoring = (): boolean =>
+          shop.statuses.some(({ waitsFor }) => waitsFor?.includes('restores'))
+        await until(
+          'a restore',
+          () => isRestoring() || shop.output.includes('CONCLAVE_RESTARTED'),
+          180_000,
+        )
+        await shop.stop('SIGKILL')
+      }
+      await shop.start()
+      const found = await shop.serving()
+      assert.ok(
+        found >= Math.min(...counts.map(({ count }) => count)) - 1,
+        'data that was restored before is lost',
+      )
+      assert.match(shop.output, /CONCLAVE_RESTARTED.*may be lost/)
+      lossesMs.push(
+        Math.max(0, killedMs - (counts.find(({ count }) => count > found)?.atMs ?? killedMs)),
+      )
+    }
+    say(`${rounds} kills of all lose ${lossesMs.map(seconds).join(', ')}`)
+    assert.ok(Math.max(...lossesMs) <= maxLossMs)
+  })
+
+const outage: ProgramOf<Extent> = ({ outageMs }, say) =>
+  Shop.run(async (shop) => {
+    const ageMs = (): number => Math.max(...shop.statuses.map((one) => one.ageMs ?? -1))
+    await shop.start()
+    await shop.serving()
+    const [thaw, count] = [shop.server.freeze(), shop.counts.length]
+    shop.failures = []
+    await sleep(outageMs)
+    assert.ok(ageMs() > outageMs - 5_000, `the age is ${ageMs()} ms`)
+    thaw()
+    await until('the backup has caught up', () => ageMs() >= 0 && ageMs() < 11_000, 120_000)
+    assert.deepEqual(shop.failures, [])
+    assert.match(shop.output, /CONCLAVE_BACKUP_FAILED/)
+    say(
+      `the bucket is down for ${seconds(outageMs)}: ${shop.counts.length - count} calls, and none fails`,
+    )
+  })
+
+const mistakes: ProgramOf<Extent> = (_, say) =>
+  Shop.run(async (shop) => {
+    const cases = [
+      [{ AWS_SECRET_ACCESS_KEY: 'a-wrong-secret' }, 'the credentials are refused'],
+      [
+        { AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined },
+        'there are no credentials',
+      ],
+      [{ BACKUP: shop.server.urlOf('shop', 'missing') }, 'the bucket missing does not exist'],
+    ] as const
+    for (const [env, reason] of cases) {
+      await shop.start(env)
+      await shop.waitingFor(reason)
+      await shop.stop('SIGKILL')
+      assert.deepEqual(shop.counts, [])
+      assert.doesNotMatch(
+        shop.output + JSON.stringify(shop.statuses),
+        new RegExp(`a-wrong-secret|${credentials.AWS_SECRET_ACCESS_KEY}`),
+      )
+      say(`the replicas wait: ${reason}`)
+    }
+  })
+
+const truncations: ProgramOf<Extent> = (_, say) =>
+  Shop.run(async (shop) => {
+    const { client } = shop.server
+    /** Cuts the last such object short, and returns a function that undoes that. */
+    const cut = async (part: string): Promise<() => Promise<unknown>> => {
+      const { Contents = [] } = await client.send(new ListObjectsV2Command({ Bucket }))
+      const object = { Bucket, Key: Contents.findLast(({ Key }) => Key?.includes(part))?.Key }
+      const bytes = await (
+        await client.send(new GetObjectCommand(object))
+      ).Body!.transformToByteArray()
+      await client.send(new PutObjectCommand({ ...object, Body: bytes.subarray(0, -9) }))
+      return () => client.send(new PutObjectCommand({ ...object, Body: bytes }))
+    }
+    await shop.start()
+    await shop.serving()
+    await shop.stop('SIGTERM')
+    for (const [part, reason] of [
+      ['/head', 'its head is corrupt'],
+      ['/snapshot-', 'no earlier chain can replace it'],
+    ] as const) {
+      const undo = await cut(part)
+      await shop.start()
+      await shop.waitingFor(reason)
+      await shop.stop('SIGKILL')
+      assert.deepEqual(shop.counts, [])
+      await undo()
+      say(`the replicas wait: ${reason}`)
+    }
+    await cut('/log-')
+    await shop.start()
+    await shop.serving()
+    assert.match(shop.output, /CONCLAVE_RESTARTED.*are lost, because .*log-.* is corrupt/)
+    say('a run that is cut short costs its writes, with a warning')
+  })
+
+const programs = { kills, stops, outage, truncations, mistakes }
+const runner = new Runner(
+  programs,
+  { rounds: 20, outageMs: 300_000 },
+  { rounds: 1, outageMs: 45_000 },
+)
+const usual = runner.isShort ? ['kills', 'stops', 'mistakes'] : Object.keys(programs)
+await runner.run(runner.named.length > 0 ? runner.named : usual, 2)
+runner.finish()
