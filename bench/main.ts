@@ -1,6 +1,7 @@
 /** Runs the benches given by name, or all. bench/README.md explains their output. */
 import { rmSync } from 'node:fs'
 import { backupBench } from './backup.bench.ts'
+import { bucketBench } from './bucket.bench.ts'
 import { bareBench } from './bare-pipeline.bench.ts'
 import { busyHostBench } from './busy-host.bench.ts'
 import { ensembleBench } from './ensemble-writes.bench.ts'
@@ -35,6 +36,7 @@ const benches = [
   shortSessionsBench,
   largeTreeBench,
   backupBench,
+  bucketBench,
   manySessionsBench,
   locksBench,
   plansBench,
