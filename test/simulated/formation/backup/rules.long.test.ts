@@ -152,6 +152,19 @@ describe('B5: nobody starts empty', () => {
     )
   })
 
+  test('beside a chain that cannot be restored, and the replica that has tried says why', async () => {
+    const { world } = await afterStop(({ bucket: { place } }) => {
+      for (const key of place.objects.keys())
+        if (key.includes('snapshot')) place.objects.delete(key)
+    })
+
+    expect(world.statuses.map(({ waitsFor }) => waitsFor).sort()).toEqual([
+      expect.stringContaining('another replica restores'),
+      expect.stringContaining('another replica restores'),
+      expect.stringContaining('no earlier chain can replace it'),
+    ])
+  })
+
   test('while a leader replaces a head that was deleted', async () => {
     const { world, bucket } = await backedUp()
     bucket.uploadMs = 2_000

@@ -220,9 +220,8 @@ export class Archiver {
   /** Reads the head of a peer without a leader now and then, so that this hold runs beside that of formation. */
   watch(mayStartEmpty: boolean): void {
     const { access, claim } = this.#parts
-    this.#startBlocker = claim.blockerOf(
-      this.#claimantOf({ ensembleId: 0, mayStartEmpty, isClosing: false }),
-    )
+    const claimant = this.#claimantOf({ ensembleId: 0, mayStartEmpty, isClosing: false })
+    this.#startBlocker = claim.blockerOf(claimant) ?? claim.restoreBlocker
     access.read(true, pollMs)
   }
 

@@ -70,6 +70,16 @@ export class Claim {
     this.#parts = parts
   }
 
+  /** The state of this peer's restore, while the head has its claim. */
+  get restoreBlocker(): ArchiveBlocker | null {
+    const restore = this.#restore
+    if (restore === null || restore.ensembleId !== this.#parts.access.reading?.head?.claimant)
+      return null
+    return restore.failure === undefined
+      ? { type: 'restoring' }
+      : { type: 'failing', failure: restore.failure }
+  }
+
   /** Returns a head for an archive that has none. */
   newHead({ marker }: OwnData): Head {
     const { random, options } = this.#parts
@@ -97,7 +107,8 @@ export class Claim {
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
     const holdMs =
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
-    return access.unchangedMs >= holdMs ? null : { type: 'in-use' }
+    if (access.unchangedMs >= holdMs) return null
+    return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
   }
 
   /**
@@ -149,7 +160,7 @@ export class Claim {
       }
     }
     const restore = this.#restore
-    const { ensembleId, preparedMs, failure } = restore
+    const { ensembleId, preparedMs } = restore
     // The last renewal comes after the restore, so that the switch of the stores follows a valid claim at once.
     const renewAfterMs = Math.max(nowMs - renewMs, preparedMs ?? -Infinity)
     if (head.claimant !== ensembleId || access.writtenMs < renewAfterMs) {
@@ -170,6 +181,6 @@ export class Claim {
       this.#preparing = restore
       outbox.add({ type: 'prepare-restore', head, seed, supersedes })
     }
-    return failure === undefined ? { type: 'restoring' } : { type: 'failing', failure }
+    return this.restoreBlocker ?? { type: 'restoring' }
   }
 }

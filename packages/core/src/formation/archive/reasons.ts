@@ -3,7 +3,9 @@
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
   | { readonly type: 'failing'; readonly failure: string }
-  | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
+  | {
+      readonly type: 'head-missing' | 'in-use' | 'claimed' | 'data-is-older' | 'nothing-to-restore'
+    }
   | { readonly type: 'foreign'; readonly name: string | null }
 
 /** `label` is the URL of the archive. */
@@ -24,6 +26,8 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
       return `another ensemble uses ${backup}, or has done so lately: this one continues when that has closed, or has been silent for 30 s and the timeout of its sessions`
+    case 'claimed':
+      return `another replica restores ${backup}, or takes it into use; its status says more. This one takes over after 30 s of silence`
     case 'data-is-older':
       return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
     case 'nothing-to-restore':
