@@ -1,16 +1,16 @@
 /** `status`, `members`, `health` and `doctor` on replicas with discovery, by their directories and by their ports. */
 import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { freePorts } from '../../support/processes/free-ports.ts'
+import { freePorts } from '../support/processes/free-ports.ts'
 import {
   openReplica,
   patience,
   Replicas,
   type Replica,
-} from '../../../packages/conclave/test/discovery/replicas.ts'
-import { openPeer } from '../../../packages/conclave/test/workspace.ts'
-import { run } from '../../../packages/cli/test/captured-screen.ts'
-import { folderWith } from '../../../packages/cli/test/temporary-folder.ts'
+} from '../../packages/conclave/test/discovery/replicas.ts'
+import { openPeer } from '../../packages/conclave/test/workspace.ts'
+import { run } from '../../packages/cli/test/captured-screen.ts'
+import { folderWith } from '../../packages/cli/test/temporary-folder.ts'
 
 const served = { thread: 'inline', zookeeper: { port: 0 } } as const
 
@@ -41,7 +41,7 @@ test('commands say what a replica without an id waits for, and later who votes, 
     const waitsFor = first.peer.status().waitsFor ?? ''
     const saysWhy = { code: 1, out: expect.stringContaining(waitsFor) as unknown }
     expect(await run(['status', ...way])).toMatchObject(saysWhy)
-    expect(await run(['health', '--timeout', '0.3', ...way])).toMatchObject(saysWhy)
+    expect(await run(['health', '--timeout', '2', ...way])).toMatchObject(saysWhy)
     expect(await jsonOf('members', ...way)).toMatchObject({ members: [], ensembleId: 0, waitsFor })
     const refused = await run(['members', 'remove', '1', ...way])
     expect([refused.code, refused.notes]).toEqual([2, expect.stringContaining('stop replicas')])
