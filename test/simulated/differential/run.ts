@@ -10,9 +10,11 @@
  */
 import { parseArgs } from 'node:util'
 import { startShares, workAsShare } from '../../support/processes/shares.ts'
+import { answerHelp } from '../../support/usage.ts'
 import { checkPrograms, describeFailure, type Failure } from './check-programs.ts'
 import { expected, Reached } from './reached.ts'
 
+answerHelp(new URL(import.meta.url))
 const { values } = parseArgs({
   options: {
     programs: { type: 'string', default: '4000' },

@@ -15,6 +15,7 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { partOf } from '../../support/part.ts'
+import { answerHelp } from '../../support/usage.ts'
 import { allMutants } from './all-mutants.ts'
 import { readMedians, writeMedians } from './medians.ts'
 import type { Mutant } from './mutant.ts'
@@ -23,6 +24,7 @@ import { lineOf, summaryOf } from './table.ts'
 import { TestRunner } from './test-runner.ts'
 import { tryMutant, type Trial, type TrialOptions } from './trial.ts'
 
+answerHelp(new URL(import.meta.url))
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
