@@ -1,4 +1,4 @@
-/** A service with an embedded peer that stores and runs plans: see plans.bench.ts. */
+/** A service with an embedded peer that stores and runs schedules: see plans.bench.ts. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { open, type Peer } from 'conclave'
 import { join, type Schedules } from 'conclave/recipes'
@@ -11,7 +11,7 @@ export type PlansRequest =
   | Extract<HostRequest, { readonly type: 'open' }>
   /** Joins, and measures from then on. */
   | { readonly type: 'join' }
-  /** Stores the plans with the numbers from `from` up to before `to`. */
+  /** Stores the schedules with the numbers from `from` up to before `to`. */
   | { readonly type: 'set'; readonly from: number; readonly to: number; readonly dueMs: number }
   | { readonly type: 'count' }
   | { readonly type: 'result' }
@@ -69,7 +69,7 @@ answerRequests(async (request: PlansRequest): Promise<unknown> => {
   }
 })
 
-/** Each plan is a daily cron expression in one of the zones, and all are due at `dueMs`. */
+/** Each schedule is a daily cron expression in one of the zones, and all are due at `dueMs`. */
 async function store({ from, to, dueMs }: PlansRequest & { readonly type: 'set' }): Promise<void> {
   let next = from
   const loop = async (): Promise<void> => {

@@ -1,5 +1,5 @@
 /**
- * Do many stored plans run once and in time? Three services store plans that are all due in the same second, and run them
+ * Do many stored schedules run once and in time? Three services store schedules that are all due in the same second, and run them
  * with the default options. `BENCH_PLANS` sets their number.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -9,9 +9,9 @@ import type { PlansRequest, PlansResult } from './plans-peer.ts'
 import { benchLaunch } from './processes.ts'
 
 const count = Number(process.env['BENCH_PLANS'] ?? 10_000)
-/** The time until the plans are due. They must be stored by then. */
+/** The time until the schedules are due. They must be stored by then. */
 const leadMs = 5_000 + count * 3
-/** A plan that has not run after this time is missed. */
+/** A schedule that has not run after this time is missed. */
 const minuteMs = 60_000
 
 function startServices(): Promise<Ensemble<PlansRequest>> {

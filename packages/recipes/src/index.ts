@@ -60,8 +60,8 @@ export {
   type PlanListOptions,
   type PlanPage,
   type StoredPlan,
-} from './jobs/plans/plan-list.ts'
-export type { PlanRun } from './jobs/plans/plan-runs.ts'
+} from './jobs/stored-schedules/schedule-list.ts'
+export type { PlanRun } from './jobs/stored-schedules/schedule-runs.ts'
 export type { WorkProblem } from './support/problem.ts'
 export { followTopic } from './topic/follow-topic.ts'
 export type { GapReason } from './topic/read-on.ts'
@@ -75,7 +75,7 @@ export type { OnceCall } from './jobs/once/once-call.ts'
 export type { RecordedError, RunRecord, RunState } from './jobs/runs/run-record.ts'
 export type { JobFunction, JobRun } from './jobs/runs/perform-run.ts'
 export { JobControl, type JobControlOptions } from './jobs/schedule/job-control.ts'
-export { PlanControl } from './jobs/plans/plan-control.ts'
+export { PlanControl } from './jobs/stored-schedules/schedule-control.ts'
 export type { JobRecord } from './jobs/runs/history.ts'
 export type { JobFigures } from './jobs/runs/reports.ts'
 export type { RetryOptions, RunOptions } from './jobs/runs/run-rules.ts'

@@ -1,4 +1,4 @@
-/** Apps of 3cd0727 and of this version share locks, jobs, stored plans, `once` and barriers. */
+/** Apps of 3cd0727 and of this version share locks, jobs, stored schedules, `once` and barriers. */
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { beforeAll, expect, test } from 'vitest'
@@ -59,7 +59,7 @@ test('no time of a job runs twice, and the older app reads the skipped ones', as
   expect((await old!.history()).filter(({ error }) => error?.name === 'Skipped')).not.toEqual([])
 })
 
-test('each time of the stored plans runs once, while they move and are changed by both', async () => {
+test('each time of the stored schedules runs once, while they move and are changed by both', async () => {
   await using group = await ensemble({ peers: 1 })
   const errors: unknown[] = []
   const apps = await appsOf(group, errors)
@@ -93,7 +93,7 @@ test('both get the result of once, and pass a barrier together', async () => {
   await expect(Promise.all(apps.map((app) => app.barrier('a', 2)))).resolves.toHaveLength(2)
 })
 
-test('no retry of a stored plan waits for an older app, which takes no offers', async () => {
+test('no retry of a stored schedule waits for an older app, which takes no offers', async () => {
   await using group = await ensemble({ peers: 1 })
   const done: string[] = []
   const [plans] = (await appsOf(group)).map((app) =>

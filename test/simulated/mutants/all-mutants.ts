@@ -15,7 +15,7 @@ import { memoryMutants } from './catalogue/memory.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
-import { planMutants } from './catalogue/plans.ts'
+import { storedScheduleMutants } from './catalogue/stored-schedules.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
@@ -53,7 +53,7 @@ export const allMutants: readonly Mutant[] = [
   ...sharedDataMutants,
   ...endingMutants,
   ...shortcutMutants,
-  ...planMutants,
+  ...storedScheduleMutants,
   ...tableMutants,
   ...freeLockMutants,
   ...accessMutants,

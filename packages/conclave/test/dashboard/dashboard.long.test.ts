@@ -293,7 +293,7 @@ test('the dashboard says that it leaves out a protected service, and shows it wi
   expect(await read(stranger, '')).not.toMatch(/No job yet|No process has/)
 })
 
-test('the dashboard shows skipped times of jobs and stored schedules, and operates one plan', async () => {
+test('the dashboard shows skipped times of jobs and stored schedules, and operates one schedule', async () => {
   await using group = await ensemble({ peers: 1, startsAt: Date.now() - 600_000 })
   const pages = dashboard(group.peer(1), { writable: true })
   const start = (): ReturnType<typeof join> =>

@@ -11,7 +11,7 @@ import type { Operation } from '../jobs/runs/requests.ts'
 import { checkRules } from '../jobs/runs/run-rules.ts'
 import { JobLoop, type JobDefinition } from '../jobs/schedule/job-loop.ts'
 import {
-  checkPlan,
+  checkSchedule,
   controlOf,
   jobKeys,
   operate,
@@ -125,7 +125,7 @@ export function beginJob(
   checkOptions(given, jobKeys, what)
   const job: JobDefinition = {
     name: what,
-    plan: checkPlan(when, given, clock),
+    schedule: checkSchedule(when, given, clock),
     rules: checkRules(given),
     grace: reconnecting.grace,
     path: pathOf(path, 'jobs', name),

@@ -1,28 +1,28 @@
 /**
- * Implements `App.schedules`: schedules that are stored in the ensemble (*plans*), and that any process can change at
- * run time. jobs/plans/ runs them within one session.
+ * Implements `App.schedules`: schedules that are stored in the ensemble, and that any process can change at
+ * run time. jobs/stored-schedules/ runs them within one session.
  */
 import type { Call, ReadOptions } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
-import { PlanControl } from '../jobs/plans/plan-control.ts'
+import { PlanControl } from '../jobs/stored-schedules/schedule-control.ts'
 import {
-  describePlan,
+  describeSchedule,
   listPlans,
   type PlanListOptions,
   type PlanPage,
   type StoredPlan,
-} from '../jobs/plans/plan-list.ts'
-import { PlanMember } from '../jobs/plans/plan-member.ts'
-import { PlanMonitor } from '../jobs/plans/plan-monitor.ts'
-import type { PlanRun, PlansDefinition } from '../jobs/plans/plan-runs.ts'
-import { checkTiming } from '../jobs/plans/plan-times.ts'
-import { PlanWorker } from '../jobs/plans/plan-worker.ts'
-import { deletePlan, setPlan } from '../jobs/plans/plan-writes.ts'
-import { planPath } from '../jobs/plans/plan-znodes.ts'
+} from '../jobs/stored-schedules/schedule-list.ts'
+import { ScheduleMember } from '../jobs/stored-schedules/schedule-member.ts'
+import { ScheduleMonitor } from '../jobs/stored-schedules/schedule-monitor.ts'
+import type { PlanRun, SchedulesDefinition } from '../jobs/stored-schedules/schedule-runs.ts'
+import { checkTiming } from '../jobs/stored-schedules/schedule-times.ts'
+import { ScheduleWorker } from '../jobs/stored-schedules/schedule-worker.ts'
+import { deleteSchedule, setSchedule } from '../jobs/stored-schedules/schedule-writes.ts'
+import { schedulePath } from '../jobs/stored-schedules/schedule-znodes.ts'
 import type { JobRecord } from '../jobs/runs/history.ts'
 import type { Operation } from '../jobs/runs/requests.ts'
 import { checkRules, runKeys } from '../jobs/runs/run-rules.ts'
-import { checkPlan, type JobOptions } from '../jobs/schedule/schedule.ts'
+import { checkSchedule, type JobOptions } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
 import { jsonText } from '../support/encoding/json-text.ts'
@@ -35,7 +35,7 @@ import type { Work } from './work.ts'
 /** The function that runs for each scheduled time of each stored schedule. */
 export type PlanFunction<Data = unknown> = (run: PlanRun<Data>) => unknown
 
-/** Options of `schedules`. They hold for all of its plans, and mean the same as for `schedule`. */
+/** Options of `schedules`. They hold for all of its schedules, and mean the same as for `schedule`. */
 export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'historySize'> {
   /** The number of earlier attempts that each schedule keeps, from 0 to 100, within 8 KiB. Default: 3. */
   readonly historySize?: number | undefined
@@ -55,35 +55,35 @@ export interface PlanOptions<Data = unknown> extends Call {
 }
 
 /**
- * The stored schedules of one function. `stop()` ends only the runs in this process: the plans stay, and can be
+ * The stored schedules of one function. `stop()` ends only the runs in this process: the schedules stay, and can be
  * changed.
  */
 export interface Schedules<Data = unknown> extends Work {
   /**
-   * Stores the plan `key`, or replaces it. New timing applies from now on; unchanged timing keeps the times that are
-   * already due. Changing the timing cancels the retries of an earlier run, unless that run's own callback changes it.
-   * A run in progress continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan
-   * is invalid.
+   * Stores the schedule `key`, or replaces it. New timing applies from now on; unchanged timing keeps the times that
+   * are already due. Changing the timing cancels the retries of an earlier run, unless that run's own callback changes
+   * it. A run in progress continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the
+   * schedule is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
   /**
-   * Deletes the plan with its last run, if it exists. No run begins after that, and the signal of a run in progress
+   * Deletes the schedule with its last run, if it exists. No run begins after that, and the signal of a run in progress
    * aborts.
    */
   delete(key: string, call?: Call): Promise<void>
-  /** Reads the plan with its last run. Returns `undefined` if there is none. */
+  /** Reads the schedule with its last run. Returns `undefined` if there is none. */
   get(key: string, options?: ReadOptions): Promise<StoredPlan<Data> | undefined>
-  /** Reads a page of the plans with their last runs. */
+  /** Reads a page of the schedules with their last runs. */
   list(options?: PlanListOptions): Promise<PlanPage<Data>>
-  /** Asks for a run of the plan, as `Job.runNow` does. Rejects with `NO_NODE` if there is no such plan. */
+  /** Asks for a run of the schedule, as `Job.runNow` does. Rejects with `NO_NODE` if there is no such schedule. */
   runNow(key: string, call?: Call): Promise<void>
-  /** Stops the plan's scheduled runs and retries from starting, until `resume`. Rejects like `runNow`. */
+  /** Stops the schedule's timingd runs and retries from starting, until `resume`. Rejects like `runNow`. */
   pause(key: string, call?: Call): Promise<void>
-  /** Resumes the plan. Scheduled times during the pause count as missed. Rejects like `runNow`. */
+  /** Resumes the schedule. Scheduled times during the pause count as missed. Rejects like `runNow`. */
   resume(key: string, call?: Call): Promise<void>
-  /** Reads `nextAt` of the plan. Returns `undefined` if there is no such plan. */
+  /** Reads `nextAt` of the schedule. Returns `undefined` if there is no such schedule. */
   nextRun(key: string, options?: ReadOptions): Promise<Date | undefined>
-  /** Reads the last attempt of the plan and up to `historySize` further records, the newest first. */
+  /** Reads the last attempt of the schedule and up to `historySize` further records, the newest first. */
   history(key: string, options?: ReadOptions): Promise<readonly JobRecord[]>
 }
 
@@ -91,7 +91,7 @@ const optionKeys = ['concurrency', 'missed', 'maxLateMs', ...runKeys]
 const concurrencyBounds = { min: 1, max: 1_000, what: 'a number of runs' }
 const maxDataBytes = 16_384
 
-/** Returns the plans at `path`, and begins to run them if there is a function. Throws if an option is invalid. */
+/** Returns the schedules at `path`, and begins to run them if there is a function. Throws if an option is invalid. */
 export function beginSchedules<Data>(
   member: JobMember,
   { name, path }: { readonly name: string; readonly path: string },
@@ -124,27 +124,27 @@ export function beginSchedules<Data>(
       checkCallOptions(given, ['timeZone', 'data', ...callKeys])
       const { timeZone, data, signal, timeoutMs } = given
       const call = { signal, timeoutMs }
-      const znode = planPath(path, key)
+      const znode = schedulePath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())
       // Copy the data: the caller may mutate it while the write is pending.
       const copy: unknown =
         data === undefined
           ? undefined
           : JSON.parse(jsonText(data, `the data of the plan ${key}`, maxDataBytes))
-      // A run that reschedules its own plan keeps its retries.
+      // A run that sets its own schedule again keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
       await perform('writing', call, (one, signal) =>
-        setPlan(one, znode, { ...timing, data: copy }, isOwn, signal),
+        setSchedule(one, znode, { ...timing, data: copy }, isOwn, signal),
       )
     },
     async delete(key, call) {
-      const znode = planPath(path, key)
-      await perform('writing', call, (one, signal) => deletePlan(one, znode, signal))
+      const znode = schedulePath(path, key)
+      await perform('writing', call, (one, signal) => deleteSchedule(one, znode, signal))
     },
     async get(key, read) {
-      const znode = planPath(path, key)
+      const znode = schedulePath(path, key)
       return perform('during', read, ({ session }, signal) =>
-        describePlan<Data>(session, znode, { read: read?.read, signal }),
+        describeSchedule<Data>(session, znode, { read: read?.read, signal }),
       )
     },
     async list(given = {}) {
@@ -159,7 +159,7 @@ export function beginSchedules<Data>(
   }
 }
 
-/** Returns the per-plan equivalents of the methods of `Job`. */
+/** Returns the per-schedule equivalents of the methods of `Job`. */
 function controlsOf(
   { reconnecting }: JobMember,
   what: string,
@@ -201,10 +201,12 @@ function beginRuns(
   const what = `schedules ${name}`
   const nameOf = (key?: string): string => (key === undefined ? what : runName(name, key))
   checkOptions(options, optionKeys, what)
-  // The interval is a dummy, since each plan has its own timing. `checkPlan` only validates the options here.
-  const { missed, maxLateMs } = checkPlan({ everyMs: 1_000 }, options, clock)
-  const monitor = new PlanMonitor(clock, (error, key) => reconnecting.onError(error, nameOf(key)))
-  const plans: PlansDefinition = {
+  // The interval is a dummy, since each schedule has its own timing. `checkSchedule` only validates the options here.
+  const { missed, maxLateMs } = checkSchedule({ everyMs: 1_000 }, options, clock)
+  const monitor = new ScheduleMonitor(clock, (error, key) =>
+    reconnecting.onError(error, nameOf(key)),
+  )
+  const schedules: SchedulesDefinition = {
     path,
     rules: {
       ...checkRules({ ...options, historySize: options.historySize ?? 3 }),
@@ -217,12 +219,13 @@ function beginRuns(
     monitor,
     nameOf,
     fn,
-    worker: new PlanWorker(entropy.id()),
+    worker: new ScheduleWorker(entropy.id()),
   }
   return reconnecting
     .eachSession(
       what,
-      (session, signal, supervisor) => new PlanMember(session, plans, supervisor, signal).run(),
+      (session, signal, supervisor) =>
+        new ScheduleMember(session, schedules, supervisor, signal).run(),
       {
         problem: () => monitor.problem,
         stats: () => ({ name, ...monitor.stats }),

@@ -18,7 +18,7 @@ import { isRunName, jobAt, maybeRecord, recordAt, type JobRequests, type JobStat
 import { lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
-import { FoundPlans, type SchedulesState } from './schedules.ts'
+import { FoundSchedules, type SchedulesState } from './schedules.ts'
 import { FoundStores, scanAround, type StoreState } from './stores.ts'
 import { canWalk, walk, type Walked } from './walk.ts'
 
@@ -65,7 +65,7 @@ export interface Overview {
   readonly locks: readonly LockState[]
   /** Jobs of `schedule` and `once`. */
   readonly jobs: readonly JobState[]
-  /** The callbacks of `app.schedules` that have at least one stored schedule (plan). */
+  /** The callbacks of `app.schedules` that have at least one stored schedule. */
   readonly schedules: readonly SchedulesState[]
   /** The partition sets, with their owners. */
   readonly partitions: readonly PartitionsState[]
@@ -162,7 +162,7 @@ class FoundZnodes {
   readonly #records = new Map<string, StoredRun>()
   /** The pause and `runNow` requests, by the path of their job. */
   readonly #requests = new Map<string, JobRequests>()
-  readonly #plans = new FoundPlans()
+  readonly #schedules = new FoundSchedules()
   readonly #runs = new Set<string>()
   /** Members by the path of the znode above them. */
   readonly #members = new Map<string, Member[]>()
@@ -174,7 +174,7 @@ class FoundZnodes {
 
   add(znode: Znode): void {
     const { path, data, stat } = znode
-    if (this.#plans.add(path, znode)) return
+    if (this.#schedules.add(path, znode)) return
     const name = lastOf(path)
     if (stat.ephemeralOwner !== undefined) this.#addEphemeral(znode, name, stat.ephemeralOwner)
     else if (maybeRecord(data)) {
@@ -220,7 +220,7 @@ class FoundZnodes {
     const jobs = [...this.#records].map(([path, stored]) =>
       jobAt(path, stored, this.#runs.has(`${path}/${stored.run ?? ''}`), this.#requests.get(path)),
     )
-    const lists = { locks, jobs, schedules: this.#plans.describe(), partitions, groups }
+    const lists = { locks, jobs, schedules: this.#schedules.describe(), partitions, groups }
     for (const list of Object.values(lists)) list.sort(byPath)
     return lists
   }

@@ -1,22 +1,22 @@
 /**
- * Summarizes stored schedules (*plans*) for the overview: how many exist, and which have failed or skipped a run.
- * jobs/plans defines their znodes.
+ * Summarizes stored schedules for the overview: how many exist, and which have failed or skipped a run.
+ * jobs/stored-schedules defines their znodes.
  */
 import type { ReadResult } from '@conclave/core'
-import { storedPlanOf, type StoredPlan } from '../jobs/plans/plan-list.ts'
-import { timesOf } from '../jobs/plans/plan-times.ts'
+import { storedScheduleOf, type StoredPlan } from '../jobs/stored-schedules/schedule-list.ts'
+import { timesOf } from '../jobs/stored-schedules/schedule-times.ts'
 import {
   idleRecord,
   keyAt,
-  planReadingOf,
-  type PlanReading,
-  type PlanRecord,
-} from '../jobs/plans/plan-znodes.ts'
+  scheduleReadingOf,
+  type ScheduleReading,
+  type ScheduleRecord,
+} from '../jobs/stored-schedules/schedule-znodes.ts'
 import { parseRun, recordedError, type RecordedError } from '../jobs/runs/run-record.ts'
 import type { ScheduledTimes } from '../jobs/times/scheduled-times.ts'
 import { placeOf, type Place } from './places.ts'
 
-/** A stored plan whose last run has failed or was interrupted, or that cannot be read. */
+/** A stored schedule whose last run has failed or was interrupted, or that cannot be read. */
 export interface FailedPlan {
   /** The key that it was set with. */
   readonly key: string
@@ -24,23 +24,23 @@ export interface FailedPlan {
   readonly error: RecordedError | undefined
 }
 
-/** The stored plans of one function of `schedules`. `listPlans` reads them at `path`. */
+/** The stored schedules of one function of `schedules`. `listPlans` reads them at `path`. */
 export interface SchedulesState extends Place {
-  /** The number of plans. */
+  /** The number of schedules. */
   readonly planCount: number
-  /** The number of plans whose last run has failed or was interrupted, or that cannot be read. */
+  /** The number of schedules whose last run has failed or was interrupted, or that cannot be read. */
   readonly failedCount: number
   /** Up to 25 of these. */
   readonly failed: readonly FailedPlan[]
-  /** The number of plans whose last scheduled time was skipped. */
+  /** The number of schedules whose last scheduled time was skipped. */
   readonly skippedCount: number
   /** The keys of up to 25 of these. */
   readonly skipped: readonly string[]
-  /** The number of plans that are paused. */
+  /** The number of schedules that are paused. */
   readonly pausedCount: number
   /**
-   * The earliest next run time of any plan, in ms since 1970; `undefined` if there is none. A time in the past means
-   * that no process has started that run yet.
+   * The earliest next run time of any schedule, in ms since 1970; `undefined` if there is none. A time in the past
+   * means that no process has started that run yet.
    */
   readonly nextMs: number | undefined
 }
@@ -55,29 +55,33 @@ interface Tally {
   nextMs: number | undefined
 }
 
-/** Matches the path of a plan, or of its child, the record of its last run. */
-const planPath = /^((.*\/schedules\/[^/]+)\/plans\/\d+\/[^/]+)(\/[^/]+)?$/
+/** Matches the path of a schedule, or of its child, the record of its last run. */
+const schedulePath = /^((.*\/schedules\/[^/]+)\/plans\/\d+\/[^/]+)(\/[^/]+)?$/
 const maxListed = 25
 
 /**
- * Counts the plans that a scan finds. Each plan is buffered, without its data, until the scan reaches its run record.
+ * Counts the schedules that a scan finds. Each schedule is buffered, without its data, until the scan reaches its run
+ * record.
  */
-export class FoundPlans {
+export class FoundSchedules {
   readonly #tallies = new Map<string, Tally>()
-  readonly #waiting = new Map<string, { readonly tally: Tally; readonly reading: PlanReading }>()
-  /** Memoizes the next times of cron expressions. Each takes up to a millisecond, and many plans share one. */
+  readonly #waiting = new Map<
+    string,
+    { readonly tally: Tally; readonly reading: ScheduleReading }
+  >()
+  /** Memoizes the next times of cron expressions. Each takes up to a millisecond, and many schedules share one. */
   readonly #nextTimes = new Map<string, number | undefined>()
 
-  /** Returns false if the znode is neither a plan nor its record. */
+  /** Returns false if the znode is neither a schedule nor its record. */
   add(path: string, znode: ReadResult): boolean {
-    const [, plan, root, child] = (path.includes('/plans/') && planPath.exec(path)) || []
-    if (plan === undefined || root === undefined) return false
+    const [, schedule, root, child] = (path.includes('/plans/') && schedulePath.exec(path)) || []
+    if (schedule === undefined || root === undefined) return false
     const tally = this.#tallyOf(root)
     try {
-      if (child === undefined) this.#addPlan(tally, path, znode)
-      else this.#addRecord(plan, path, znode)
+      if (child === undefined) this.#addSchedule(tally, path, znode)
+      else this.#addRecord(schedule, path, znode)
     } catch (error) {
-      addFailure(tally, { key: keyAt(plan), error: recordedError(error) })
+      addFailure(tally, { key: keyAt(schedule), error: recordedError(error) })
     }
     return true
   }
@@ -86,27 +90,27 @@ export class FoundPlans {
     return [...this.#tallies].map(([path, tally]) => ({ ...placeOf(path), ...tally }))
   }
 
-  #addPlan(tally: Tally, path: string, znode: ReadResult): void {
+  #addSchedule(tally: Tally, path: string, znode: ReadResult): void {
     tally.planCount += 1
-    const read = planReadingOf(path, znode)
-    const reading = { ...read, plan: { ...read.plan, data: undefined } }
+    const read = scheduleReadingOf(path, znode)
+    const reading = { ...read, schedule: { ...read.schedule, data: undefined } }
     if (znode.stat.numChildren > 0) this.#waiting.set(path, { tally, reading })
-    else count(tally, storedPlanOf(path, reading, idleRecord, this.#timesOf(reading)))
+    else count(tally, storedScheduleOf(path, reading, idleRecord, this.#timesOf(reading)))
   }
 
-  #addRecord(plan: string, path: string, { data, stat }: ReadResult): void {
-    const { tally, reading } = this.#waiting.get(plan) ?? {}
+  #addRecord(schedule: string, path: string, { data, stat }: ReadResult): void {
+    const { tally, reading } = this.#waiting.get(schedule) ?? {}
     if (tally === undefined || reading?.recordPath !== path) return
-    this.#waiting.delete(plan)
-    const stored: PlanRecord = parseRun(data, path)
+    this.#waiting.delete(schedule)
+    const stored: ScheduleRecord = parseRun(data, path)
     const isInterrupted = stored.state === 'running' && stat.numChildren === 0
-    const record: PlanRecord = isInterrupted ? { ...stored, state: 'interrupted' } : stored
-    count(tally, storedPlanOf(plan, reading, record, this.#timesOf(reading)))
+    const record: ScheduleRecord = isInterrupted ? { ...stored, state: 'interrupted' } : stored
+    count(tally, storedScheduleOf(schedule, reading, record, this.#timesOf(reading)))
   }
 
-  #timesOf(reading: PlanReading): ScheduledTimes {
+  #timesOf(reading: ScheduleReading): ScheduledTimes {
     const times = timesOf(reading)
-    const { when, timeZone = '' } = reading.plan
+    const { when, timeZone = '' } = reading.schedule
     if (typeof when !== 'string') return times
     const after = (ms: number): number | undefined => {
       const key = `${when} ${timeZone} ${String(Math.floor(ms / 1_000))}`
@@ -139,7 +143,7 @@ function count(tally: Tally, { key, lastRun, skippedAt, isPaused, nextAt }: Stor
   if (nextAt !== undefined) tally.nextMs = Math.min(tally.nextMs ?? Infinity, nextAt.getTime())
 }
 
-function addFailure(tally: Tally, plan: FailedPlan): void {
+function addFailure(tally: Tally, schedule: FailedPlan): void {
   tally.failedCount += 1
-  if (tally.failed.length < maxListed) tally.failed.push(plan)
+  if (tally.failed.length < maxListed) tally.failed.push(schedule)
 }

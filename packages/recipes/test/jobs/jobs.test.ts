@@ -133,7 +133,7 @@ describe('schedule of an app', () => {
     await app.close()
   })
 
-  test('an invalid plan is refused at once', async () => {
+  test('an invalid schedule is refused at once', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await joinOn(group, 1)
 

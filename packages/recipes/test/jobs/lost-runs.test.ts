@@ -72,7 +72,7 @@ describe('a job', () => {
     ])
   })
 
-  test('reports once that another process has another plan', async () => {
+  test('reports once that another process has another schedule', async () => {
     await using group = await ensemble({ peers: 1 })
     const [old, next] = [await memberOf(group), await memberOf(group)]
     old.app.schedule('a', '0 3 * * *', one)

@@ -8,9 +8,9 @@ import { asOneFile } from '../../../support/processes/one-file.ts'
 import { nodeCommand } from '../../../support/processes/service-process.ts'
 import { until } from '../../../support/processes/waiting.ts'
 import { releasedProgram } from '../../../system/acceptance/released-program.ts'
-import type { Behaviour, Notice, Plan, Request } from './schedules-service.ts'
+import type { Behaviour, Notice, Schedule, Request } from './schedules-service.ts'
 
-const planCount = 10_000
+const scheduleCount = 10_000
 const repeatingCount = 100
 const everyMs = 10_000
 const deadlineMs = 600_000
@@ -31,8 +31,8 @@ function onNotice(notice: Notice): void {
   if (type === 'done') doneTimes.set(key, [...(doneTimes.get(key) ?? []), plannedMs])
 }
 
-/** The dates are in the future, one after the other, so that retries and repeating plans mix with them. */
-function planOf(at: number, startMs: number): Plan {
+/** The dates are in the future, one after the other, so that retries and repeating schedules mix with them. */
+function scheduleOf(at: number, startMs: number): Schedule {
   const data: Behaviour = at % 10 === 0 ? 'flaky' : 'plain'
   if (at < repeatingCount) return { key: `every-${at}`, when: { everyMs }, data }
   return {
@@ -50,15 +50,15 @@ const work = (id: number): Promise<void> =>
   replicas.member(id).ask({ type: 'work', concurrency: id === 1 ? 3 : 20 })
 try {
   const startMs = Date.now() + 5_000
-  for (let from = 0; from < planCount; from += 500) {
-    const plans = Array.from({ length: 500 }, (_, at) => planOf(from + at, startMs))
-    await replicas.member(1).ask({ type: 'set', plans })
+  for (let from = 0; from < scheduleCount; from += 500) {
+    const entries = Array.from({ length: 500 }, (_, at) => scheduleOf(from + at, startMs))
+    await replicas.member(1).ask({ type: 'set', entries })
   }
   await Promise.all(replicas.members.map(({ id }) => work(id)))
   for (const [step, member] of [...replicas.members, ...replicas.members].entries()) {
     await until(
       'the runs make progress',
-      () => doneTimes.size >= ((step + 1) * planCount) / 8,
+      () => doneTimes.size >= ((step + 1) * scheduleCount) / 8,
       deadlineMs,
     )
     version = step < 3 ? 'current' : '0.4.0'
@@ -70,7 +70,7 @@ try {
   }
   const endMs = Date.now()
   const hasCaughtUp = (): boolean =>
-    doneTimes.size === planCount &&
+    doneTimes.size === scheduleCount &&
     [...doneTimes].every(([key, times]) => key.startsWith('date') || Math.max(...times) > endMs)
   await until('every schedule has run', hasCaughtUp, deadlineMs)
 } finally {
@@ -87,5 +87,5 @@ for (const [key, times] of doneTimes) {
 }
 const timeCount = [...doneTimes.values()].flat().length
 console.log(
-  `${planCount} schedules, ${timeCount} times, ${attempts.length} attempts: none lost, none repeated`,
+  `${scheduleCount} schedules, ${timeCount} times, ${attempts.length} attempts: none lost, none repeated`,
 )

@@ -7,7 +7,7 @@ import { sleep } from '../../../support/processes/waiting.ts'
 /** `flaky` fails in its first attempt, and `deleting` calls `run.delete()`. */
 export type Behaviour = 'plain' | 'flaky' | 'deleting'
 
-export interface Plan {
+export interface Schedule {
   readonly key: string
   readonly when: Date | { readonly everyMs: number }
   readonly data: Behaviour
@@ -15,7 +15,7 @@ export interface Plan {
 
 export type Request =
   | { readonly type: 'open'; readonly options: OpenOptions }
-  | { readonly type: 'set'; readonly plans: readonly Plan[] }
+  | { readonly type: 'set'; readonly entries: readonly Schedule[] }
   | { readonly type: 'work'; readonly concurrency: number }
   | { readonly type: 'close' }
 
@@ -53,7 +53,7 @@ answerRequests(async (request: Request): Promise<void> => {
       return
     case 'set':
       await Promise.all(
-        request.plans.map(({ key, when, data }) => app.schedules('r').set(key, when, { data })),
+        request.entries.map(({ key, when, data }) => app.schedules('r').set(key, when, { data })),
       )
       return
     case 'work':

@@ -79,9 +79,13 @@ export const endingMutants: readonly Mutant[] = [
   ),
   mutant(
     'X305',
-    'the next owner of a stored plan does not report its interrupted run',
-    { file: 'jobs/plans/plan-runs.ts', from: '      monitor.onLost(path, lost)\n', to: '' },
-    unit('jobs/plans/plans-as-jobs', 'is reported by the next owner of its plan'),
+    'the next owner of a stored schedule does not report its interrupted run',
+    {
+      file: 'jobs/stored-schedules/schedule-runs.ts',
+      from: '      monitor.onLost(path, lost)\n',
+      to: '',
+    },
+    unit('jobs/stored-schedules/as-jobs', 'is reported by the next owner of its schedule'),
   ),
   mutant(
     'X306',
@@ -103,11 +107,11 @@ export const endingMutants: readonly Mutant[] = [
     'X308',
     'a member that takes over a backlog skips it as too late',
     {
-      file: 'jobs/plans/availability.ts',
+      file: 'jobs/stored-schedules/availability.ts',
       from: 'Math.min(this.sinceMs, backlog.sinceMs)',
       to: 'this.sinceMs',
     },
-    unit('jobs/plans/plans-as-jobs', 'even if a deploy moves them'),
+    unit('jobs/stored-schedules/as-jobs', 'even if a deploy moves them'),
   ),
   mutant(
     'X309',

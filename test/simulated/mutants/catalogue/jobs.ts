@@ -60,7 +60,7 @@ export const jobMutants: readonly Mutant[] = [
       {
         file: `${sources}/jobs/schedule/next-step.ts`,
         from: 'allowsAnother(rules, stored) ? retryMsOf(stored) : undefined',
-        to: 'allowsAnother(rules, stored) && (stored.plannedMs ?? 0) >= (plan.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
+        to: 'allowsAnother(rules, stored) && (stored.plannedMs ?? 0) >= (schedule.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
       },
     ],
     found: simulated,

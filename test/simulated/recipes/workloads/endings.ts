@@ -1,7 +1,7 @@
 /**
  * How work ends, in members that close and join again.
  *
- * - Every scheduled time of a job and of a stored plan is displaced by a run, or ends as done, or as a loss that is recorded and reported. A run that
+ * - Every scheduled time of a job and of a stored schedule is displaced by a run, or ends as done, or as a loss that is recorded and reported. A run that
  *   counts as done has done all of its work.
  * - Every call of a lock or of `once` settles in bounded time after its function has ended. One that was lost is reported.
  */
@@ -78,8 +78,8 @@ async function live(ledger: Ledger, member: Member): Promise<void> {
   })
   const options = { ...ledger.options, maxLateMs: 1_000, historySize: 100 }
   app.schedule('job', { everyMs: periodsMs.job }, (one) => act(ledger, member, 'job', one), options)
-  const plans = app.schedules('plans', (one) => act(ledger, member, 'plan', one), options)
-  await plans.set('plan', { everyMs: periodsMs.plan })
+  const schedules = app.schedules('plans', (one) => act(ledger, member, 'plan', one), options)
+  await schedules.set('plan', { everyMs: periodsMs.plan })
   const endMs = clock.now() + (quiet.aborted ? settleMs : random.integer(2_000, 25_000))
   while (clock.now() < endMs) {
     await call(ledger, member, app)

@@ -1,9 +1,9 @@
 /**
- * `schedules`: members set, change and delete stored plans while they run them, and leave and join again. Each attempt for
- * a scheduled time runs at most once, in rising order, never two of a plan at a time, and never more than `concurrency`
- * in a member. No run begins with a plan that was replaced or deleted before.
+ * `schedules`: members set, change and delete stored schedules while they run them, and leave and join again. Each attempt for
+ * a scheduled time runs at most once, in rising order, never two of a schedule at a time, and never more than `concurrency`
+ * in a member. No run begins with a schedule that was replaced or deleted before.
  *
- * Liveness: after the faults each plan catches up. With `retry`, no scheduled time is left out, and each ends as done.
+ * Liveness: after the faults each schedule catches up. With `retry`, no scheduled time is left out, and each ends as done.
  */
 import { join, type App, type PlanRun, type Schedules } from 'conclave/recipes'
 import type { Member, Recipe, Run } from '../recipe.ts'
@@ -14,29 +14,29 @@ const settleMs = 90_000
 /** So many that no scheduled time uses them up. */
 const retry = { attempts: 50, backoffMs: 100, maxBackoffMs: 400 }
 
-/** `life` changes when the plan is deleted, `revision` with each write. */
+/** `life` changes when the schedule is deleted, `revision` with each write. */
 interface Data {
   readonly life: number
   readonly revision: number
 }
 
-/** What has happened to a plan since it was set for the first time. */
+/** What has happened to a schedule since it was set for the first time. */
 interface Life {
   last?: PlanRun<Data>
   doneMs: number
 }
 
-/** An app with its plans. */
+/** An app with its schedules. */
 interface Joined {
   readonly app: App
-  readonly plans: Schedules<Data>
+  readonly schedules: Schedules<Data>
 }
 
 /** What all members of a run have done. */
 interface Ledger {
   readonly run: Run
   readonly lives: Map<number, Life>
-  /** The plans that exist, each written by one member. */
+  /** The schedules that exist, each written by one member. */
   readonly present: Map<string, Data>
   /** No run with an earlier revision of the key may begin after the zxid. */
   readonly writes: { key: string; revision: number; zxid: bigint }[]
@@ -132,12 +132,12 @@ async function joinAs(ledger: Ledger, member: Member): Promise<Joined> {
     await act(ledger, member, job).finally(() => (runningCount -= 1))
   }
   const options = { concurrency, missed: 'all', retry: hasRetry ? retry : undefined } as const
-  return { app, plans: app.schedules('all', counted, options) }
+  return { app, schedules: app.schedules('all', counted, options) }
 }
 
 async function edit(
   ledger: Ledger,
-  { app, plans }: Joined,
+  { app, schedules }: Joined,
   key: string,
   isDeletion: boolean,
 ): Promise<void> {
@@ -147,7 +147,7 @@ async function edit(
   if (!lives.has(data.life)) lives.set(data.life, { doneMs: 0 })
   if (isDeletion) present.delete(key)
   else present.set(key, data)
-  await (isDeletion ? plans.delete(key) : plans.set(key, { everyMs }, { data }))
+  await (isDeletion ? schedules.delete(key) : schedules.set(key, { everyMs }, { data }))
   run.note(`${key} is ${isDeletion ? 'deleted' : 'set'} with revision ${data.revision}`)
   const zxid = await app
     .session()
@@ -162,5 +162,5 @@ async function catchUp(ledger: Ledger): Promise<void> {
   const late = (): string[] =>
     [...present].filter(([, { life }]) => lives.get(life)!.doneMs < quietMs).map(([key]) => key)
   while (late().length > 0 && run.clock.now() < quietMs + settleMs) await run.clock.sleep(100)
-  run.require(late().length === 0, `all plans catch up, but not ${late().join(', ')}`)
+  run.require(late().length === 0, `all schedules catch up, but not ${late().join(', ')}`)
 }

@@ -16,21 +16,21 @@ export function jobsText(
   jobs: readonly (JobState & { readonly condition: string })[],
   schedules: readonly (SchedulesState & { readonly condition: string })[],
 ): string {
-  const plans = schedules.map((one) => {
+  const stored = schedules.map((one) => {
     const counts = [one.planCount, one.failedCount, one.skippedCount, one.pausedCount]
     return [one.path, ...counts.map(String), timeText(one.nextMs), one.condition]
   })
   const tables = [
     [['JOB', 'CONDITION', 'LAST RUN', 'BY', 'BEGAN', 'NEXT', 'ERROR'], jobs.map(rowOf)],
-    [['STORED SCHEDULES', 'COUNT', 'FAILED', 'SKIPPED', 'PAUSED', 'NEXT', 'CONDITION'], plans],
+    [['STORED SCHEDULES', 'COUNT', 'FAILED', 'SKIPPED', 'PAUSED', 'NEXT', 'CONDITION'], stored],
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }
 
 /** Returns the table of stored schedules. */
-export function plansText(plans: readonly StoredPlan[], hasHeading: boolean): string {
-  const rows = plans.map(({ key, when, timeZone, nextAt, lastRun, skippedAt, isPaused }) => [
+export function storedSchedulesText(schedules: readonly StoredPlan[], hasHeading: boolean): string {
+  const rows = schedules.map(({ key, when, timeZone, nextAt, lastRun, skippedAt, isPaused }) => [
     key,
     [whenText(when), timeZone ?? []].flat().join(' '),
     lastRun?.state ?? 'idle',

@@ -1,5 +1,5 @@
 /**
- * `conclave jobs`: lists, runs, pauses and removes scheduled jobs, and shows their history. It also handles "plans":
+ * `conclave jobs`: lists, runs, pauses and removes scheduled jobs, and shows their history. It also handles
  * the stored schedules of `app.schedules`, each identified by a key.
  */
 import type { JobControl, JobState, Overview, Place, PlanControl } from 'conclave/recipes'
@@ -9,7 +9,7 @@ import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
-import { historyText, jobsText, plansText } from './job-tables.ts'
+import { historyText, jobsText, storedSchedulesText } from './job-tables.ts'
 import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
 
 const operations = {
@@ -18,8 +18,8 @@ const operations = {
   resume: { method: 'resume', done: 'resumed' },
 } as const
 const verbs = [...Object.keys(operations), 'remove', 'history', 'plans']
-/** Plans are printed page by page, because there can be many. */
-const plansPerPage = 1_000
+/** Schedules are printed page by page, because there can be many. */
+const schedulesPerPage = 1_000
 const jobKind = { what: 'job', command: 'jobs', listOf: scheduledIn, hintFor }
 
 export const jobs = defineCommand({
@@ -85,7 +85,7 @@ async function controlOf(
     const { path } = await findItem(invocation, given, jobKind)
     return new recipes.JobControl(await invocation.ensemble.session(), path)
   }
-  const { path } = await findPlans(invocation, given)
+  const { path } = await findSchedules(invocation, given)
   const control = new recipes.PlanControl(await invocation.ensemble.session(), path, key)
   if ((await control.get(invocation.limits)) !== undefined) return control
   throw new UsageError(
@@ -93,7 +93,7 @@ async function controlOf(
   )
 }
 
-function findPlans(invocation: Invocation, given: string): Promise<Place> {
+function findSchedules(invocation: Invocation, given: string): Promise<Place> {
   const what = 'function with stored schedules'
   return findItem(invocation, given, { what, command: 'jobs', listOf: (one) => one.schedules })
 }
@@ -116,18 +116,20 @@ async function list(invocation: Invocation, path: string): Promise<undefined> {
 
 async function listStored(invocation: Invocation, given: string): Promise<undefined> {
   const { ensemble, limits, screen, isJson } = invocation
-  const { path } = await findPlans(invocation, given)
+  const { path } = await findSchedules(invocation, given)
   const { listPlans } = await import('conclave/recipes')
   const session = await ensemble.session()
   let after: string | undefined
   do {
-    const { plans, next } = await listPlans(session, path, {
+    const { plans: schedules, next } = await listPlans(session, path, {
       ...limits,
       after,
-      limit: plansPerPage,
+      limit: schedulesPerPage,
     })
     await screen.write(
-      isJson ? plans.map(jsonLine).join('') : plansText(plans, after === undefined),
+      isJson
+        ? schedules.map(jsonLine).join('')
+        : storedSchedulesText(schedules, after === undefined),
     )
     after = next
   } while (after !== undefined)

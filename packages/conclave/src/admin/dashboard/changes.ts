@@ -3,7 +3,7 @@ import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { JobControl, PlanControl } from '@conclave/recipes'
 import { readJob } from './job-page.ts'
-import { jobHref, plansHref, znodeHref } from './links.ts'
+import { jobHref, schedulesHref, znodeHref } from './links.ts'
 import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
@@ -37,7 +37,7 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
     case 'resume':
       if (form.has('key')) {
         await new PlanControl(session, path, field('key'))[action](call)
-        return plansHref(path, { key: field('key') })
+        return schedulesHref(path, { key: field('key') })
       }
       // Check that this is a scheduled job, because the record of a `once` call looks the same.
       await readJob(session, path)

@@ -30,7 +30,7 @@ import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
 import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage } from './overview-page.ts'
-import { planPage, plansPage } from './plans-page.ts'
+import { schedulePage, schedulesPage } from './schedules-page.ts'
 import { RecentEvents } from './recent-events.ts'
 import { TreeReader, type Proofs } from './tree-reader.ts'
 import { capitalized } from './words.ts'
@@ -171,13 +171,14 @@ class Pages {
     // A closed peer has no current data about peers or locks, so show only past events.
     if (this.#isClosed) return eventSection(this.#events.with((await this.#status()).lostSessions))
     if (path !== null) return this.#znode(path, query)
-    const [job, plans, key] = [query.get('job'), query.get('plans'), query.get('key')]
+    const [job, schedules, key] = [query.get('job'), query.get('plans'), query.get('key')]
     try {
       if (job !== null) return await jobPage(await this.#tree.session(), this.#jobQuery(job, query))
-      if (plans !== null && key !== null) {
-        return await planPage(await this.#tree.session(), key, this.#jobQuery(plans, query))
+      if (schedules !== null && key !== null) {
+        return await schedulePage(await this.#tree.session(), key, this.#jobQuery(schedules, query))
       }
-      if (plans !== null) return await this.#plans(plans, query.get('after') ?? undefined)
+      if (schedules !== null)
+        return await this.#schedules(schedules, query.get('after') ?? undefined)
     } catch (error) {
       return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
     }
@@ -188,10 +189,10 @@ class Pages {
     return { path, query, isWritable: this.#isWritable, nowMs: this.#clock.wallMs() }
   }
 
-  async #plans(path: string, after: string | undefined): Promise<Markup> {
+  async #schedules(path: string, after: string | undefined): Promise<Markup> {
     const found = (await this.#tree.overview()).schedules.find((one) => one.path === path)
     if (found === undefined) throw new Error(`there are no stored schedules at ${path}`)
-    return plansPage(await this.#tree.session(), found, after, this.#clock.wallMs())
+    return schedulesPage(await this.#tree.session(), found, after, this.#clock.wallMs())
   }
 
   /** Renders the overview. Unless `waits` is set, does not wait for a slow tree: the page's script polls for that. */

@@ -20,6 +20,6 @@ export function jobHref(path: string): string {
 }
 
 /** Returns the address of the page with the stored schedules at a path. */
-export function plansHref(path: string, more: Readonly<Record<string, string>> = {}): string {
+export function schedulesHref(path: string, more: Readonly<Record<string, string>> = {}): string {
   return `?${new URLSearchParams({ plans: path, ...more }).toString()}`
 }

@@ -1,6 +1,6 @@
 /** The history of a job or a stored schedule: its earlier attempts, and the scheduled times that have not run. */
 import { Buffer } from 'node:buffer'
-import type { Plan } from '../times/next-run.ts'
+import type { JobSchedule } from '../times/next-run.ts'
 import { recordOf, type RunRecord, type StoredRun } from './run-record.ts'
 import type { Runner } from './run-znode.ts'
 
@@ -45,7 +45,7 @@ const maxCounted = 100
 /** Returns the record for the history that says why these times have not run. */
 export function skippedRecord(
   missed: MissedTimes,
-  { times, maxLateMs }: Plan,
+  { times, maxLateMs }: JobSchedule,
   { id: by, clock }: Runner,
 ): StoredRun {
   const { firstMs, lastMs, lateMs, lastRunMs } = missed

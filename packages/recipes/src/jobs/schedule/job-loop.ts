@@ -17,7 +17,7 @@ import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import type { RunRules } from '../runs/run-rules.ts'
 import { isTooLarge, RunZnode, type Runner, type RunReading } from '../runs/run-znode.ts'
-import type { Plan } from '../times/next-run.ts'
+import type { JobSchedule } from '../times/next-run.ts'
 import { JobChanges } from './job-changes.ts'
 import {
   detailsAfter,
@@ -34,12 +34,12 @@ const maxSleepMs = 60_000
 /** The maximum jitter after a scheduled time, which spreads the runs over the members. */
 const spreadMs = 50
 
-/** The local configuration of a job. `plan` is its schedule. */
+/** The local configuration of a job. */
 export interface JobDefinition {
   /** For reports, such as `schedule invoices`. */
   readonly name: string
   readonly path: string
-  readonly plan: Plan
+  readonly schedule: JobSchedule
   readonly rules: RunRules
   readonly grace?: Grace
   readonly runner: Runner
@@ -75,7 +75,7 @@ export class JobLoop {
    * A member corrects the record's `nextMs` to its own schedule only once. Otherwise members with different schedules
    * would overwrite each other for ever.
    */
-  #hasStoredPlan = false
+  #hasStoredSchedule = false
   /** Drops to 0 once a quota rejects a write, so that the history cannot block the job. */
   #historySize: number
 
@@ -123,21 +123,21 @@ export class JobLoop {
 
   /** Creates the znode of the job, unless it exists. */
   create(session: Session): Promise<void> {
-    const { path, plan, runner } = this.#job
-    const nextMs = plan.times.after(runner.clock.now())
+    const { path, schedule, runner } = this.#job
+    const nextMs = schedule.times.after(runner.clock.now())
     return new RunZnode(session, path, runner).create({ state: 'idle', nextMs })
   }
 
-  /** Reads when the next attempt or run is due by the plan of this member; `undefined` if none is. */
+  /** Reads when the next attempt or run is due by the schedule of this member; `undefined` if none is. */
   async nextRun(session: Session, options?: ReadOptions): Promise<Date | undefined> {
-    const { path, plan, runner } = this.#job
+    const { path, schedule, runner } = this.#job
     const record = await new RunZnode(session, path, runner).read(options)
     const { details } = await readDetails(session, path, options)
     const nowMs = runner.clock.now()
     const step = record && this.#nextStep(record, details, nowMs)
     if (step?.type === 'paused') return undefined
     if (step?.type === 'run') return new Date(nowMs)
-    const dueMs = step?.untilMs ?? plan.times.after(nowMs) ?? Infinity
+    const dueMs = step?.untilMs ?? schedule.times.after(nowMs) ?? Infinity
     return dueMs === Infinity ? undefined : new Date(dueMs)
   }
 
@@ -159,9 +159,9 @@ export class JobLoop {
     if (step.type === 'wait') {
       const { outdated, missed } = step
       if (missed !== undefined) return this.#skip(context, reading, missed)
-      if (outdated !== undefined && (outdated.cause === 'pause' || !this.#hasStoredPlan)) {
+      if (outdated !== undefined && (outdated.cause === 'pause' || !this.#hasStoredSchedule)) {
         const isStored = await context.znode.replace(outdated.stored, reading.record.version)
-        this.#hasStoredPlan ||= isStored && outdated.cause === 'plan'
+        this.#hasStoredSchedule ||= isStored && outdated.cause === 'schedule'
         if (!isStored) await clock.sleep(spreadMs, context.signal)
         return
       }
@@ -178,7 +178,7 @@ export class JobLoop {
     { planned, missed }: NextStep & { type: 'run' },
     nowMs: number,
   ): Promise<void> {
-    const { name, path, plan, rules, runner, grace } = this.#job
+    const { name, path, schedule, rules, runner, grace } = this.#job
     const { session, znode, fn, supervisor, signal } = context
     const { monitor } = this
     // Wait until the session's lease is valid. `certain` aborts when the lease lapses.
@@ -186,7 +186,7 @@ export class JobLoop {
     // After a long wait for a quorum, decide again: the run may now be too late.
     if (runner.clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
     const perform = async (): Promise<CoordinationError | undefined> => {
-      const skipped = missed && skippedRecord(missed, plan, runner)
+      const skipped = missed && skippedRecord(missed, schedule, runner)
       const served = { ...child.details, requestedMs: undefined }
       const run = await this.#withHistory(served, record.stored, skipped, (details) =>
         znode.begin(planned, record.version, certain, (txn) =>
@@ -224,8 +224,8 @@ export class JobLoop {
     { record, child }: JobReading,
     missed: MissedTimes,
   ): Promise<void> {
-    const { path, plan, runner } = this.#job
-    const skipped = skippedRecord(missed, plan, runner)
+    const { path, schedule, runner } = this.#job
+    const skipped = skippedRecord(missed, schedule, runner)
     try {
       await this.#withHistory(child.details, record.stored, skipped, (details) => {
         const txn = session.txn().check(path, record.version)

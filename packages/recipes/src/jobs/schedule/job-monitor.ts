@@ -3,7 +3,7 @@
  * own timer, because that loop is blocked while a callback hangs or there is no quorum.
  *
  * The *record* describes the job's last run in any process (*member*). The *details* hold its pause state and skipped
- * times. The *plan* is its schedule.
+ * times.
  */
 import { CoordinationError } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
@@ -12,13 +12,13 @@ import { iso } from '../runs/history.ts'
 import { lossError } from '../runs/perform-run.ts'
 import { overdueMs, ThrottledReports, RunCounts, type JobFigures } from '../runs/reports.ts'
 import { describeFailure, isLost, retryMsOf, type StoredRun } from '../runs/run-record.ts'
-import type { Plan } from '../times/next-run.ts'
+import type { JobSchedule } from '../times/next-run.ts'
 import { lastDoneMs, type JobDetails } from './job-details.ts'
 
 /** What a monitor needs. */
 export interface MonitoredJob {
   readonly path: string
-  readonly plan: Plan
+  readonly schedule: JobSchedule
   readonly clock: Clock
   /** Never throws. */
   readonly onError: (error: unknown) => void
@@ -26,7 +26,7 @@ export interface MonitoredJob {
 
 export class JobMonitor {
   readonly #job: MonitoredJob
-  /** The next scheduled time that this member expects to begin; `undefined` if the plan has no more. */
+  /** The next scheduled time that this member expects to begin; `undefined` if the schedule has no more. */
   #dueMs: number | undefined
   /** The record as this member saw it last. */
   #seen: StoredRun | undefined
@@ -35,7 +35,7 @@ export class JobMonitor {
   #skippedMs: number | undefined
   readonly #counts = new RunCounts()
   readonly #throttled: ThrottledReports<'interrupted'>
-  #knowsOtherPlan = false
+  #knowsOtherSchedule = false
   #overdue: Problem | undefined
   #failing: Problem | undefined
   /** The cause of the last report, to avoid repeats: an overdue scheduled time, or a last run in the `future`. */
@@ -84,7 +84,7 @@ export class JobMonitor {
   onRecord(stored: StoredRun): void {
     const seen = this.#seen
     this.#seen = stored
-    if (seen !== undefined && stored.nextMs !== seen.nextMs) this.#checkPlan(stored)
+    if (seen !== undefined && stored.nextMs !== seen.nextMs) this.#checkSchedule(stored)
     if (stored.run !== seen?.run) {
       // Retries and manual runs do not consume a scheduled time.
       const isNewScheduledTime = stored.plannedMs !== seen?.plannedMs
@@ -132,7 +132,7 @@ export class JobMonitor {
 
   /** Called when the loop has nothing to run. Reports a due time that was passed over, or a last run in the future. */
   onWaiting(nowMs: number): void {
-    const { times } = this.#job.plan
+    const { times } = this.#job.schedule
     const lastMs = this.#seen?.plannedMs ?? -Infinity
     // Without a next time, check the latest past one: the date of a one-off job may have passed before this member
     // started.
@@ -167,18 +167,23 @@ export class JobMonitor {
   }
 
   /** Reports, once, that another member uses a different schedule: its `nextMs` is not one of this member's times. */
-  #checkPlan({ nextMs }: StoredRun): void {
-    const { path, plan, onError } = this.#job
-    if (nextMs === undefined || plan.times.after(nextMs - 1) === nextMs || this.#knowsOtherPlan)
+  #checkSchedule({ nextMs }: StoredRun): void {
+    const { path, schedule, onError } = this.#job
+    if (
+      nextMs === undefined ||
+      schedule.times.after(nextMs - 1) === nextMs ||
+      this.#knowsOtherSchedule
+    )
       return
-    this.#knowsOtherPlan = true
+    this.#knowsOtherSchedule = true
     const message = `the job at ${path} has another plan in another process, whose next time is ${iso(nextMs)}. While both run, the job runs at the times of both; finish the deploy, or give each job its own name`
     onError(new CoordinationError('BAD_ARGUMENT', message, { path }))
   }
 
   #expectNext(): void {
-    const { plan, clock } = this.#job
-    this.#dueMs = this.#details.pausedMs === undefined ? plan.times.after(clock.now()) : undefined
+    const { schedule, clock } = this.#job
+    this.#dueMs =
+      this.#details.pausedMs === undefined ? schedule.times.after(clock.now()) : undefined
   }
 
   #report(cause: number | 'future', error: CoordinationError): void {

@@ -1,13 +1,13 @@
 /**
  * Decides what a job does next, as pure functions. A pending retry comes first, then a `runNow()` request, then the
- * scheduled times (next-run.ts). A paused job runs only on request. A *plan* here is the job's schedule.
+ * scheduled times (next-run.ts). A paused job runs only on request.
  */
 import type { MissedTimes } from '../runs/history.ts'
 import { openRequestMs, type Requests } from '../runs/requests.ts'
 import { retryMsOf, type StoredRun } from '../runs/run-record.ts'
 import { allowsAnother, attemptFields, type RunRules } from '../runs/run-rules.ts'
 import type { Planned, RunReading } from '../runs/run-znode.ts'
-import { nextRun, type Plan } from '../times/next-run.ts'
+import { nextRun, type JobSchedule } from '../times/next-run.ts'
 import type { ScheduledTimes } from '../times/scheduled-times.ts'
 import type { JobDetails } from './job-details.ts'
 
@@ -27,7 +27,7 @@ export type NextAttempt =
 
 /** `NextAttempt` for a job. If the stored `nextMs` is wrong, `outdated` has the corrected record. */
 export type NextStep = NextAttempt & {
-  readonly outdated?: { readonly cause: 'plan' | 'pause'; readonly stored: StoredRun }
+  readonly outdated?: { readonly cause: 'schedule' | 'pause'; readonly stored: StoredRun }
 }
 
 /** What a member has read about a job or a stored schedule. */
@@ -62,14 +62,14 @@ function displacedMs(times: ScheduledTimes, { plannedMs, startedMs, endedMs }: S
 
 /** Decides the next step of a job or a stored schedule. */
 export function nextAttempt(
-  plan: Plan,
+  schedule: JobSchedule,
   rules: RunRules,
   { stored, details, coveredMs, skippedMs = -Infinity }: Progress,
   nowMs: number,
 ): NextAttempt {
   const requestedMs = openRequestMs(details, stored)
   if (details.pausedMs !== undefined && requestedMs === undefined) return { type: 'paused' }
-  const { times } = plan
+  const { times } = schedule
   const { plannedMs } = stored
   const run = (
     dueMs: number,
@@ -90,7 +90,7 @@ export function nextAttempt(
     return run(Math.min(retryMs, nowMs), { requestedMs: stored.requestedMs }, stored)
   }
   if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs })
-  const next = nextRun(plan, coveredMs, nowMs)
+  const next = nextRun(schedule, coveredMs, nowMs)
   // Do not report displaced times as missed if a later time runs now.
   const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
   const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)
@@ -111,24 +111,24 @@ export function nextAttempt(
  * record. `startedMs` is when this member started the job.
  */
 export function nextStep(
-  { plan, rules }: { readonly plan: Plan; readonly rules: RunRules },
+  { schedule, rules }: { readonly schedule: JobSchedule; readonly rules: RunRules },
   { stored, createdMs }: RunReading,
   details: JobDetails,
   startedMs: number,
   nowMs: number,
 ): NextStep {
-  const { sinceMs, isChanged } = planStart(plan.times, stored, createdMs, startedMs)
+  const { sinceMs, isChanged } = scheduleStart(schedule.times, stored, createdMs, startedMs)
   const coveredMs = Math.max(stored.plannedMs ?? sinceMs, sinceMs)
   const progress = { stored, details, coveredMs, skippedMs: details.skipped?.plannedMs }
-  const next = nextAttempt(plan, rules, progress, nowMs)
+  const next = nextAttempt(schedule, rules, progress, nowMs)
   // A retry or manual run leaves `plannedMs` as it is, so its record must keep when the schedule took effect.
   if (next.type === 'run' && next.planned.plannedMs === stored.plannedMs) {
     return { ...next, planned: { ...next.planned, sinceMs } }
   }
   if (next.type !== 'wait') return next
-  const nextMs = plan.times.after(nowMs)
+  const nextMs = schedule.times.after(nowMs)
   if (isChanged) {
-    return { ...next, outdated: { cause: 'plan', stored: { ...stored, nextMs, sinceMs } } }
+    return { ...next, outdated: { cause: 'schedule', stored: { ...stored, nextMs, sinceMs } } }
   }
   // Update a `nextMs` that fell into a pause. Otherwise tools would show the job as overdue.
   if ((stored.nextMs ?? Infinity) > Math.min(details.resumedMs ?? -Infinity, nowMs)) return next
@@ -136,9 +136,9 @@ export function nextStep(
 }
 
 /** When this member's schedule took effect. Earlier scheduled times do not count as missed. */
-export interface PlanStart {
+export interface ScheduleStart {
   readonly sinceMs: number
-  /** True if the record was written under another plan. */
+  /** True if the record was written under another schedule. */
   readonly isChanged: boolean
 }
 
@@ -147,18 +147,18 @@ export interface PlanStart {
  * schedule, so a change is inferred from a `nextMs` that does not fit. The result is capped at `startedMs`, this
  * member's start, in case a wrong clock wrote the record.
  */
-export function planStart(
+export function scheduleStart(
   times: ScheduledTimes,
   stored: StoredRun,
   createdMs: number,
   startedMs: number,
-): PlanStart {
+): ScheduleStart {
   const { nextMs, sinceMs = stored.plannedMs ?? createdMs } = stored
   const writtenMs = Math.max(stored.startedMs ?? sinceMs, sinceMs)
   // The stored `nextMs` does not fit if it is not one of our times, or if we have an earlier time after the write.
   const isChanged =
     nextMs !== undefined &&
     (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)
-  // Start a changed plan just before the stored `nextMs`, so that it can make up for a run missed since then.
+  // Start a changed schedule just before the stored `nextMs`, so that it can make up for a run missed since then.
   return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
 }

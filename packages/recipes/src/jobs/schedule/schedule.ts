@@ -16,7 +16,7 @@ import type { JobFunction } from '../runs/perform-run.ts'
 import type { Operation } from '../runs/requests.ts'
 import { checkRules, runKeys, type RunOptions } from '../runs/run-rules.ts'
 import { checkTexts, withoutDate } from '../times/date-text.ts'
-import type { Missed, Plan } from '../times/next-run.ts'
+import type { JobSchedule, Missed } from '../times/next-run.ts'
 import { scheduledTimes, type When } from '../times/scheduled-times.ts'
 import { JobControl } from './job-control.ts'
 import { JobLoop, type JobDefinition } from './job-loop.ts'
@@ -71,7 +71,7 @@ export class Schedule {
     this.#job = {
       name: `the job at ${path}`,
       path,
-      plan: checkPlan(withoutDate(when), options, clock),
+      schedule: checkSchedule(withoutDate(when), options, clock),
       rules: checkRules(options),
       runner: { id, clock, entropy },
       onError: safely('onError', options.onError ?? (() => undefined)),
@@ -155,7 +155,7 @@ export async function operate(
 }
 
 /** Checks a job's timing and its rules for missed runs. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
-export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
+export function checkSchedule(when: When, options: JobOptions, clock: Clock): JobSchedule {
   const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
   checkTexts(when, timeZone)
   return {

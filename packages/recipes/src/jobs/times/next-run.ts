@@ -9,7 +9,7 @@ import type { ScheduledTimes } from './scheduled-times.ts'
 export type Missed = 'skip' | 'once' | 'all'
 
 /** A job's schedule, with its policy for missed times. */
-export interface Plan {
+export interface JobSchedule {
   readonly times: ScheduledTimes
   readonly missed: Missed
   /** With `skip`, a scheduled time still runs if it is at most this late. */
@@ -23,7 +23,7 @@ export type NextRun =
 
 /** Decides what to do now. `lastMs` is the last scheduled time that has run, in any process. */
 export function nextRun(
-  { times, missed, maxLateMs }: Plan,
+  { times, missed, maxLateMs }: JobSchedule,
   lastMs: number,
   nowMs: number,
 ): NextRun {

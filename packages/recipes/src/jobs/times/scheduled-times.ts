@@ -1,5 +1,5 @@
 /**
- * Computes the times of a schedule (*plan*): a cron expression, an interval or a date. The times do not depend on the
+ * Computes the times of a schedule: a cron expression, an interval or a date. The times do not depend on the
  * process or its start time, so all members agree on them.
  */
 import { CoordinationError } from '@conclave/core'
@@ -30,7 +30,7 @@ export interface ScheduledTimes {
 
 const everyBounds = { min: 1_000, max: 2 ** 31 - 1, what: 'an interval in ms' }
 
-/** Returns the times of a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or never has a time. */
+/** Returns the times of a schedule. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or never has a time. */
 export function scheduledTimes(
   when: When,
   timeZone: string | undefined,
@@ -60,7 +60,7 @@ const maxResultCount = 16
 /** By expression and time zone, the least recently used first. */
 const parsed = new Map<string, ScheduledTimes>()
 
-/** Plans with the same cron expression and time zone share its parsing and its recent results. */
+/** Schedules with the same cron expression and time zone share its parsing and its recent results. */
 function sharedTimes(expression: string, timeZone: string, nowMs: number): ScheduledTimes {
   if (isDateText(expression) || typeof timeZone !== 'string')
     return cronTimes(expression, timeZone, nowMs)

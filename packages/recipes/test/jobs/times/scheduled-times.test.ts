@@ -1,7 +1,7 @@
-/** Compares the times of plans with a model that walks minute by minute through the changes of a zone's clocks. */
+/** Compares the times of schedules with a model that walks minute by minute through the changes of a zone's clocks. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { planStart } from '../../../src/jobs/schedule/next-step.ts'
+import { scheduleStart } from '../../../src/jobs/schedule/next-step.ts'
 import { nextRun, type Missed } from '../../../src/jobs/times/next-run.ts'
 import { scheduledTimes, type ScheduledTimes } from '../../../src/jobs/times/scheduled-times.ts'
 
@@ -75,7 +75,7 @@ function fields(values: readonly number[], steps: readonly number[]): fc.Arbitra
   )
 }
 
-/** A plan in one night. */
+/** A schedule in one night. */
 interface Case {
   readonly night: Night
   readonly minute: Field
@@ -104,7 +104,7 @@ function timesOf({ night, minute, hour, day }: Case): ScheduledTimes {
 
 /**
  * Returns the times by the rules of Vixie cron. Times of day run once: the first time if they occur twice, and at the
- * change if they are skipped. Plans with a wildcard or a step follow the clock.
+ * change if they are skipped. Schedules with a wildcard or a step follow the clock.
  */
 function expectedOf({ night, minute, hour, day }: Case): number[] {
   const isFixed = !/[*/]/.test(minute.text + hour.text)
@@ -133,7 +133,7 @@ const offsets = fc
   .tuple(fc.integer({ min: 1, max: 31 }), fc.constantFrom(-1_000, -1, 0, 1, 999, 1_000, 400_000))
   .map(([quarters, ms]) => quarters * 15 * minuteMs + ms)
 
-describe('plans across time zones', () => {
+describe('schedules across time zones', () => {
   test('the next and the last time are those of the model, from any moment', () => {
     const property = fc.property(
       cases,
@@ -173,7 +173,7 @@ describe('plans across time zones', () => {
     fc.assert(property, { ...seeded, numRuns: 60 })
   })
 
-  test('a record that was written under the same plan never counts as a changed plan', () => {
+  test('a record that was written under the same schedule never counts as a changed schedule', () => {
     const property = fc.property(cases, offsets, (one, offset) => {
       const times = timesOf(one)
       const startedMs = spanOf(one).fromMs + offset
@@ -185,7 +185,7 @@ describe('plans across time zones', () => {
         nextMs: times.after(startedMs),
       } as const
 
-      expect(planStart(times, stored, 0, Infinity)).toEqual({
+      expect(scheduleStart(times, stored, 0, Infinity)).toEqual({
         sinceMs: plannedMs,
         isChanged: false,
       })
@@ -209,7 +209,7 @@ test.each([
   expect(scheduledTimes(when, undefined, nowMs).after(nowMs)).toBe(Date.parse(next))
 })
 
-test('a date is a valid plan after it has passed, and is not due before its millisecond', () => {
+test('a date is a valid schedule after it has passed, and is not due before its millisecond', () => {
   const dateMs = Date.parse('2030-06-01T09:00:00.500Z')
   const times = scheduledTimes('2030-06-01T09:00:00.500Z', undefined, dateMs + hourMs)
   const plannedMs = times.after(0)!

@@ -1,6 +1,6 @@
 /**
- * Work sharing for stored schedules (*plans*). Each process (*member*) publishes a *posting*, an ephemeral znode below
- * `offers`, with the due plans that it offers to other members. It also watches their postings.
+ * Work sharing for stored schedules. Each process (*member*) publishes a *posting*, an ephemeral znode below
+ * `offers`, with the due schedules that it offers to other members. It also watches their postings.
  *
  * An offer is only a hint: the taker must still claim the run with a version check. So stale or lost offers are
  * harmless, and so are members of version 0.4, which post nothing.
@@ -11,7 +11,7 @@ import { startTimer } from '../../support/clock.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { retry, type Dependencies } from '../../support/writes/retry.ts'
 import { ZnodeView } from '../../support/ownership/znode-view.ts'
-import { plansPath } from './plan-znodes.ts'
+import { schedulesPath } from './schedule-znodes.ts'
 
 /** The pause after a successful write (`intervalMs`), and after a failed one (`refusedMs`). */
 const intervalMs = 100
@@ -19,15 +19,15 @@ const refusedMs = 5_000
 
 /** What a member publishes. */
 export interface Posting {
-  /** The id of its `PlanWorker`. */
+  /** The id of its `ScheduleWorker`. */
   readonly worker: string
-  /** True if some of its own plans are due, but held back by its concurrency limit. */
+  /** True if some of its own schedules are due, but held back by its concurrency limit. */
   readonly hasBacklog: boolean
   /** True while its circuit breaker is open. It takes no offers then. */
   readonly isFailing: boolean
   /** True if it has had no free slot for a while. Only set while another member is failing, and never by 0.5.0. */
   readonly isStalled?: boolean
-  /** Paths of plans, stored relative to `plans`. The revision changes with the plan and its record. */
+  /** Paths of schedules, stored relative to `plans/`. The revision changes with the schedule and its record. */
   readonly offers: readonly (readonly [path: string, revision: number])[]
 }
 
@@ -65,13 +65,13 @@ export class OfferBoard {
     this.#listener = listener
     // Include the session id: the posting of this worker's previous session can still exist.
     this.#path = childPath(folder, `${worker}.${dependencies.session.id}`)
-    this.#prefix = `${plansPath(root)}/`
+    this.#prefix = `${schedulesPath(root)}/`
     this.#view = new ZnodeView(dependencies.session, folder, 'children')
   }
 
   /**
    * The other members that accept offers. Empty if this member cannot publish, for example over a quota, so that it
-   * runs its plans itself.
+   * runs its schedules itself.
    */
   get takers(): readonly Posting[] {
     if (this.#published === undefined) return []
@@ -88,7 +88,7 @@ export class OfferBoard {
     return this.#postings.size === 0
   }
 
-  /** Returns true if another member offers the plan. */
+  /** Returns true if another member offers the schedule. */
   has(path: string): boolean {
     for (const offers of this.#offers.values()) if (offers.has(path)) return true
     return false

@@ -1,4 +1,4 @@
-/** Jobs whose plan, or whose clock, is another one than when they ran last. Virtual time begins at 22:13:20. */
+/** Jobs whose schedule, or whose clock, is another one than when they ran last. Virtual time begins at 22:13:20. */
 import type { JobOptions, When } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
@@ -27,7 +27,7 @@ async function serviceFor(
 }
 
 describe.each(['skip', 'once', 'all'] as const)('with missed: %s', (missed) => {
-  test('a new plan does not run its times from before the deploy', async () => {
+  test('a new schedule does not run its times from before the deploy', async () => {
     await using group = await ensemble({ peers: 1 })
     const before = await serviceFor(group, 15_000, '25 * * * * *', { missed })
     const deployed = await serviceFor(group, 1_000, '30 * * * * *', { missed })
@@ -37,7 +37,7 @@ describe.each(['skip', 'once', 'all'] as const)('with missed: %s', (missed) => {
     expect([deployed, restarted]).toEqual(Array(2).fill({ times: [], errors: [] }))
   })
 
-  test('a time of the new plan that passes during a restart counts as missed', async () => {
+  test('a time of the new schedule that passes during a restart counts as missed', async () => {
     await using group = await ensemble({ peers: 1 })
     await serviceFor(group, 15_000, '25 * * * * *', { missed })
     await serviceFor(group, 1_000, '30,40 * * * * *', { missed })
@@ -47,7 +47,7 @@ describe.each(['skip', 'once', 'all'] as const)('with missed: %s', (missed) => {
   })
 })
 
-test('a new plan makes up for a time that the former one has missed', async () => {
+test('a new schedule makes up for a time that the former one has missed', async () => {
   await using group = await ensemble({ peers: 1 })
   await serviceFor(group, 1_000, '25 * * * * *')
   await group.advance(15_000)
@@ -57,7 +57,7 @@ test('a new plan makes up for a time that the former one has missed', async () =
   ])
 })
 
-test('members with different plans do not overwrite each other for ever', async () => {
+test('members with different schedules do not overwrite each other for ever', async () => {
   await using group = await ensemble({ peers: 1 })
   await Promise.all(['0 1 * * *', '0 2 * * *'].map((when) => serviceFor(group, 5_000, when)))
 

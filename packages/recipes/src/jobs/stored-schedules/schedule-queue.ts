@@ -1,19 +1,19 @@
 /**
- * Orders the stored schedules (*plans*) that one process (*member*) may run by their due time. Each member owns some
- * hash buckets of plans, and can *offer* due plans to other members. The queue has one heap per kind of entry (*lane*).
+ * Orders the stored schedules that one process (*member*) may run by their due time. Each member owns some hash buckets
+ * of schedules, and can *offer* due schedules to other members. The queue has one heap per kind of entry (*lane*).
  *
  * An entry is only a hint: a run starts only after the member has *claimed* it with a conditional write.
  */
-import { DueHeap, type DuePlan } from './due-heap.ts'
-import type { PlanState } from './plan-znodes.ts'
-import { PrefetchedPlans } from './prefetched-plans.ts'
+import { DueHeap, type DueSchedule } from './due-heap.ts'
+import type { ScheduleState } from './schedule-znodes.ts'
+import { PrefetchedSchedules } from './prefetched-schedules.ts'
 
 /**
- * - `first`: the first attempt of a plan in this member's buckets.
- * - `retry`: a further attempt of such a plan.
+ * - `first`: the first attempt of a schedule in this member's buckets.
+ * - `retry`: a further attempt of such a schedule.
  * - `yielded`: a further attempt for which other processes have a head start.
  * - `last`: like `yielded`, for the last attempt, whose failure loses the run.
- * - `foreign`: a plan that another member offers.
+ * - `foreign`: a schedule that another member offers.
  */
 export type Lane = 'first' | 'retry' | 'yielded' | 'last' | 'foreign'
 export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded', 'last']
@@ -24,25 +24,25 @@ export const yieldedLanes: readonly Lane[] = ['yielded', 'last']
  * busy.
  */
 export const headStartMs = 2_000
-/** An offer takes priority over own due plans only if it is older by this much, because its claim may conflict. */
+/** An offer takes priority over own due schedules only if it is older by this much, because its claim may conflict. */
 const foreignPenaltyMs = 1_000
-/** If one of the first 24 due plans of a lane is unread, the first 128 are read together. */
+/** If one of the first 24 due schedules of a lane is unread, the first 128 are read together. */
 const lookaheadCount = 24
 const prefetchCount = 128
 
-/** Returns how long a due plan in this lane is left to other processes. */
+/** Returns how long a due schedule in this lane is left to other processes. */
 export function delayOf(lane: Lane): number {
   return yieldedLanes.includes(lane) ? headStartMs : 0
 }
 
-/** The first plan of a lane, and when this member may start it. */
+/** The first schedule of a lane, and when this member may start it. */
 export interface QueueHead {
   readonly lane: Lane
   readonly path: string
   readonly startMs: number
 }
 
-export class PlanQueue {
+export class ScheduleQueue {
   readonly #lanes: Readonly<Record<Lane, DueHeap>> = {
     first: new DueHeap(),
     retry: new DueHeap(),
@@ -50,24 +50,24 @@ export class PlanQueue {
     last: new DueHeap(),
     foreign: new DueHeap(),
   }
-  readonly prefetched = new PrefetchedPlans()
+  readonly prefetched = new PrefetchedSchedules()
 
-  /** Adds a plan, or moves it. */
+  /** Adds a schedule, or moves it. */
   set(path: string, lane: Lane, dueMs: number): void {
     for (const heap of Object.values(this.#lanes)) if (heap !== this.#lanes[lane]) heap.delete(path)
     this.#lanes[lane].set(path, dueMs)
     this.prefetched.take(path)
   }
 
-  /** Removes a plan. Returns its state if that was prefetched. */
-  take(path: string): PlanState | undefined {
+  /** Removes a schedule. Returns its state if that was prefetched. */
+  take(path: string): ScheduleState | undefined {
     for (const heap of Object.values(this.#lanes)) heap.delete(path)
     return this.prefetched.take(path)
   }
 
-  /** Returns the plan to start now, or else the one that can start soonest. */
+  /** Returns the schedule to start now, or else the one that can start soonest. */
   next(lanes: readonly Lane[], nowMs: number): QueueHead | undefined {
-    // The lowest rank wins. The penalty is capped at now, so a due offer still beats a plan that is not due.
+    // The lowest rank wins. The penalty is capped at now, so a due offer still beats a schedule that is not due.
     const rankOf = ({ lane, startMs }: QueueHead): number =>
       lane === 'foreign' && startMs <= nowMs ? Math.min(startMs + foreignPenaltyMs, nowMs) : startMs
     let best: QueueHead | undefined
@@ -81,8 +81,8 @@ export class PlanQueue {
     return best
   }
 
-  /** Returns up to `count` plans, the oldest first: those that are due, and the next one of each lane. */
-  oldest(lanes: readonly Lane[], count: number, nowMs: number): DuePlan[] {
+  /** Returns up to `count` schedules, the oldest first: those that are due, and the next one of each lane. */
+  oldest(lanes: readonly Lane[], count: number, nowMs: number): DueSchedule[] {
     return lanes
       .flatMap((lane) => this.#lanes[lane].oldest(count, nowMs))
       .sort((a, b) => a.dueMs - b.dueMs)
@@ -90,7 +90,8 @@ export class PlanQueue {
   }
 
   /**
-   * Returns the due plans that start next and have not been read. Offers are never prefetched: others claim them too.
+   * Returns the due schedules that start next and have not been read. Offers are never prefetched: others claim them
+   * too.
    */
   toPrefetch(nowMs: number): string[] {
     const unread = (lane: Lane, count: number): string[] =>

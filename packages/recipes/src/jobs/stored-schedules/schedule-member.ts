@@ -1,12 +1,12 @@
 /**
- * The scheduler loop of one process for a set of stored schedules (*plans*), within one session. Plans are hashed into
- * buckets, which a partitioner spreads over the members. The loop starts the due plans of its own buckets, and plans
- * that other members offer. Only the claim in plan-runs.ts decides who actually runs a plan.
+ * The scheduler loop of one process for a set of stored schedules, within one session. Schedules are hashed into
+ * buckets, which a partitioner spreads over the members. The loop starts the due schedules of its own buckets, and
+ * schedules that other members offer. Only the claim in schedule-runs.ts decides who actually runs a schedule.
  *
- * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no
- * more times. A change of a plan and the end of its run make it stale, and a stale plan is read again.
+ * Invariant: each schedule of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has
+ * no more times. A change of a schedule and the end of its run make it stale, and a stale schedule is read again.
  *
- * A *member* is one such process. Its queue has *lanes* for first attempts, retries and offers: see plan-queue.ts.
+ * A *member* is one such process. Its queue has *lanes* for first attempts, retries and offers: see schedule-queue.ts.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -19,15 +19,15 @@ import { Wakeup } from '../../support/wakeup.ts'
 import { clockErrorOf } from '../runs/perform-run.ts'
 import { Availability } from './availability.ts'
 import { OfferBoard } from './offer-board.ts'
-import { delayOf, ownLanes, PlanQueue, type Lane } from './plan-queue.ts'
-import { PlanRuns, type PlansDefinition } from './plan-runs.ts'
-import { PlanSharing } from './plan-sharing.ts'
-import { planStep, type PlanStep } from './plan-step.ts'
-import { PlanWatches } from './plan-watches.ts'
-import { isRunOf } from './plan-worker.ts'
-import { bucketCount, bucketPath, type PlanState } from './plan-znodes.ts'
+import { delayOf, ownLanes, ScheduleQueue, type Lane } from './schedule-queue.ts'
+import { ScheduleRuns, type SchedulesDefinition } from './schedule-runs.ts'
+import { ScheduleSharing } from './schedule-sharing.ts'
+import { scheduleStep, type ScheduleStep } from './schedule-step.ts'
+import { ScheduleWatches } from './schedule-watches.ts'
+import { isRunOf } from './schedule-worker.ts'
+import { bucketCount, bucketPath, type ScheduleState } from './schedule-znodes.ts'
 
-/** The number of stale plans that are read in one batch. */
+/** The number of stale schedules that are read in one batch. */
 const readCount = 64
 /** The maximum number of runs that start in one turn of the event loop. */
 const startCount = 16
@@ -35,26 +35,26 @@ const startCount = 16
 const sliceMs = 10
 /** The longest sleep. The loop must notice clock adjustments, and drive the monitor, which has no timer. */
 const maxSleepMs = 10_000
-/** The retry delay for a plan that could not be read or written. */
+/** The retry delay for a schedule that could not be read or written. */
 const retryDelayMs = 5_000
 /** The time between two comparisons of the clock with that of the ensemble's leader. */
 const clockCheckMs = 300_000
 /** The maximum random delay for an offer, so that members claim offers in different orders. */
 const jitterMs = 50
 
-export class PlanMember {
+export class ScheduleMember {
   readonly #session: Session
-  readonly #plans: PlansDefinition
+  readonly #schedules: SchedulesDefinition
   readonly #signal: AbortSignal
-  readonly #runs: PlanRuns
+  readonly #runs: ScheduleRuns
   readonly #wakeup: Wakeup
-  /** The paths of the plans that must be read again. */
+  /** The paths of the schedules that must be read again. */
   readonly #stale = new Set<string>()
-  readonly #queue = new PlanQueue()
-  readonly #watches: PlanWatches
+  readonly #queue = new ScheduleQueue()
+  readonly #watches: ScheduleWatches
   readonly #board: OfferBoard
-  readonly #sharing: PlanSharing
-  /** Knows when the last downtime ended, so that a plan is not skipped as late just because it had to queue. */
+  readonly #sharing: ScheduleSharing
+  /** Knows when the last downtime ended, so that a schedule is not skipped as late just because it had to queue. */
   readonly #availability: Availability
   #hasLeft = false
   #lastStartMs = -Infinity
@@ -63,21 +63,21 @@ export class PlanMember {
   /** `signal` must abort when the session ends. */
   constructor(
     session: Session,
-    plans: PlansDefinition,
+    schedules: SchedulesDefinition,
     supervisor: Supervisor,
     signal: AbortSignal,
   ) {
     this.#session = session
-    this.#plans = plans
+    this.#schedules = schedules
     this.#signal = signal
-    this.#runs = new PlanRuns(session, plans, supervisor, signal)
-    const { path, runner, rules, worker } = plans
+    this.#runs = new ScheduleRuns(session, schedules, supervisor, signal)
+    const { path, runner, rules, worker } = schedules
     this.#availability = new Availability(session, path, runner.clock, rules.maxLateMs)
     this.#wakeup = new Wakeup(runner.clock)
-    const onChanged = (plan: string): void => this.#onChanged(plan)
-    this.#watches = new PlanWatches(session, {
+    const onChanged = (schedule: string): void => this.#onChanged(schedule)
+    this.#watches = new ScheduleWatches(session, {
       onChanged,
-      onRefused: (plan, error) => this.#onRefused(plan, error),
+      onRefused: (schedule, error) => this.#onRefused(schedule, error),
     })
     this.#board = new OfferBoard({ ...runner, session }, path, worker.id, {
       onOffer: onChanged,
@@ -86,7 +86,7 @@ export class PlanMember {
         this.#wakeup.wake()
       },
     })
-    this.#sharing = new PlanSharing({
+    this.#sharing = new ScheduleSharing({
       worker,
       rules,
       queue: this.#queue,
@@ -96,8 +96,8 @@ export class PlanMember {
     })
     worker.listener = {
       onSlotFree: () => this.#startDue(),
-      onEnded: (plan, failure) =>
-        failure ? this.#onRefused(plan, failure.error) : onChanged(plan),
+      onEnded: (schedule, failure) =>
+        failure ? this.#onRefused(schedule, failure.error) : onChanged(schedule),
     }
   }
 
@@ -106,7 +106,7 @@ export class PlanMember {
    * ended.
    */
   async run(): Promise<void> {
-    const { path, runner, grace, monitor, worker } = this.#plans
+    const { path, runner, grace, monitor, worker } = this.#schedules
     const { clock, entropy } = runner
     await this.#checkClock()
     const partitioner = new Partitioner(this.#session, childPath(path, 'buckets'), {
@@ -131,7 +131,7 @@ export class PlanMember {
       this.#hasLeft = true
       const sessionEnd = link(this.#session.alive)
       leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
-      // Stop waiting when the session ends: one long run must not block the other plans in the next session.
+      // Stop waiting when the session ends: one long run must not block the other schedules in the next session.
       const runs = Promise.race([Promise.all(worker.inProgress.values()), whenAborted(sessionEnd)])
       await Promise.allSettled([buckets, offers, this.#board.leave(), runs])
       sessionEnd.abort(undefined)
@@ -141,9 +141,9 @@ export class PlanMember {
     await whenAborted(this.#signal)
   }
 
-  /** Runs one iteration: starts due plans, reads stale ones, publishes offers, and sleeps until more is due. */
+  /** Runs one iteration: starts due schedules, reads stale ones, publishes offers, and sleeps until more is due. */
   async #iterate(): Promise<void> {
-    const { runner, concurrency, monitor, worker } = this.#plans
+    const { runner, concurrency, monitor, worker } = this.#schedules
     const { clock } = runner
     await this.#checkClock()
     await this.#availability.update(this.#signal)
@@ -164,12 +164,12 @@ export class PlanMember {
   }
 
   get #mayStart(): boolean {
-    const isLeaving = this.#hasLeft || this.#signal.aborted || this.#plans.grace.hasBegun
+    const isLeaving = this.#hasLeft || this.#signal.aborted || this.#schedules.grace.hasBegun
     return !isLeaving && this.#availability.isCurrent
   }
 
   #startDue(): void {
-    const { runner, concurrency, worker } = this.#plans
+    const { runner, concurrency, worker } = this.#schedules
     if (!this.#mayStart) return
     const nowMs = runner.clock.now()
     for (let left = Math.min(startCount, concurrency - worker.slots.size); left > 0; left -= 1) {
@@ -183,21 +183,21 @@ export class PlanMember {
     }
   }
 
-  /** Runs the plan if it is still due for this member. Otherwise does nothing: the plan is read again afterwards. */
-  async #claim(path: string, prefetched: PlanState | undefined): Promise<void> {
+  /** Runs the schedule if it is still due for this member. Otherwise does nothing: the schedule is read again afterwards. */
+  async #claim(path: string, prefetched: ScheduleState | undefined): Promise<void> {
     const state = prefetched ?? (await this.#runs.read(path))
     if (state === undefined || !this.#mayStart) return
     const step = this.#stepOf(state)
     if (step.type !== 'run') return
     // A retry of a run that has failed here is first left to other members.
     const delayMs = delayOf(this.#sharing.laneOf(state, step))
-    if (delayMs > 0 && this.#plans.runner.clock.now() < step.dueMs + delayMs) return
+    if (delayMs > 0 && this.#schedules.runner.clock.now() < step.dueMs + delayMs) return
     await this.#runs.perform(path, state, step)
   }
 
-  /** Marks the plan as in progress until `step` settles, which can be in a later session. */
+  /** Marks the schedule as in progress until `step` settles, which can be in a later session. */
   #markInProgress(path: string, step: Promise<void>): void {
-    const { worker } = this.#plans
+    const { worker } = this.#schedules
     const end = (failure?: { readonly error: unknown }): void => {
       worker.inProgress.delete(path)
       worker.slots.delete(path)
@@ -213,9 +213,9 @@ export class PlanMember {
     )
   }
 
-  /** Reads the plans that start next and some of the stale ones, and queues them. */
+  /** Reads the schedules that start next and some of the stale ones, and queues them. */
   async #readSome(): Promise<void> {
-    const { clock } = this.#plans.runner
+    const { clock } = this.#schedules.runner
     const paths = this.#queue.toPrefetch(clock.now())
     const nextCount = paths.length
     for (const path of paths) this.#stale.delete(path)
@@ -239,9 +239,9 @@ export class PlanMember {
     }
   }
 
-  /** Queues a plan that was just read, in the right lane (see plan-queue.ts). `isNext`: it is about to start. */
-  #onRead(path: string, state: PlanState | undefined, isNext: boolean): void {
-    const { runner, worker } = this.#plans
+  /** Queues a schedule that was just read, in the right lane (see schedule-queue.ts). `isNext`: it is about to start. */
+  #onRead(path: string, state: ScheduleState | undefined, isNext: boolean): void {
+    const { runner, worker } = this.#schedules
     if (state === undefined || worker.inProgress.has(path)) return void this.#queue.take(path)
     const step = this.#stepOf(state)
     const lane = this.#sharing.laneOf(state, step)
@@ -259,9 +259,9 @@ export class PlanMember {
       this.#queue.prefetched.keep(path, state, isNext)
   }
 
-  /** Watches the record of an owned plan for as long as another process may write it. */
-  #updateRecordWatch(path: string, { record }: PlanState): void {
-    const { monitor, worker } = this.#plans
+  /** Watches the record of an owned schedule for as long as another process may write it. */
+  #updateRecordWatch(path: string, { record }: ScheduleState): void {
+    const { monitor, worker } = this.#schedules
     if (this.#watches.isWatchingRecord(path) && !isRunOf(worker.id, record)) {
       monitor.onEndedElsewhere(path, record)
     }
@@ -269,13 +269,13 @@ export class PlanMember {
     else if (!this.#sharing.isOffered(path)) this.#watches.unwatchRecord(path)
   }
 
-  #stepOf(state: PlanState): PlanStep {
-    const { rules, runner } = this.#plans
-    return planStep(rules, state, this.#availability.sinceMs, runner.clock.now())
+  #stepOf(state: ScheduleState): ScheduleStep {
+    const { rules, runner } = this.#schedules
+    return scheduleStep(rules, state, this.#availability.sinceMs, runner.clock.now())
   }
 
   #enqueue(path: string, lane: Lane, dueMs: number): void {
-    const isWaiting = this.#isOwnedOrOffered(path) && !this.#plans.worker.inProgress.has(path)
+    const isWaiting = this.#isOwnedOrOffered(path) && !this.#schedules.worker.inProgress.has(path)
     if (isWaiting && dueMs !== Infinity) this.#queue.set(path, lane, dueMs)
     else this.#queue.take(path)
   }
@@ -288,16 +288,16 @@ export class PlanMember {
     if (this.#watches.owns(path)) this.#queue.prefetched.take(path)
     else {
       this.#queue.take(path)
-      this.#plans.monitor.forget(path)
+      this.#schedules.monitor.forget(path)
     }
     if (this.#isOwnedOrOffered(path)) this.#stale.add(path)
     else this.#stale.delete(path)
     this.#wakeup.wake()
   }
 
-  /** Reports that a plan could not be read or written, and queues it for a retry. */
+  /** Reports that a schedule could not be read or written, and queues it for a retry. */
   #onRefused(path: string, error: unknown): void {
-    const { runner, monitor } = this.#plans
+    const { runner, monitor } = this.#schedules
     const isOwn = this.#watches.owns(path)
     if (!this.#signal.aborted && !isEnding(error)) monitor.onRefused(path, error)
     if (!isOwn) monitor.forget(path)
@@ -308,10 +308,10 @@ export class PlanMember {
 
   /**
    * Rejects if the local clock is far off, so that this member gives up its buckets. With a slow clock, it would never
-   * run their plans.
+   * run their schedules.
    */
   async #checkClock(): Promise<void> {
-    const { path, runner } = this.#plans
+    const { path, runner } = this.#schedules
     const beforeMs = runner.clock.now()
     if (Math.abs(beforeMs - this.#clockCheckedMs) < clockCheckMs) return
     const session = this.#session

@@ -1,4 +1,4 @@
-/** Mutants of stored plans and of the checkpoints of partitions. */
+/** Mutants of stored schedules and of the checkpoints of partitions. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
@@ -10,14 +10,14 @@ const plans = failing('test/simulated/recipes/seeds.long.test.ts', 'plans keeps 
 const offers = failing('test/simulated/recipes/seeds.long.test.ts', 'offers keeps its invariant')
 
 function sharing(test: string): InTests {
-  return failing('packages/recipes/test/jobs/plans/sharing.test.ts', test)
+  return failing('packages/recipes/test/jobs/stored-schedules/sharing.test.ts', test)
 }
 
 function unit(test: string): InTests {
-  return failing('packages/recipes/test/jobs/plans/schedules.test.ts', test)
+  return failing('packages/recipes/test/jobs/stored-schedules/schedules.test.ts', test)
 }
 
-export const planMutants: readonly Mutant[] = [
+export const storedScheduleMutants: readonly Mutant[] = [
   {
     id: 'X170',
     bug: 'a commit of a checkpoint is not fenced',
@@ -62,12 +62,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X173',
-    bug: 'a run begins with a plan that was changed after it was read',
+    bug: 'a run begins with a schedule that was changed after it was read',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-runs.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-runs.ts`,
         from: 'txn.check(path, reading.stat.version)',
         to: 'txn.check(path, -1)',
       },
@@ -76,12 +76,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X174',
-    bug: 'a scheduled time of a stored plan counts as run only if it has succeeded',
+    bug: 'a scheduled time of a stored schedule counts as run only if it has succeeded',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-times.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-times.ts`,
         from: 'Math.max(record.plannedMs ?? -Infinity,',
         to: "Math.max((record.plannedMs ?? -Infinity) - (record.state === 'done' ? 0 : 1),",
       },
@@ -95,12 +95,12 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-step.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-step.ts`,
         from: "if (record.state === 'running') return",
         to: "if (record.state === 'running' && nowMs < 0) return",
       },
     ],
-    found: unit('let a run continue while its plan moves'),
+    found: unit('let a run continue while its schedule moves'),
   },
   {
     id: 'X176',
@@ -109,7 +109,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
         from: 'concurrency - worker.slots.size)',
         to: 'concurrency)',
       },
@@ -118,13 +118,13 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X177',
-    bug: 'a stored plan is forgotten after its run',
+    bug: 'a stored schedule is forgotten after its run',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
-        from: 'failure.error) : onChanged(plan)',
+        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
+        from: 'failure.error) : onChanged(schedule)',
         to: 'failure.error) : undefined',
       },
     ],
@@ -132,12 +132,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X178',
-    bug: 'the new owner of a bucket misses the plans that are there',
+    bug: 'the new owner of a bucket misses the schedules that are there',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-watches.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-watches.ts`,
         from: '      await list()\n      for await',
         to: '      for await',
       },
@@ -146,12 +146,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X179',
-    bug: 'an interrupted attempt of a stored plan is not repeated',
+    bug: 'an interrupted attempt of a stored schedule is not repeated',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-times.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-times.ts`,
         from: 'retryMsOf(record) !== undefined && isTimingReplaced()',
         to: "record.state === 'interrupted' || isTimingReplaced()",
       },
@@ -160,12 +160,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X180',
-    bug: 'a plan that is set later is not noticed',
+    bug: 'a schedule that is set later is not noticed',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-watches.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-watches.ts`,
         from: '        else onChanged(change.path)\n',
         to: '',
       },
@@ -179,22 +179,22 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-writes.ts`,
-        from: '{ id: plan.id, sinceMs, setBy,',
-        to: '{ id: plan.id, setBy,',
+        file: `${sources}/jobs/stored-schedules/schedule-writes.ts`,
+        from: '{ id: schedule.id, sinceMs, setBy,',
+        to: '{ id: schedule.id, setBy,',
       },
     ],
     found: unit('keep a missed time if the same times are set again'),
   },
   {
     id: 'X182',
-    bug: 'changing a plan forgets its last run',
+    bug: 'changing a schedule forgets its last run',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-writes.ts`,
-        from: '{ id: plan.id, sinceMs,',
+        file: `${sources}/jobs/stored-schedules/schedule-writes.ts`,
+        from: '{ id: schedule.id, sinceMs,',
         to: '{ id: entropy.id(), sinceMs,',
       },
     ],
@@ -207,7 +207,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
         from: ' + Math.min(0, runner.clock.now() - leaderMs)',
         to: '',
       },
@@ -216,12 +216,12 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X184',
-    bug: 'a page of plans begins with the last one of the page before',
+    bug: 'a page of schedules begins with the last one of the page before',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-list.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-list.ts`,
         from: 'name > from.name',
         to: 'name >= from.name',
       },
@@ -235,7 +235,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-runs.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-runs.ts`,
         from: 'znode.begin(fields, version,',
         to: 'znode.begin(fields, -1,',
       },
@@ -249,7 +249,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-sharing.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-sharing.ts`,
         from: 'if (hasBacklog && (',
         to: 'if (false && (',
       },
@@ -263,7 +263,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-member.ts`,
         from: "=== 'running') this.#watches.watchRecord(",
         to: "=== 'running') this.#watches.unwatchRecord(",
       },
@@ -277,7 +277,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-worker.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-worker.ts`,
         from: 'slice(0, record.attempt)',
         to: 'slice(0, 1)',
       },
@@ -291,7 +291,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/circuit-breaker.ts`,
+        file: `${sources}/jobs/stored-schedules/circuit-breaker.ts`,
         from: 'const tripCount = 3',
         to: 'const tripCount = 3_000',
       },
@@ -300,16 +300,19 @@ export const planMutants: readonly Mutant[] = [
   },
   {
     id: 'X605',
-    bug: 'run.delete() deletes a plan that was set again after the claim',
+    bug: 'run.delete() deletes a schedule that was set again after the claim',
     origin: '',
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-writes.ts`,
+        file: `${sources}/jobs/stored-schedules/schedule-writes.ts`,
         from: 'txn.delete(path, expected.stat.version)',
         to: 'txn.delete(path)',
       },
     ],
-    found: failing('packages/recipes/test/jobs/plans/plans-as-jobs.test.ts', 'and no newer one'),
+    found: failing(
+      'packages/recipes/test/jobs/stored-schedules/as-jobs.test.ts',
+      'and no newer one',
+    ),
   },
 ]

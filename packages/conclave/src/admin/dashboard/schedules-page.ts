@@ -1,11 +1,11 @@
 /**
- * The dashboard's views of stored schedules, which the API calls plans: the summary table on the start page, the list
- * of one callback's plans, and the page of a single plan.
+ * The dashboard's views of stored schedules: the summary table on the start page, the list
+ * of one callback's schedules, and the page of a single schedule.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'
-import { plansHref } from './links.ts'
+import { schedulesHref } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
 import { tones } from './overview-rows.ts'
 import { counted, duration } from './words.ts'
@@ -14,7 +14,7 @@ const timeoutMs = 5_000
 const pageSize = 25
 /** A scheduled time that has not begun after this time is overdue. */
 const overdueMs = 60_000
-const planHeadings = ['Key', 'Last result', 'Began', 'Where', 'Next']
+const scheduleHeadings = ['Key', 'Last result', 'Began', 'Where', 'Next']
 
 /** Returns the table of the functions with stored schedules. */
 export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Markup {
@@ -23,7 +23,7 @@ export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Ma
   const rows = all.map(
     ({ name, group, path, planCount, failedCount, skippedCount, pausedCount, nextMs }) =>
       html`<tr>
-        <td><a href="${plansHref(path)}">${name}</a> <small>${group}</small></td>
+        <td><a href="${schedulesHref(path)}">${name}</a> <small>${group}</small></td>
         ${cell('Plans', [counted(planCount, 'plan'), ' ', badge(pausedCount, 'paused', 'warning')])}
         ${cell('Last runs', failedCount + skippedCount > 0 && [badge(failedCount, 'failed', 'bad'), badge(skippedCount, 'skipped', 'bad')])}
         ${cell('Next', dueTime(nextMs, nowMs))}
@@ -32,37 +32,41 @@ export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Ma
   return table(['Name', 'Plans', 'Last runs', 'Next'], rows)
 }
 
-/** Reads one plan and returns its page. Rejects if there is none. */
-export async function planPage(
+/** Reads one schedule and returns its page. Rejects if there is none. */
+export async function schedulePage(
   session: Session,
   key: string,
   { path, query, isWritable, nowMs }: JobQuery,
 ): Promise<Markup> {
   const control = new PlanControl(session, path, key)
-  const [plan, history] = await Promise.all([
+  const [schedule, history] = await Promise.all([
     control.get({ timeoutMs }),
     control.history({ timeoutMs }),
   ])
-  if (plan === undefined)
+  if (schedule === undefined)
     throw new CoordinationError('NO_NODE', `there is no plan ${key} at ${path}`)
   return html`
     <section>
-      <h2 class="title">${key} <a class="count" href="${plansHref(path)}">${path}</a></h2>
-      ${table(planHeadings, planRow(path, plan, nowMs))}
-      ${isWritable && buttons({ znode: path, key }, plan.isPaused)}
+      <h2 class="title">${key} <a class="count" href="${schedulesHref(path)}">${path}</a></h2>
+      ${table(scheduleHeadings, scheduleRow(path, schedule, nowMs))}
+      ${isWritable && buttons({ znode: path, key }, schedule.isPaused)}
     </section>
     ${attempts(history, query, nowMs)}
   `
 }
 
-/** Reads a page of the plans. The first page begins with those that have failed or were skipped. */
-export async function plansPage(
+/** Reads a page of the schedules. The first page begins with those that have failed or were skipped. */
+export async function schedulesPage(
   session: Session,
   { name, group, path, planCount, failedCount, failed, skippedCount, skipped }: SchedulesState,
   after: string | undefined,
   nowMs: number,
 ): Promise<Markup> {
-  const { plans, next } = await listPlans(session, path, { after, limit: pageSize, timeoutMs })
+  const { plans: schedules, next } = await listPlans(session, path, {
+    after,
+    limit: pageSize,
+    timeoutMs,
+  })
   const lost = [
     ...failed.map(
       ({ key, error }) =>
@@ -74,7 +78,7 @@ export async function plansPage(
   const failures = lost.map(
     ([key, reason]) =>
       html`<tr>
-        <td>${planLink(path, key)}</td>
+        <td>${scheduleLink(path, key)}</td>
         ${cell('Error', reason)}
       </tr>`,
   )
@@ -96,19 +100,19 @@ export async function plansPage(
     <section>
       <h2>Plans <span class="count">${planCount}</span></h2>
       ${table(
-        planHeadings,
-        plans.map((plan) => planRow(path, plan, nowMs)),
+        scheduleHeadings,
+        schedules.map((schedule) => scheduleRow(path, schedule, nowMs)),
       )}
       <nav class="pages" aria-label="Pages of plans">
-        ${after !== undefined && html`<a href="${plansHref(path)}">← First</a>`}
-        ${next !== undefined && html`<a href="${plansHref(path, { after: next })}">Next →</a>`}
+        ${after !== undefined && html`<a href="${schedulesHref(path)}">← First</a>`}
+        ${next !== undefined && html`<a href="${schedulesHref(path, { after: next })}">Next →</a>`}
       </nav>
     </section>
   `
 }
 
-function planLink(path: string, key: string): Markup {
-  return html`<a href="${plansHref(path, { key })}">${key}</a>`
+function scheduleLink(path: string, key: string): Markup {
+  return html`<a href="${schedulesHref(path, { key })}">${key}</a>`
 }
 
 function dueTime(ms: number | undefined, nowMs: number): Content {
@@ -116,8 +120,8 @@ function dueTime(ms: number | undefined, nowMs: number): Content {
   return [moment(ms), nowMs - ms > overdueMs && html` <small class="warning">overdue</small>`]
 }
 
-function planRow(path: string, plan: StoredPlan, nowMs: number): Markup {
-  const { key, when, timeZone, nextAt, lastRun, skippedAt, isPaused } = plan
+function scheduleRow(path: string, schedule: StoredPlan, nowMs: number): Markup {
+  const { key, when, timeZone, nextAt, lastRun, skippedAt, isPaused } = schedule
   const { state, error, startedAt, by } = lastRun ?? {}
   const times =
     typeof when === 'string'
@@ -126,7 +130,7 @@ function planRow(path: string, plan: StoredPlan, nowMs: number): Markup {
         ? 'once'
         : `every ${duration(when.everyMs)}`
   return html`<tr>
-    <td>${planLink(path, key)} <small>${times} ${timeZone}</small></td>
+    <td>${scheduleLink(path, key)} <small>${times} ${timeZone}</small></td>
     <td data-label="Last result">
       <span class="badge ${tones[state ?? 'idle']}">${state ?? 'not run yet'}</span>
       ${error && html`<small class="bad">${error.name}: ${error.message.slice(0, 200)}</small>`}

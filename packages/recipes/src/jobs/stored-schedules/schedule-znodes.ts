@@ -1,14 +1,14 @@
 /**
- * The znode layout of stored schedules (*plans*), below the path of one `schedules` name:
+ * The znode layout of stored schedules, below the path of one `schedules` name:
  *
- * - `plans/<bucket>/<key>`: the plan, as JSON, with any pause or `runNow` request.
+ * - `plans/<bucket>/<key>`: the schedule, as JSON, with any pause or `runNow` request.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the
- *   plan is deleted. So a process that has read a deleted plan cannot begin a run of a new one with the same key.
- * - `backlog`: the end of the last downtime, so that queued plans are not skipped as late: see availability.ts.
- * - `offers/<member>`: the due plans that a member (a process) leaves to others; ephemeral. See offer-board.ts.
+ *   schedule is deleted. So a process that has read a deleted schedule cannot begin a run of a new one with the same key.
+ * - `backlog`: the end of the last downtime, so that queued schedules are not skipped as late: see availability.ts.
+ * - `offers/<member>`: the due schedules that a member (a process) leaves to others; ephemeral. See offer-board.ts.
  * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.
  *
- * Buckets keep each list of children below ZooKeeper's limit of 1 MB for up to 300,000 plans, even with the longest
+ * Buckets keep each list of children below ZooKeeper's limit of 1 MB for up to 300,000 schedules, even with the longest
  * keys.
  */
 import { Buffer } from 'node:buffer'
@@ -31,17 +31,17 @@ import type { When } from '../times/scheduled-times.ts'
 /** Part of the stored format, like `bucketOf`. */
 export const bucketCount = 64
 const maxKeyBytes = 200
-/** Each peer keeps the records of all plans in memory. */
+/** Each peer keeps the records of all schedules in memory. */
 export const maxHistoryBytes = 8_192
 
-/** The times of a plan, as JSON. */
-export interface PlanTiming {
+/** The times of a schedule, as JSON. */
+export interface ScheduleTiming {
   readonly when: When | { readonly atMs: number }
   readonly timeZone?: string | undefined
 }
 
-/** The data of a plan's znode. */
-export interface PlanJson extends PlanTiming, Requests {
+/** The data of a schedule's znode. */
+export interface ScheduleJson extends ScheduleTiming, Requests {
   /** The name of the child that has the record. */
   readonly id: string
   /** When the current timing was set. If missing, the znode's `mtime` applies. */
@@ -54,42 +54,42 @@ export interface PlanJson extends PlanTiming, Requests {
   readonly data?: unknown
 }
 
-/** The record of a plan's last run. */
-export interface PlanRecord extends StoredRun {
+/** The record of a schedule's last run. */
+export interface ScheduleRecord extends StoredRun {
   /** The last scheduled time that was reported as skipped. */
   readonly skippedMs?: number | undefined
   /** The records before this one, the newest first. Older versions drop them. */
   readonly history?: readonly StoredRun[] | undefined
 }
 
-/** A plan that was read. */
-export interface PlanReading {
-  readonly plan: PlanJson
+/** A schedule that was read. */
+export interface ScheduleReading {
+  readonly schedule: ScheduleJson
   readonly stat: Stat
   /** When the current timing was set, by the leader's clock. Earlier scheduled times do not count as missed. */
   readonly sinceMs: number
   readonly recordPath: string
 }
 
-/** A plan with its record. */
-export interface PlanState {
-  readonly reading: PlanReading
-  readonly record: PlanRecord
+/** A schedule with its record. */
+export interface ScheduleState {
+  readonly reading: ScheduleReading
+  readonly record: ScheduleRecord
   /** The version of the record; `undefined` if somebody has deleted it. */
   readonly version: number | undefined
 }
 
 /** The record before the first run. `state` must not be the first field, or `overview` would mistake it for a job. */
-export const idleRecord: PlanRecord = { sinceMs: 0, state: 'idle' }
+export const idleRecord: ScheduleRecord = { sinceMs: 0, state: 'idle' }
 
 /** Returns the path of the znode above the buckets. */
-export function plansPath(root: string): string {
+export function schedulesPath(root: string): string {
   return childPath(root, 'plans')
 }
 
 /** Returns the path of a bucket. */
 export function bucketPath(root: string, bucket: number): string {
-  return childPath(plansPath(root), String(bucket))
+  return childPath(schedulesPath(root), String(bucket))
 }
 
 /** Returns the bucket and the znode's name for a key. Throws `BAD_ARGUMENT` for an invalid key. */
@@ -101,13 +101,13 @@ export function placeOfKey(key: string): { readonly bucket: number; readonly nam
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
-/** Returns the path of a plan. Throws `BAD_ARGUMENT` for an invalid key. */
-export function planPath(root: string, key: string): string {
+/** Returns the path of a schedule. Throws `BAD_ARGUMENT` for an invalid key. */
+export function schedulePath(root: string, key: string): string {
   const { bucket, name } = placeOfKey(key)
   return childPath(bucketPath(root, bucket), name)
 }
 
-/** Returns the key of the plan at a path. */
+/** Returns the key of the schedule at a path. */
 export function keyAt(path: string): string {
   return decodeName(path.slice(path.lastIndexOf('/') + 1))
 }
@@ -121,41 +121,46 @@ function bucketOf(name: string): number {
   return ((hash ^ (hash >>> 16)) >>> 0) % bucketCount
 }
 
-/** Reads a plan; `undefined` if there is none. Throws `BAD_ARGUMENT` if something else wrote the znode. */
-export async function readPlan(
+/** Reads a schedule; `undefined` if there is none. Throws `BAD_ARGUMENT` if something else wrote the znode. */
+export async function readSchedule(
   session: Session,
   path: string,
   options?: ReadOptions,
-): Promise<PlanReading | undefined> {
+): Promise<ScheduleReading | undefined> {
   const znode = await session.find(path, options)
-  return znode && planReadingOf(path, znode)
+  return znode && scheduleReadingOf(path, znode)
 }
 
-/** Returns the plan in the znode at `path`. Throws like `readPlan`. */
-export function planReadingOf(path: string, znode: ReadResult): PlanReading {
+/** Returns the schedule in the znode at `path`. Throws like `readSchedule`. */
+export function scheduleReadingOf(path: string, znode: ReadResult): ScheduleReading {
   const text = new TextDecoder().decode(znode.data)
-  let plan: Partial<PlanJson> | null = null
+  let schedule: Partial<ScheduleJson> | null = null
   try {
-    plan = JSON.parse(text) as Partial<PlanJson> | null
+    schedule = JSON.parse(text) as Partial<ScheduleJson> | null
   } catch {
     // The check below reports it.
   }
-  if (typeof plan?.id !== 'string' || !plan.when) {
+  if (typeof schedule?.id !== 'string' || !schedule.when) {
     const message = `${path} holds ${show(text)}, which is no plan: delete the plan, and set it again`
     throw new CoordinationError('BAD_ARGUMENT', message, { path })
   }
   const { stat } = znode
-  const sinceMs = plan.sinceMs ?? stat.mtime
-  return { plan: plan as PlanJson, stat, sinceMs, recordPath: childPath(path, plan.id) }
+  const sinceMs = schedule.sinceMs ?? stat.mtime
+  return {
+    schedule: schedule as ScheduleJson,
+    stat,
+    sinceMs,
+    recordPath: childPath(path, schedule.id),
+  }
 }
 
-/** Serializes a plan with updated requests. Stores `sinceMs` explicitly, because the write changes the `mtime`. */
-export function withRequests({ plan, sinceMs }: PlanReading, requests: Requests): string {
-  return JSON.stringify({ ...plan, ...requests, sinceMs })
+/** Serializes a schedule with updated requests. Stores `sinceMs` explicitly, because the write changes the `mtime`. */
+export function withRequests({ schedule, sinceMs }: ScheduleReading, requests: Requests): string {
+  return JSON.stringify({ ...schedule, ...requests, sinceMs })
 }
 
-/** Returns the last run of a plan and its history, the newest first. */
-export function runsOf({ history = [], ...last }: PlanRecord): readonly StoredRun[] {
+/** Returns the last run of a schedule and its history, the newest first. */
+export function runsOf({ history = [], ...last }: ScheduleRecord): readonly StoredRun[] {
   return allRuns(history, last)
 }
 

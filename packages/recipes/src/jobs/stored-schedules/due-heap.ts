@@ -1,12 +1,12 @@
-/** A min-heap of stored schedules (*plans*) by due time, indexed by path so that entries can be updated and removed. */
+/** A min-heap of stored schedules by due time, indexed by path so that entries can be updated and removed. */
 
-/** A plan, and when it is due. */
-export interface DuePlan {
+/** A schedule, and when it is due. */
+export interface DueSchedule {
   readonly path: string
   readonly dueMs: number
 }
 
-interface Entry extends DuePlan {
+interface Entry extends DueSchedule {
   dueMs: number
   index: number
   /** Breaks ties, so that `oldest` and `first` agree on the order. */
@@ -17,19 +17,19 @@ function isBefore(a: Entry, b: Entry): boolean {
   return a.dueMs === b.dueMs ? a.serial < b.serial : a.dueMs < b.dueMs
 }
 
-/** At most one entry for each plan. */
+/** At most one entry for each schedule. */
 export class DueHeap {
   readonly #entries: Entry[] = []
   readonly #byPath = new Map<string, Entry>()
   #addedCount = 0
 
-  /** The plan that is due first. */
-  get first(): DuePlan | undefined {
+  /** The schedule that is due first. */
+  get first(): DueSchedule | undefined {
     return this.#entries[0]
   }
 
-  /** Returns up to `count` plans in order. Stops after the first plan that is due later than `upToMs`. */
-  oldest(count: number, upToMs: number): DuePlan[] {
+  /** Returns up to `count` schedules in order. Stops after the first schedule that is due later than `upToMs`. */
+  oldest(count: number, upToMs: number): DueSchedule[] {
     const found: Entry[] = []
     // The children of the found entries, the oldest last.
     const frontier = this.#entries.slice(0, 1)
@@ -42,7 +42,7 @@ export class DueHeap {
     return found
   }
 
-  /** Adds a plan, or changes when it is due. */
+  /** Adds a schedule, or changes when it is due. */
   set(path: string, dueMs: number): void {
     let entry = this.#byPath.get(path)
     if (entry === undefined) {
@@ -54,7 +54,7 @@ export class DueHeap {
     this.#settle(entry)
   }
 
-  /** Removes a plan, if it is there. */
+  /** Removes a schedule, if it is there. */
   delete(path: string): void {
     const entry = this.#byPath.get(path)
     const last = this.#entries.at(-1)

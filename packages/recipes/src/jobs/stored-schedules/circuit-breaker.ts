@@ -1,17 +1,17 @@
 /**
- * A circuit breaker for stored schedules (*plans*): detects a process in which the callback fails for every plan. Such
+ * A circuit breaker for stored schedules: detects a process in which the callback fails for every schedule. Such
  * a process fails fast and always has free slots, so without a breaker it would take the backlog of the healthy ones
- * and use up the retry attempts of those plans.
+ * and use up the retry attempts of those schedules.
  */
 
 /**
- * The breaker trips when this many different plans fail in a row. One plan with bad data says nothing about the
+ * The breaker trips when this many different schedules fail in a row. One schedule with bad data says nothing about the
  * process.
  */
 const tripCount = 3
 
 export class CircuitBreaker {
-  /** The plans that have failed since the last success, at most `tripCount`. */
+  /** The schedules that have failed since the last success, at most `tripCount`. */
   readonly #failed = new Set<string>()
   #failedMs = -Infinity
   #trial: { readonly path: string; readonly startedMs: number } | undefined
@@ -36,7 +36,7 @@ export class CircuitBreaker {
     this.#trial = { path, startedMs }
   }
 
-  /** Ends the trial, if `path` was its plan. If another process took that run, the next trial can start at once. */
+  /** Ends the trial, if `path` was its schedule. If another process took that run, the next trial can start at once. */
   onEnded(path: string): void {
     if (this.#trial?.path === path) this.#trial = undefined
   }

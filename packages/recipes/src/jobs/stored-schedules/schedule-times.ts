@@ -1,8 +1,8 @@
 /**
- * Validates and evaluates the timing of a stored schedule (*plan*), including what happens when `set` changes it.
+ * Validates and evaluates the timing of a stored schedule, including what happens when `set` changes it.
  *
- * `reading` is the plan as it is now, and `record` describes its last run. Each has a `sinceMs`, the time at which its
- * timing was set. If the two differ, `set` has changed the timing since that run began.
+ * `reading` is the schedule as it is now, and `record` describes its last run. Each has a `sinceMs`, the time at which
+ * its timing was set. If the two differ, `set` has changed the timing since that run began.
  */
 import { badOption } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
@@ -10,10 +10,10 @@ import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
 import { checkTexts, isDate, isDateText, timeOf } from '../times/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
-import type { PlanReading, PlanRecord, PlanTiming } from './plan-znodes.ts'
+import type { ScheduleReading, ScheduleRecord, ScheduleTiming } from './schedule-znodes.ts'
 
 /** Converts the timing to its stored form. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid. */
-export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number): PlanTiming {
+export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number): ScheduleTiming {
   if (timeZone !== undefined && typeof timeZone !== 'string') {
     throw badOption('timeZone', timeZone, "expected a name such as 'Europe/Berlin'")
   }
@@ -27,10 +27,13 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
 }
 
 /**
- * Returns the scheduled times of a plan. Throws if this process cannot evaluate them, for example in an unknown time
- * zone.
+ * Returns the scheduled times of a schedule. Throws if this process cannot evaluate them, for example in an unknown
+ * time zone.
  */
-export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): ScheduledTimes {
+export function timesOf({
+  schedule: { when, timeZone },
+  sinceMs,
+}: ScheduleReading): ScheduledTimes {
   if (typeof when === 'string' || 'everyMs' in when) return scheduledTimes(when, timeZone, sinceMs)
   const { atMs } = when
   return {
@@ -39,22 +42,22 @@ export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): Sch
   }
 }
 
-function isSingleDate({ plan: { when } }: PlanReading): boolean {
+function isSingleDate({ schedule: { when } }: ScheduleReading): boolean {
   return typeof when === 'string' ? isDateText(when) : 'atMs' in when
 }
 
-/** Returns the time after which a plan's times count. A single date counts even if it had passed at `set`. */
-function startMs(reading: PlanReading): number {
+/** Returns the time after which a schedule's times count. A single date counts even if it had passed at `set`. */
+function startMs(reading: ScheduleReading): number {
   return isSingleDate(reading) ? -Infinity : reading.sinceMs
 }
 
 /**
- * Returns the scheduled times that will never run because they precede the last run, for example if a plan has run for
- * 10:00 and is then set to the date 09:00. Omits times up to `skippedMs`, which are already reported.
+ * Returns the scheduled times that will never run because they precede the last run, for example if a schedule has run
+ * for 10:00 and is then set to the date 09:00. Omits times up to `skippedMs`, which are already reported.
  */
 export function backdatedTimes(
-  reading: PlanReading,
-  { plannedMs: lastRunMs, sinceMs = reading.sinceMs }: PlanRecord,
+  reading: ScheduleReading,
+  { plannedMs: lastRunMs, sinceMs = reading.sinceMs }: ScheduleRecord,
   times: ScheduledTimes,
   skippedMs = -Infinity,
 ): MissedTimes | undefined {
@@ -67,26 +70,26 @@ export function backdatedTimes(
 }
 
 /**
- * Returns the state from which a plan's next run is decided. Changing the timing with `set` cancels pending retries,
- * unless the run's own callback made that change.
+ * Returns the state from which a schedule's next run is decided. Changing the timing with `set` cancels pending
+ * retries, unless the run's own callback made that change.
  */
 export function progressOf(
-  reading: PlanReading,
-  record: PlanRecord,
+  reading: ScheduleReading,
+  record: ScheduleRecord,
   times: ScheduledTimes,
 ): Progress {
   const { plannedMs = 0, skippedMs, sinceMs } = record
   const isScheduledTime = (ms: number): boolean => times.upTo(ms) === ms
-  // The run's timing is unknown if an older version wrote the record, or if the plan was loaded from a dump.
+  // The run's timing is unknown if an older version wrote the record, or if the schedule was loaded from a dump.
   const isRunTimingUnknown = sinceMs === undefined || sinceMs < reading.stat.ctime
   const isTimingReplaced = (): boolean =>
     sinceMs !== reading.sinceMs &&
-    record.run !== reading.plan.setBy &&
+    record.run !== reading.schedule.setBy &&
     !(isRunTimingUnknown && isScheduledTime(plannedMs))
   return {
     stored:
       retryMsOf(record) !== undefined && isTimingReplaced() ? { ...record, attempts: 0 } : record,
-    details: reading.plan,
+    details: reading.schedule,
     coveredMs: Math.max(record.plannedMs ?? -Infinity, startMs(reading)),
     skippedMs: skippedMs !== undefined && isScheduledTime(skippedMs) ? skippedMs : undefined,
   }

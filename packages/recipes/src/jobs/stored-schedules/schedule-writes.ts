@@ -1,8 +1,9 @@
 /**
- * Sets and deletes stored schedules (*plans*). Both operations are idempotent, and are retried until their outcome is
+ * Sets and deletes stored schedules. Both operations are idempotent, and are retried until their outcome is
  * known.
  *
- * A plan is a znode with its timing and data. Its child, the *record*, has a random name and describes the last run.
+ * A schedule is a znode with its timing and data. Its child, the *record*, has a random name and describes the last
+ * run.
  */
 import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
@@ -14,27 +15,27 @@ import { parseRun } from '../runs/run-record.ts'
 import {
   childrenOf,
   idleRecord,
-  planReadingOf,
-  readPlan,
-  type PlanJson,
-  type PlanReading,
-} from './plan-znodes.ts'
+  scheduleReadingOf,
+  readSchedule,
+  type ScheduleJson,
+  type ScheduleReading,
+} from './schedule-znodes.ts'
 
 /**
- * Creates or replaces the plan at `path`. Keeps its record and pause state. `isOwn` is true if the caller is the plan's
- * own running callback.
+ * Creates or replaces the schedule at `path`. Keeps its record and pause state. `isOwn` is true if the caller is the
+ * schedule's own running callback.
  */
-export function setPlan(
+export function setSchedule(
   dependencies: Dependencies,
   path: string,
-  given: Pick<PlanJson, 'when' | 'timeZone' | 'data'>,
+  given: Pick<ScheduleJson, 'when' | 'timeZone' | 'data'>,
   isOwn: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { session, entropy } = dependencies
   const read: ReadOptions = { read: 'linearizable', signal }
   return untilWritten(dependencies, `setting ${path}`, signal, async () => {
-    const present = await readPlan(session, path, read)
+    const present = await readSchedule(session, path, read)
     const txn = session.txn()
     if (present === undefined) {
       const bucket = parentOf(path)
@@ -43,21 +44,21 @@ export function setPlan(
       txn.create(path, JSON.stringify({ id, ...given }))
       txn.create(childPath(path, id), JSON.stringify(idleRecord))
     } else {
-      const { plan, stat, recordPath } = present
+      const { schedule, stat, recordPath } = present
       const isSame = (field: keyof typeof given): boolean =>
-        JSON.stringify(plan[field]) === JSON.stringify(given[field])
+        JSON.stringify(schedule[field]) === JSON.stringify(given[field])
       // `sinceMs` is when the timing was set. A new timing omits it, so that the `mtime` of this write applies.
       const sinceMs = isSame('when') && isSame('timeZone') ? present.sinceMs : undefined
       if (sinceMs !== undefined && isSame('data')) return
-      const { pausedMs, resumedMs, requestedMs, requestCount } = plan
+      const { pausedMs, resumedMs, requestedMs, requestCount } = schedule
       const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
       const record = await session.find(recordPath)
       const ownRun = isOwn && record ? parseRun(record.data, recordPath).run : undefined
       // A new timing cancels pending retries, unless the run itself set that timing. `setBy` identifies such a run.
-      const setBy = sinceMs === undefined ? ownRun : plan.setBy
-      // Also check the record's unique path: a deleted and recreated plan could have the same version.
+      const setBy = sinceMs === undefined ? ownRun : schedule.setBy
+      // Also check the record's unique path: a deleted and recreated schedule could have the same version.
       if (record !== undefined) txn.check(recordPath, -1)
-      const text = JSON.stringify({ id: plan.id, sinceMs, setBy, ...given, ...requests })
+      const text = JSON.stringify({ id: schedule.id, sinceMs, setBy, ...given, ...requests })
       txn.set(path, text, stat.version)
     }
     await txn.commit({ signal })
@@ -65,20 +66,22 @@ export function setPlan(
 }
 
 /**
- * Deletes the plan at `path` with its record, atomically: a plan without a record could repeat a run.
+ * Deletes the schedule at `path` with its record, atomically: a schedule without a record could repeat a run.
  *
- * A callback that deletes its own plan passes `expected`: the plan as it was when the run began, and the run's
- * ephemeral znode. If `set` has changed the plan since then, this returns false and deletes nothing.
+ * A callback that deletes its own schedule passes `expected`: the schedule as it was when the run began, and the run's
+ * ephemeral znode. If `set` has changed the schedule since then, this returns false and deletes nothing.
  */
-export function deletePlan(
+export function deleteSchedule(
   dependencies: Dependencies,
   path: string,
   signal: AbortSignal,
-  expected?: PlanReading & { readonly runPath: string },
+  expected?: ScheduleReading & { readonly runPath: string },
 ): Promise<boolean> {
   const { session } = dependencies
-  const contentOf = ({ plan: { id, when, timeZone, data }, sinceMs }: PlanReading): string =>
-    JSON.stringify([id, when, timeZone, data, sinceMs])
+  const contentOf = ({
+    schedule: { id, when, timeZone, data },
+    sinceMs,
+  }: ScheduleReading): string => JSON.stringify([id, when, timeZone, data, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
     if (expected !== undefined) {
       // Usually nothing has changed since the run began, so try without a read first.
@@ -94,9 +97,9 @@ export function deletePlan(
     if (znode === undefined) return true
     const txn = session.txn()
     if (expected !== undefined) {
-      if (contentOf(planReadingOf(path, znode)) !== contentOf(expected)) return false
+      if (contentOf(scheduleReadingOf(path, znode)) !== contentOf(expected)) return false
       txn.check(path, znode.stat.version)
-      // Also check the record's unique path: a deleted and recreated plan could have the same version.
+      // Also check the record's unique path: a deleted and recreated schedule could have the same version.
       if (await session.exists(expected.recordPath)) txn.check(expected.recordPath, -1)
     }
     const deleteSubtree = async (one: string): Promise<void> => {

@@ -1,5 +1,5 @@
 /**
- * `PlanControl`: operator actions on one stored schedule (*plan*). It does not need the callback, so tools can use it.
+ * `PlanControl`: operator actions on one stored schedule. It does not need the callback, so tools can use it.
  */
 import {
   CoordinationError,
@@ -16,35 +16,35 @@ import type { Dependencies } from '../../support/writes/retry.ts'
 import { jobRecordOf, type JobRecord } from '../runs/history.ts'
 import { request, type Operation, type Requests, type RequestsZnode } from '../runs/requests.ts'
 import type { JobControlOptions } from '../schedule/job-control.ts'
-import { describePlan, readWithRecord, type StoredPlan } from './plan-list.ts'
-import { planPath, readPlan, runsOf, withRequests } from './plan-znodes.ts'
+import { describeSchedule, readWithRecord, type StoredPlan } from './schedule-list.ts'
+import { schedulePath, readSchedule, runsOf, withRequests } from './schedule-znodes.ts'
 
 /** Starts, pauses and inspects one stored schedule, as `JobControl` does with a job. */
 export class PlanControl {
-  /** The path of the plan's znode. */
+  /** The path of the schedule's znode. */
   readonly path: string
   readonly #key: string
   readonly #dependencies: Dependencies
 
   /**
-   * `path` is where `app.schedules(name)` keeps its plans, such as `/shop/schedules/report`, and `key` selects one of
-   * them. Throws `BAD_ARGUMENT` or `BAD_OPTION`.
+   * `path` is where `app.schedules(name)` keeps its schedules, such as `/shop/schedules/report`, and `key` selects one
+   * of them. Throws `BAD_ARGUMENT` or `BAD_OPTION`.
    */
   constructor(session: Session, path: string, key: string, options: JobControlOptions = {}) {
     validatePath(path)
     checkOptions(options, ['clock', 'entropy'], 'PlanControl')
     const { clock = systemClock, entropy = systemEntropy } = options
-    this.path = planPath(path, key)
+    this.path = schedulePath(path, key)
     this.#key = key
     this.#dependencies = { session, clock, entropy }
   }
 
-  /** See `JobControl.runNow`. Rejects with `NO_NODE` if there is no such plan. */
+  /** See `JobControl.runNow`. Rejects with `NO_NODE` if there is no such schedule. */
   runNow(call?: Call): Promise<void> {
     return this.#request('runNow', call)
   }
 
-  /** See `JobControl.pause`. The plan stays paused when `Schedules.set` replaces it. */
+  /** See `JobControl.pause`. The schedule stays paused when `Schedules.set` replaces it. */
   pause(call?: Call): Promise<void> {
     return this.#request('pause', call)
   }
@@ -54,12 +54,12 @@ export class PlanControl {
     return this.#request('resume', call)
   }
 
-  /** Reads the plan with its last run. Returns `undefined` if there is none. */
+  /** Reads the schedule with its last run. Returns `undefined` if there is none. */
   get(options?: ReadOptions): Promise<StoredPlan | undefined> {
-    return describePlan(this.#dependencies.session, this.path, options)
+    return describeSchedule(this.#dependencies.session, this.path, options)
   }
 
-  /** Reads the last attempt and the plan's history, including skipped times, newest first. */
+  /** Reads the last attempt and the schedule's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
     const found = await readWithRecord(this.#dependencies.session, this.path, options)
     return found === undefined ? [] : runsOf(found.record).flatMap((one) => jobRecordOf(one) ?? [])
@@ -69,7 +69,7 @@ export class PlanControl {
     const { path } = this
     const { session } = this.#dependencies
     const read: RequestsZnode['read'] = async (options) => {
-      const reading = await readPlan(session, path, options)
+      const reading = await readSchedule(session, path, options)
       if (reading === undefined) {
         const message = `there is no plan ${show(this.#key)} at ${path}: check the key, or set the plan`
         throw new CoordinationError('NO_NODE', message, { path })
@@ -77,11 +77,11 @@ export class PlanControl {
       const hasRecord = (await session.exists(reading.recordPath)) !== undefined
       const write = (requests: Requests): Transaction => {
         const txn = session.txn().set(path, withRequests(reading, requests), reading.stat.version)
-        // A deleted and recreated plan could have the same version. So also check its record, the child znode that
+        // A deleted and recreated schedule could have the same version. So also check its record, the child znode that
         // describes the last run, whose path is unique.
         return hasRecord ? txn.check(reading.recordPath, -1) : txn
       }
-      return { requests: reading.plan, write }
+      return { requests: reading.schedule, write }
     }
     return request(this.#dependencies, { subject: `the plan at ${path}`, read }, operation, call)
   }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { DueHeap } from '../../../src/jobs/plans/due-heap.ts'
+import { DueHeap } from '../../../src/jobs/stored-schedules/due-heap.ts'
 
-test('the first plan of the heap is the earliest, after any changes', () => {
+test('the first schedule of the heap is the earliest, after any changes', () => {
   const heap = new DueHeap()
   const model = new Map<string, number>()
   let state = 1
@@ -23,7 +23,7 @@ test('the first plan of the heap is the earliest, after any changes', () => {
   expect(wrong).toEqual([])
 })
 
-test('the oldest plans are those that leave the heap next, up to the first that is not due', () => {
+test('the oldest schedules are those that leave the heap next, up to the first that is not due', () => {
   const heap = new DueHeap()
   for (let at = 0; at < 100; at += 1) heap.set(String(at), (at * 7) % 10)
   expect(heap.oldest(100, 2)).toHaveLength(31)

@@ -1,9 +1,9 @@
-/** The example of docs/recipes/stored-plans.md. */
+/** The example of docs/recipes/stored-schedules.md. */
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
-test('a stored plan runs at its time in its zone, with its data', async () => {
+test('a stored schedule runs at its time in its zone, with its data', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
   const reported: string[][] = []

@@ -1,11 +1,12 @@
 /**
- * Claims and runs individual stored schedules (*plans*) in one session. plan-member.ts decides which, and when.
+ * Claims and runs individual stored schedules in one session. schedule-member.ts decides which, and when.
  *
  * Invariant: each attempt of a scheduled time runs at most once, and attempts never overlap. A process claims a run by
- * replacing the record at the version that it has read, and checks the plan's version in the same transaction. So any
- * process may claim any plan, even from a stale read, and a run can continue while its bucket moves.
+ * replacing the record at the version that it has read, and checks the schedule's version in the same transaction. So
+ * any process may claim any schedule, even from a stale read, and a run can continue while its bucket moves.
  *
- * A plan's *record* is the znode that describes its last run. A *bucket* is a group of plans assigned to one process.
+ * A schedule's *record* is the znode that describes its last run. A *bucket* is a group of schedules assigned to one
+ * process.
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
@@ -18,28 +19,28 @@ import { performRun } from '../runs/perform-run.ts'
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { isTooLarge, RunZnode, type Run, type Runner } from '../runs/run-znode.ts'
-import { readWithRecord } from './plan-list.ts'
-import type { PlanMonitor } from './plan-monitor.ts'
-import type { PlanRules, PlanStep } from './plan-step.ts'
-import { timesOf } from './plan-times.ts'
-import type { PlanWorker } from './plan-worker.ts'
-import { deletePlan } from './plan-writes.ts'
+import { readWithRecord } from './schedule-list.ts'
+import type { ScheduleMonitor } from './schedule-monitor.ts'
+import type { ScheduleRules, ScheduleStep } from './schedule-step.ts'
+import { timesOf } from './schedule-times.ts'
+import type { ScheduleWorker } from './schedule-worker.ts'
+import { deleteSchedule } from './schedule-writes.ts'
 import {
   idleRecord,
   keyAt,
   maxHistoryBytes,
   runsOf,
   withRequests,
-  type PlanReading,
-  type PlanRecord,
-  type PlanState,
-} from './plan-znodes.ts'
+  type ScheduleReading,
+  type ScheduleRecord,
+  type ScheduleState,
+} from './schedule-znodes.ts'
 
-/** What the function of stored schedules gets: the proof that it owns this run, and the plan that it runs for. */
+/** What the function of stored schedules gets: the proof that it owns this run, and the schedule that it runs for. */
 export interface PlanRun<Data = unknown> extends Owner {
-  /** The key of the plan. */
+  /** The key of the schedule. */
   readonly key: string
-  /** The `data` of the plan, as it is when this attempt begins. */
+  /** The `data` of the schedule, as it is when this attempt begins. */
   readonly data: Data
   /** The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. */
   readonly plannedAt: Date
@@ -48,47 +49,47 @@ export interface PlanRun<Data = unknown> extends Owner {
   /** True if `runNow()` has asked for this run. */
   readonly isManual: boolean
   /**
-   * Deletes the plan that is running, and aborts the signal. Returns false and deletes nothing if `set` has changed the
-   * plan since this attempt began.
+   * Deletes the schedule that is running, and aborts the signal. Returns false and deletes nothing if `set` has changed
+   * the schedule since this attempt began.
    */
   readonly delete: () => Promise<boolean>
 }
 
 /** The configuration and shared state of one `schedules` call. */
-export interface PlansDefinition {
+export interface SchedulesDefinition {
   readonly path: string
-  readonly rules: PlanRules
+  readonly rules: ScheduleRules
   readonly concurrency: number
   readonly runner: Runner
   readonly grace: Grace
-  readonly monitor: PlanMonitor
-  /** Returns the name of a plan for reports, such as `plan acme of report`. */
+  readonly monitor: ScheduleMonitor
+  /** Returns the name of a schedule for reports, such as `plan acme of report`. */
   readonly nameOf: (key: string) => string
   readonly fn: (run: PlanRun) => unknown
-  readonly worker: PlanWorker
+  readonly worker: ScheduleWorker
 }
 
-export class PlanRuns {
+export class ScheduleRuns {
   readonly #session: Session
-  readonly #plans: PlansDefinition
+  readonly #schedules: SchedulesDefinition
   readonly #supervisor: Supervisor
   readonly #signal: AbortSignal
 
   /** The signals of all runs abort with `signal`. */
   constructor(
     session: Session,
-    plans: PlansDefinition,
+    schedules: SchedulesDefinition,
     supervisor: Supervisor,
     signal: AbortSignal,
   ) {
     this.#session = session
-    this.#plans = plans
+    this.#schedules = schedules
     this.#supervisor = supervisor
     this.#signal = signal
   }
 
-  /** Reads a plan with its record; `undefined` if there is none. */
-  read(path: string): Promise<PlanState | undefined> {
+  /** Reads a schedule with its record; `undefined` if there is none. */
+  read(path: string): Promise<ScheduleState | undefined> {
     return readWithRecord(this.#session, path, { signal: this.#signal })
   }
 
@@ -96,8 +97,8 @@ export class PlanRuns {
    * Executes a due step: runs the callback, records skipped times, or reports an interrupted run. The write has no
    * effect if the record has changed since `state` was read.
    */
-  async perform(path: string, state: PlanState, step: PlanStep): Promise<void> {
-    const { rules, runner, monitor, grace } = this.#plans
+  async perform(path: string, state: ScheduleState, step: ScheduleStep): Promise<void> {
+    const { rules, runner, monitor, grace } = this.#schedules
     const { reading, record, version } = state
     const certain = this.#session.certain()
     if (certain.aborted) return
@@ -111,7 +112,7 @@ export class PlanRuns {
       const skipped = skippedRecord(step.missed, { ...rules, times: timesOf(reading) }, runner)
       monitor.onSkipped(path, skipped)
       await this.#withHistory(record, skipped, (history) => {
-        const next: PlanRecord = { ...record, skippedMs: skipped.plannedMs, history }
+        const next: ScheduleRecord = { ...record, skippedMs: skipped.plannedMs, history }
         return znode.replace(next, version)
       })
     } else {
@@ -127,13 +128,13 @@ export class PlanRuns {
    */
   async #run(
     path: string,
-    { reading, record, version }: PlanState & { readonly version: number },
-    { planned, missed }: PlanStep & { readonly type: 'run' },
+    { reading, record, version }: ScheduleState & { readonly version: number },
+    { planned, missed }: ScheduleStep & { readonly type: 'run' },
     certain: AbortSignal,
   ): Promise<void> {
-    const { rules, runner, monitor, nameOf, fn, worker } = this.#plans
+    const { rules, runner, monitor, nameOf, fn, worker } = this.#schedules
     const { entropy } = runner
-    const { plan, sinceMs, stat } = reading
+    const { schedule, sinceMs, stat } = reading
     const znode = this.#znodeOf(reading, {
       ...runner,
       entropy: { fraction: () => entropy.fraction(), id: () => worker.nextRunId() },
@@ -144,7 +145,7 @@ export class PlanRuns {
     const run = await this.#withHistory(record, skipped, (history) => {
       const fields = { ...planned, sinceMs, skippedMs, history }
       return znode.begin(fields, version, certain, (txn) =>
-        plan.requestedMs === undefined
+        schedule.requestedMs === undefined
           ? txn.check(path, reading.stat.version)
           : txn.set(path, withRequests(reading, { requestedMs: undefined }), stat.version),
       )
@@ -156,7 +157,11 @@ export class PlanRuns {
     if (run === undefined) return
     reportSkipped()
     const key = keyAt(path)
-    const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, znode, run) }
+    const own = {
+      key,
+      data: schedule.data,
+      delete: () => this.#deleteOwn(path, reading, znode, run),
+    }
     monitor.onBegun(path, planned.nextMs)
     const wrongClock = await performRun(znode, run, (given) => fn(Object.assign(given, own)), {
       name: nameOf(key),
@@ -164,7 +169,7 @@ export class PlanRuns {
       rules,
       supervisor: this.#supervisor,
       stopping: this.#signal,
-      before: { ...record, returnedMs: openRequestMs(plan, record) },
+      before: { ...record, returnedMs: openRequestMs(schedule, record) },
       onFailure: (error) => monitor.onFailure(path, error),
       onEnded: (ended) => this.#onCallbackEnded(path, ended),
     }).finally(() => monitor.onEnded(path, undefined))
@@ -172,7 +177,7 @@ export class PlanRuns {
   }
 
   #onCallbackEnded(path: string, ended: StoredRun): void {
-    const { runner, monitor, worker } = this.#plans
+    const { runner, monitor, worker } = this.#schedules
     monitor.onEnded(path, ended)
     if (ended.state === 'done') worker.breaker.onSuccess()
     if (ended.state === 'failed') worker.breaker.onFailure(path, runner.clock.now())
@@ -185,12 +190,12 @@ export class PlanRuns {
    * exceeds a size limit or a quota.
    */
   async #withHistory<T>(
-    last: PlanRecord,
+    last: ScheduleRecord,
     skipped: StoredRun | undefined,
-    write: (history: PlanRecord['history']) => Promise<T>,
+    write: (history: ScheduleRecord['history']) => Promise<T>,
   ): Promise<T> {
     const runs = [...(skipped ? [skipped] : []), ...runsOf(last)]
-    const history = trimmed(runs, this.#plans.rules.historySize, maxHistoryBytes)
+    const history = trimmed(runs, this.#schedules.rules.historySize, maxHistoryBytes)
     if (history.length === 0) return write(undefined)
     return write(history).catch((error: unknown) => {
       if (!isTooLarge(error)) throw error
@@ -201,26 +206,31 @@ export class PlanRuns {
   /** Implements `PlanRun.delete`. */
   async #deleteOwn(
     path: string,
-    running: PlanReading,
+    running: ScheduleReading,
     znode: RunZnode,
     { ownership }: Run,
   ): Promise<boolean> {
     const session = this.#session
-    const isDeleted = await deletePlan({ ...this.#plans.runner, session }, path, session.alive, {
-      ...running,
-      runPath: ownership.proof.path,
-    })
+    const isDeleted = await deleteSchedule(
+      { ...this.#schedules.runner, session },
+      path,
+      session.alive,
+      {
+        ...running,
+        runPath: ownership.proof.path,
+      },
+    )
     if (!isDeleted) return false
     znode.onDeleted()
     ownership.finish(`the plan at ${path} was deleted by its function`)
     return true
   }
 
-  /** Recreates a missing record. Does not create parents, which would resurrect a deleted plan. */
-  async #createRecord({ recordPath }: PlanReading): Promise<void> {
+  /** Recreates a missing record. Does not create parents, which would resurrect a deleted schedule. */
+  async #createRecord({ recordPath }: ScheduleReading): Promise<void> {
     const session = this.#session
     try {
-      await retry({ ...this.#plans.runner, session }, () =>
+      await retry({ ...this.#schedules.runner, session }, () =>
         session.create(recordPath, JSON.stringify(idleRecord)),
       )
     } catch (error) {
@@ -228,7 +238,7 @@ export class PlanRuns {
     }
   }
 
-  #znodeOf({ recordPath }: PlanReading, runner = this.#plans.runner): RunZnode {
+  #znodeOf({ recordPath }: ScheduleReading, runner = this.#schedules.runner): RunZnode {
     return new RunZnode(this.#session, recordPath, runner)
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Reads stored schedules (*plans*) with their last runs, for applications and tools. Plans are hashed into bucket
+ * Reads stored schedules with their last runs, for applications and tools. Schedules are hashed into bucket
  * znodes, so they are listed by bucket, and then by name.
  */
 import type { ReadOptions, Session } from '@conclave/core'
@@ -13,7 +13,7 @@ import { retryMsOf } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
 import { excusedMs } from '../schedule/next-step.ts'
 import type { When } from '../times/scheduled-times.ts'
-import { progressOf, timesOf } from './plan-times.ts'
+import { progressOf, timesOf } from './schedule-times.ts'
 import {
   bucketCount,
   bucketPath,
@@ -21,13 +21,13 @@ import {
   idleRecord,
   keyAt,
   placeOfKey,
-  readPlan,
-  type PlanReading,
-  type PlanRecord,
-  type PlanState,
-} from './plan-znodes.ts'
+  readSchedule,
+  type ScheduleReading,
+  type ScheduleRecord,
+  type ScheduleState,
+} from './schedule-znodes.ts'
 
-/** A plan of `schedules`, and its last run. */
+/** A stored schedule, and its last run. */
 export interface StoredPlan<Data = unknown> {
   /** The key that it was set with. */
   readonly key: string
@@ -39,7 +39,7 @@ export interface StoredPlan<Data = unknown> {
   readonly data: Data
   /**
    * When the next attempt, requested run or scheduled time is due. An overdue time stays here until a process runs or
-   * skips it. `undefined` if there is no such time, or if the plan is paused and no run is requested.
+   * skips it. `undefined` if there is no such time, or if the schedule is paused and no run is requested.
    */
   readonly nextAt: Date | undefined
   /** The last run, which may be in progress; `undefined` if there was none. */
@@ -55,7 +55,7 @@ export interface StoredPlan<Data = unknown> {
   readonly isRetrying: boolean
 }
 
-/** Which page of plans to read. */
+/** Which page of schedules to read. */
 export interface PlanListOptions extends ReadOptions {
   /** Where to continue: `next` of the page before. Default: at the beginning. */
   readonly after?: string | undefined
@@ -63,9 +63,9 @@ export interface PlanListOptions extends ReadOptions {
   readonly limit?: number | undefined
 }
 
-/** A page of plans. The order is stable, but not alphabetical. */
+/** A page of schedules. The order is stable, but not alphabetical. */
 export interface PlanPage<Data = unknown> {
-  /** The plans. One that is deleted meanwhile is left out, so a page before the last can have fewer than `limit`. */
+  /** The schedules. One that is deleted meanwhile is left out, so a page before the last can have fewer than `limit`. */
   readonly plans: readonly StoredPlan<Data>[]
   /** The option `after` for the next page; `undefined` on the last one. */
   readonly next: string | undefined
@@ -77,8 +77,9 @@ const batchSize = 50
 const reader = { id: '', clock: systemClock, entropy: systemEntropy }
 
 /**
- * Reads a page of the plans at `path`, such as `/shop/schedules/tenant-report` for `app.schedules('tenant-report')` in
- * `/shop`. The page is empty if there are none. Rejects with `BAD_ARGUMENT` for a znode that holds no valid plan.
+ * Reads a page of the schedules at `path`, such as `/shop/schedules/tenant-report` for `app.schedules('tenant-report')`
+ * in `/shop`. The page is empty if there are none. Rejects with `BAD_ARGUMENT` for a znode that holds no valid
+ * schedule.
  */
 export async function listPlans<Data = unknown>(
   session: Session,
@@ -98,58 +99,61 @@ export async function listPlans<Data = unknown>(
     const later = names.filter((name) => bucket > from.bucket || name > from.name)
     paths = paths.concat(later.slice(0, limit + 1).map((name) => childPath(folder, name)))
   }
-  const plans: StoredPlan<Data>[] = []
+  const schedules: StoredPlan<Data>[] = []
   for (let at = 0; at < Math.min(limit, paths.length); at += batchSize) {
     const batch = paths.slice(at, Math.min(at + batchSize, limit))
-    const found = await Promise.all(batch.map((one) => describePlan<Data>(session, one, read)))
-    plans.push(...found.filter((one) => one !== undefined))
+    const found = await Promise.all(batch.map((one) => describeSchedule<Data>(session, one, read)))
+    schedules.push(...found.filter((one) => one !== undefined))
   }
-  return { plans, next: paths.length > limit ? keyAt(paths[limit - 1] ?? '') : undefined }
+  return {
+    plans: schedules,
+    next: paths.length > limit ? keyAt(paths[limit - 1] ?? '') : undefined,
+  }
 }
 
-/** Reads the plan at `path` with its last run; `undefined` if there is none. */
-export async function describePlan<Data>(
+/** Reads the schedule at `path` with its last run; `undefined` if there is none. */
+export async function describeSchedule<Data>(
   session: Session,
   path: string,
   options?: ReadOptions,
 ): Promise<StoredPlan<Data> | undefined> {
   const found = await readWithRecord(session, path, options)
-  return found && storedPlanOf<Data>(path, found.reading, found.record)
+  return found && storedScheduleOf<Data>(path, found.reading, found.record)
 }
 
-/** Reads the plan at `path` with its record; `undefined` if there is none. */
+/** Reads the schedule at `path` with its record; `undefined` if there is none. */
 export async function readWithRecord(
   session: Session,
   path: string,
   options?: ReadOptions,
-): Promise<PlanState | undefined> {
-  const reading = await readPlan(session, path, options)
+): Promise<ScheduleState | undefined> {
+  const reading = await readSchedule(session, path, options)
   if (reading === undefined) return undefined
   const { stored = idleRecord, version } =
     (await new RunZnode(session, reading.recordPath, reader).read(options)) ?? {}
   return { reading, record: stored, version }
 }
 
-/** Returns a plan as applications see it. Throws if this process cannot evaluate its schedule. */
-export function storedPlanOf<Data>(
+/** Returns a schedule as applications see it. Throws if this process cannot evaluate its timing. */
+export function storedScheduleOf<Data>(
   path: string,
-  reading: PlanReading,
-  record: PlanRecord,
+  reading: ScheduleReading,
+  record: ScheduleRecord,
   times = timesOf(reading),
 ): StoredPlan<Data> {
-  const { when, timeZone, data, pausedMs } = reading.plan
+  const { when, timeZone, data, pausedMs } = reading.schedule
   const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
   const retryMs = retryMsOf(stored)
   const isPaused = pausedMs !== undefined
   // The next time follows all times that have run, were skipped, or fell into a pause.
-  const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, excusedMs(times, reading.plan))
+  const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, excusedMs(times, reading.schedule))
   const dueMs = isPaused ? undefined : (retryMs ?? times.after(afterMs))
   return {
     key: keyAt(path),
     when: typeof when === 'object' && 'atMs' in when ? new Date(when.atMs) : when,
     timeZone,
     data: data as Data,
-    nextAt: dateOf(openRequestMs(reading.plan, record) ?? dueMs),
+    nextAt: dateOf(openRequestMs(reading.schedule, record) ?? dueMs),
     lastRun: jobRecordOf(record),
     skippedAt: dateOf(skippedMs),
     isPaused,

@@ -48,7 +48,7 @@ function problemsOf(workers: readonly Worker[]): unknown[] {
 describe('the retry of a stored schedule', () => {
   const retry = { attempts: 2, backoffMs: 200, maxBackoffMs: 200 }
 
-  test('leaves a broken process, whose health then shows no failing plan', async () => {
+  test('leaves a broken process, whose health then shows no failing schedule', async () => {
     await using group = await ensemble({ peers: 1 })
     const [broken, healthy] = await workersOf(group, [fail, succeed], { retry })
     await setDue(group, broken, 12)

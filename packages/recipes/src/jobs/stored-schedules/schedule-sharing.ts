@@ -1,17 +1,24 @@
 /**
- * The work-sharing policy for stored schedules (*plans*). Each plan has one owning process (*member*). An owner that is
- * overloaded or failing *offers* due plans on a shared board, and healthy members (*takers*) run them. See ADR 0057.
+ * The work-sharing policy for stored schedules. Each schedule has one owning process (*member*). An owner that is
+ * overloaded or failing *offers* due schedules on a shared board, and healthy members (*takers*) run them. See ADR
+ * 0057.
  *
- * The policy works on the *lanes* of a member's queue, which plan-queue.ts describes.
+ * The policy works on the *lanes* of a member's queue, which schedule-queue.ts describes.
  */
 import { retryMsOf } from '../runs/run-record.ts'
 import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
 import type { OfferBoard } from './offer-board.ts'
-import { headStartMs, ownLanes, yieldedLanes, type Lane, type PlanQueue } from './plan-queue.ts'
-import type { PlanStep } from './plan-step.ts'
-import type { PlanWatches } from './plan-watches.ts'
-import type { PlanWorker } from './plan-worker.ts'
-import type { PlanState } from './plan-znodes.ts'
+import {
+  headStartMs,
+  ownLanes,
+  yieldedLanes,
+  type Lane,
+  type ScheduleQueue,
+} from './schedule-queue.ts'
+import type { ScheduleStep } from './schedule-step.ts'
+import type { ScheduleWatches } from './schedule-watches.ts'
+import type { ScheduleWorker } from './schedule-worker.ts'
+import type { ScheduleState } from './schedule-znodes.ts'
 
 const maxOfferCount = 128
 /**
@@ -26,18 +33,18 @@ const allLanes: readonly Lane[] = [...ownLanes, 'foreign']
 
 /** The parts of a member that the decisions depend on. */
 export interface SharingParts {
-  readonly worker: PlanWorker
+  readonly worker: ScheduleWorker
   readonly rules: RunRules
-  readonly queue: PlanQueue
+  readonly queue: ScheduleQueue
   readonly board: OfferBoard
-  readonly watches: PlanWatches
-  /** Called for a plan that is no longer offered. */
+  readonly watches: ScheduleWatches
+  /** Called for a schedule that is no longer offered. */
   readonly onWithdrawn: (path: string) => void
 }
 
-export class PlanSharing {
+export class ScheduleSharing {
   readonly #parts: SharingParts
-  /** The revision of each offered plan, by path. */
+  /** The revision of each offered schedule, by path. */
   #offered = new Map<string, number>()
   #takerIds = ''
 
@@ -58,8 +65,8 @@ export class PlanSharing {
     return this.#offered.has(path)
   }
 
-  /** Returns the lane for the next step of a plan, as if this member owned it. */
-  laneOf(state: PlanState, step: PlanStep): Lane {
+  /** Returns the lane for the next step of a schedule, as if this member owned it. */
+  laneOf(state: ScheduleState, step: ScheduleStep): Lane {
     const { worker, board, rules } = this.#parts
     if (step.isRetry !== true) return 'first'
     const others = board.takers.map((one) => one.worker)

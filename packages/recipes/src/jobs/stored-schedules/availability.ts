@@ -1,7 +1,7 @@
 /**
- * Keeps stored schedules (*plans*) from being skipped as late just because they had to queue.
+ * Keeps stored schedules from being skipped as late just because they had to queue.
  *
- * A run that is more than `maxLateMs` late is skipped. That rule is meant for downtime: if 10,000 plans are due at
+ * A run that is more than `maxLateMs` late is skipped. That rule is meant for downtime: if 10,000 schedules are due at
  * 03:00 and the last gets a concurrency slot at 03:20, it must still run. So lateness is counted only up to `sinceMs`,
  * the end of the last downtime, which this file determines.
  *
@@ -26,7 +26,7 @@ interface Backlog {
 }
 
 export class Availability {
-  /** The end of the last downtime. Since then, this process or a predecessor has been running plans. */
+  /** The end of the last downtime. Since then, this process or a predecessor has been running schedules. */
   sinceMs: number
   readonly #session: Session
   readonly #path: string
@@ -67,7 +67,7 @@ export class Availability {
     this.sinceMs = Math.min(this.sinceMs, backlog.sinceMs)
   }
 
-  /** Persists the backlog if needed. `dueMs` is when the oldest waiting plan became due. */
+  /** Persists the backlog if needed. `dueMs` is when the oldest waiting schedule became due. */
   onWaiting(dueMs: number): void {
     const seenMs = this.#clock.now()
     if (seenMs - dueMs < writeIntervalMs || Math.abs(seenMs - this.#writtenMs) < writeIntervalMs)

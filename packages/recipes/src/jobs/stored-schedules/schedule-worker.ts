@@ -1,29 +1,29 @@
 /**
- * The state that a process keeps across sessions to run stored schedules (*plans*): runs in progress, concurrency slots
+ * The state that a process keeps across sessions to run stored schedules: runs in progress, concurrency slots
  * and the circuit breaker. Also decides whether to leave a retry to another process.
  */
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { CircuitBreaker } from './circuit-breaker.ts'
-import { runsOf, type PlanState } from './plan-znodes.ts'
+import { runsOf, type ScheduleState } from './schedule-znodes.ts'
 
-/** Implemented by the `PlanMember` of the current session. */
+/** Implemented by the `ScheduleMember` of the current session. */
 export interface WorkerListener {
   onSlotFree(): void
-  /** `failure` is why the plan could not be read or written. */
+  /** `failure` is why the schedule could not be read or written. */
   onEnded(path: string, failure: { readonly error: unknown } | undefined): void
 }
 
-export class PlanWorker {
+export class ScheduleWorker {
   /** Random, because processes can share the `id` of `join`. */
   readonly id: string
   readonly breaker = new CircuitBreaker()
   /**
-   * The plans that are being run, skipped or reported, by path, until the last write is acknowledged. The promises
+   * The schedules that are being run, skipped or reported, by path, until the last write is acknowledged. The promises
    * never reject.
    */
   readonly inProgress = new Map<string, Promise<void>>()
-  /** The plans that count for `concurrency`: from the claim until the callback has ended. */
+  /** The schedules that count for `concurrency`: from the claim until the callback has ended. */
   readonly slots = new Set<string>()
   listener: WorkerListener | undefined
   #runCount = 0
@@ -49,8 +49,8 @@ export class PlanWorker {
    * failed this run, or failed it longer ago than this worker did. Never true for a retry that `runNow()` has
    * requested.
    */
-  shouldYield({ reading, record }: PlanState, others: readonly string[]): boolean {
-    if (openRequestMs(reading.plan, record) !== undefined) return false
+  shouldYield({ reading, record }: ScheduleState, others: readonly string[]): boolean {
+    if (openRequestMs(reading.schedule, record) !== undefined) return false
     const attempts = runsOf(record).slice(0, record.attempt)
     // Counted in attempts: 0 if the worker failed the latest attempt, `Infinity` if it failed none.
     const ageOfFailure = (id: string): number => {

@@ -10,7 +10,7 @@ const fail = (): never => {
   throw new Error('declined')
 }
 
-test('a plan can be paused, run by hand and resumed by a process without the function', async () => {
+test('a schedule can be paused, run by hand and resumed by a process without the function', async () => {
   await using group = await ensemble({ peers: 1 })
   const [worker, web] = [await memberOf(group), await memberOf(group)]
   const runs: PlanRun[] = []
@@ -44,7 +44,7 @@ test('a plan can be paused, run by hand and resumed by a process without the fun
   await expect(plans.runNow('none')).rejects.toMatchObject({ code: 'NO_NODE' })
 })
 
-test('the history of a plan is short, and its group has figures', async () => {
+test('the history of a schedule is short, and its group has figures', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   let count = 0
@@ -59,7 +59,7 @@ test('the history of a plan is short, and its group has figures', async () => {
   ])
 })
 
-describe('a plan that waits for its next attempt', () => {
+describe('a schedule that waits for its next attempt', () => {
   test.each([
     ['gets none after set() with other times', true],
     ['gets it after set() with other data', false],
@@ -84,7 +84,7 @@ describe('a plan that waits for its next attempt', () => {
   })
 })
 
-test('run.delete() deletes the plan that is running, and no newer one', async () => {
+test('run.delete() deletes the schedule that is running, and no newer one', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const deleted: boolean[] = []
@@ -99,7 +99,7 @@ test('run.delete() deletes the plan that is running, and no newer one', async ()
   expect(app.jobStats()).toMatchObject([{ attemptCount: 2, failureCount: 0 }])
 })
 
-test('a function that deletes its plan by its key is no loss', async () => {
+test('a function that deletes its schedule by its key is no loss', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const plans = app.schedules('a', ({ key }): Promise<void> =>
@@ -111,7 +111,7 @@ test('a function that deletes its plan by its key is no loss', async () => {
   expect([errors, app.jobStats()]).toMatchObject([[], [{ attemptCount: 1, failureCount: 0 }]])
 })
 
-test('a run whose process has died is reported by the next owner of its plan, and by no later one', async () => {
+test('a run whose process has died is reported by the next owner of its schedule, and by no later one', async () => {
   await using group = await ensemble({ peers: 1 })
   const [dead, next, later] = [
     await memberOf(group, { id: 'dead' }),
@@ -137,7 +137,7 @@ test('a run whose process has died is reported by the next owner of its plan, an
   ])
 })
 
-test('plans that wait for their turn all run, even if a deploy moves them', async () => {
+test('schedules that wait for their turn all run, even if a deploy moves them', async () => {
   await using group = await ensemble({ peers: 1 })
   const billed = new Set<string>()
   const bill = async ({ key }: PlanRun): Promise<unknown> =>
@@ -178,7 +178,7 @@ test('a run that outlasts its session keeps one place, and close() waits for it'
   expect(ended).toEqual(['short', 'long', 'closed'])
 })
 
-describe('a run during which its plan gets another date', () => {
+describe('a run during which its schedule gets another date', () => {
   test.each([
     ['gets its next attempt if its function has set that, and throws', 'throws', [1, 2]],
     ['gets it if its function has set that, and is interrupted', 'is interrupted', [1, 2]],
@@ -207,7 +207,7 @@ describe('a run during which its plan gets another date', () => {
   })
 })
 
-test('a single date that passes during a pause is recorded and reported, for a plan and a job', async () => {
+test('a single date that passes during a pause is recorded and reported, for a schedule and a job', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   const at = new Date(group.clock.now() + 2_000)

@@ -39,7 +39,7 @@ describe('stored schedules', () => {
     expect((await overview(await app.session())).jobs).toEqual([])
   })
 
-  test('are listed in pages, each plan once', async () => {
+  test('are listed in pages, each schedule once', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
     const plans = app.schedules('r')
@@ -91,7 +91,7 @@ describe('stored schedules', () => {
     await group.until(() => seen.length === 1)
     await group.advance(100)
     const txn = session.txn.bind(session)
-    // The next transaction begins a run, after the member has read the plan.
+    // The next transaction begins a run, after the member has read the schedule.
     session.txn = () => {
       session.txn = txn
       void session.set(path, changed)
@@ -117,7 +117,7 @@ describe('stored schedules', () => {
     expect([await plans.get('a'), errors]).toEqual([undefined, []])
   })
 
-  test('let a run continue while its plan moves, and begin no other meanwhile', async () => {
+  test('let a run continue while its schedule moves, and begin no other meanwhile', async () => {
     await using group = await ensemble({ peers: 1 })
     const [one, two] = [await memberOf(group), await memberOf(group)]
     const runs: PlanRun[] = []
@@ -157,7 +157,7 @@ describe('stored schedules', () => {
     expect(app.health().works[0]?.problem).toBeUndefined()
   })
 
-  test('report skipped times together, and plans that wait, are blocked or unreadable', async () => {
+  test('report skipped times together, and schedules that wait, are blocked or unreadable', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
     const plans = app.schedules('r', serve, { concurrency: 1 })

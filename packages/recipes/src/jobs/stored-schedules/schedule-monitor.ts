@@ -1,5 +1,5 @@
 /**
- * Reports stored schedules (plans) that fail or do not run. One cause can affect thousands of plans, so each kind of
+ * Reports stored schedules that fail or do not run. One cause can affect thousands of schedules, so each kind of
  * report is made at most once a minute, with the number of cases. Only the errors that the application's callback
  * throws are reported one by one.
  */
@@ -12,26 +12,26 @@ import { iso } from '../runs/history.ts'
 import { lossError } from '../runs/perform-run.ts'
 import { overdueMs, ThrottledReports, RunCounts, type JobFigures } from '../runs/reports.ts'
 import { describeFailure, isLost, type StoredRun } from '../runs/run-record.ts'
-import type { DuePlan } from './due-heap.ts'
-import { keyAt } from './plan-znodes.ts'
+import type { DueSchedule } from './due-heap.ts'
+import { keyAt } from './schedule-znodes.ts'
 
 /**
- * Why a plan has not run: its time was `skipped`, a read or write was `refused`, it is `waiting` for a concurrency slot
- * or a healthy process, or it is `blocked` by its own previous run.
+ * Why a schedule has not run: its time was `skipped`, a read or write was `refused`, it is `waiting` for a concurrency
+ * slot or a healthy process, or it is `blocked` by its own previous run.
  */
 const overdueKinds = ['skipped', 'refused', 'waiting', 'blocked'] as const
 type Kind = (typeof overdueKinds)[number] | 'interrupted'
 
-export class PlanMonitor {
+export class ScheduleMonitor {
   readonly #clock: Clock
   readonly #onError: (error: unknown, key?: string) => void
   readonly #throttled: ThrottledReports<Kind>
   readonly #counts = new RunCounts()
   #lastDoneMs: number | undefined
-  /** The plans of this process whose last attempt has failed, or was lost. */
+  /** The schedules of this process whose last attempt has failed, or was lost. */
   readonly #failing = new Set<string>()
   #failure: unknown
-  /** The next scheduled time of each plan that is running in this process. */
+  /** The next scheduled time of each schedule that is running in this process. */
   readonly #running = new Map<string, number>()
 
   /** `onError` must not throw. */
@@ -73,7 +73,7 @@ export class PlanMonitor {
     this.#throttled.note('interrupted', error)
   }
 
-  /** Notes how an attempt of this process's plan has ended in another process, which has reported any error. */
+  /** Notes how an attempt of this process's schedule has ended in another process, which has reported any error. */
   onEndedElsewhere(path: string, stored: StoredRun): void {
     if (stored.state === 'done') this.forget(path)
     if (stored.state !== 'failed' && !isLost(stored)) return
@@ -88,7 +88,7 @@ export class PlanMonitor {
     this.#onError(error, keyAt(path))
   }
 
-  /** Forgets the failure of a plan that is deleted, or belongs to another process now. */
+  /** Forgets the failure of a schedule that is deleted, or belongs to another process now. */
   forget(path: string): void {
     this.#failing.delete(path)
   }
@@ -98,7 +98,7 @@ export class PlanMonitor {
     this.#throttled.noteSkipped(`the plan at ${path}`, path, skipped)
   }
 
-  /** Reports a plan that cannot be read, or whose record cannot be written. */
+  /** Reports a schedule that cannot be read, or whose record cannot be written. */
   onRefused(path: string, cause: unknown): void {
     const message = `the plan at ${path} cannot run here: ${messageOf(cause)}`
     const code = codeOf(cause) ?? 'BAD_ARGUMENT'
@@ -106,10 +106,10 @@ export class PlanMonitor {
   }
 
   /**
-   * Reports overdue plans, and flushes throttled reports. `waiting` is the oldest blocked plan: it lacks a slot if
-   * `isFull`, and a healthy process otherwise.
+   * Reports overdue schedules, and flushes throttled reports. `waiting` is the oldest blocked schedule: it lacks a slot
+   * if `isFull`, and a healthy process otherwise.
    */
-  check(waiting: DuePlan | undefined, isFull: boolean): void {
+  check(waiting: DueSchedule | undefined, isFull: boolean): void {
     const beforeMs = this.#clock.now() - overdueMs
     this.#throttled.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {

@@ -1,19 +1,19 @@
 /**
- * Watches the stored schedules (*plans*) in the hash buckets that this member (process) owns. One watch per bucket
- * reports changes of its plans, but not of their run records. A plan gets its own watch only while another process may
+ * Watches the stored schedules in the hash buckets that this member (process) owns. One watch per bucket reports
+ * changes of its schedules, but not of their run records. A schedule gets its own watch only while another process may
  * write its record: while its run is offered to other processes, or is in progress in one.
  */
 import type { Session, Watch } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
 import { endWatch } from '../../support/ownership/ownership.ts'
 import { confirmEnding } from '../../support/writes/retry.ts'
-import { childrenOf } from './plan-znodes.ts'
+import { childrenOf } from './schedule-znodes.ts'
 
 /** Receives what the watches report. */
-export interface PlanListener {
-  /** The plan or its record may have changed, or the plan is no longer this member's. */
+export interface ScheduleListener {
+  /** The schedule or its record may have changed, or the schedule is no longer this member's. */
   onChanged(path: string): void
-  /** The watch of a plan's record has failed. */
+  /** The watch of a schedule's record has failed. */
   onRefused(path: string, error: unknown): void
 }
 
@@ -22,25 +22,25 @@ interface RecordWatch {
   revision: number
 }
 
-export class PlanWatches {
+export class ScheduleWatches {
   readonly #session: Session
-  readonly #listener: PlanListener
-  /** The paths of the plans in each bucket of this member. */
+  readonly #listener: ScheduleListener
+  /** The paths of the schedules in each bucket of this member. */
   readonly #buckets = new Map<string, Set<string>>()
   readonly #records = new Map<string, RecordWatch>()
   #revision = 0
 
-  constructor(session: Session, listener: PlanListener) {
+  constructor(session: Session, listener: ScheduleListener) {
     this.#session = session
     this.#listener = listener
   }
 
-  /** Returns true if the plan exists in a bucket of this member. */
+  /** Returns true if the schedule exists in a bucket of this member. */
   owns(path: string): boolean {
     return this.#buckets.get(parentOf(path))?.has(path) === true
   }
 
-  /** Follows the plans of a bucket until the signal aborts. */
+  /** Follows the schedules of a bucket until the signal aborts. */
   async followBucket(bucket: string, signal: AbortSignal): Promise<void> {
     const paths = new Set<string>()
     const onChanged = (path: string): void => {
@@ -79,8 +79,8 @@ export class PlanWatches {
   }
 
   /**
-   * Watches the record of an owned plan, unless it is already watched. Returns a revision number, which rises whenever
-   * the plan or its record changes.
+   * Watches the record of an owned schedule, unless it is already watched. Returns a revision number, which rises
+   * whenever the schedule or its record changes.
    */
   watchRecord(path: string): number {
     let watch = this.#records.get(path)
