@@ -4,7 +4,7 @@ import type { Archiver } from './archive/archiver.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
-import { describe } from './support/reasons.ts'
+import { describe, describePendingRestore } from './support/reasons.ts'
 import { leaderlessMs } from './support/timing.ts'
 
 export class ArchiveLink {
@@ -52,12 +52,14 @@ export class ArchiveLink {
     }
   }
 
-  /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays that. */
+  /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   reasonFor(obstacle: Obstacle): string | null {
     const reason = this.#archiver.startReason
-    if (reason === null) return null
     if (obstacle.type === 'bootstrap-pending') return reason
     if (obstacle.type !== 'recovery-pending') return null
-    return obstacle.inMs === 0 ? reason : `${describe(obstacle)}; ${reason}`
+    if (obstacle.inMs === 0 && reason !== null) return reason
+    const isRestore = obstacle.how === 'bootstrap' && this.#archiver.hasSeenChain
+    const countdown = isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle)
+    return reason === null ? countdown : `${countdown}; ${reason}`
   }
 }

@@ -21,9 +21,15 @@ export async function losses(world: World): Promise<'restored'> {
   service.onOperator = (ensembleId) => auditor.forgive(ensembleId)
   await run.deploy()
   await world.advance(world.pick([0, 0, 11_000]))
-  const own = [stopAll, stopAll, crashAll, crashAll, splitFromBucket].map(
-    (one) => () => one(service, run),
-  )
+  const own = [
+    stopAll,
+    stopAll,
+    crashAll,
+    crashAll,
+    crashAtStart,
+    crashAtStart,
+    splitFromBucket,
+  ].map((one) => () => one(service, run))
   for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
     spoil(service, bucket)
     await world.pick([...own, () => run.disaster(), () => run.disaster(), () => run.disaster()])()
@@ -75,6 +81,37 @@ async function crashAll(service: Service, run: Run): Promise<void> {
   const { world } = service
   await world.advance(world.random.integer(0, 10_000))
   for (const pod of service.running) service.lose(pod)
+  await run.replace()
+}
+
+/**
+ * All pods crash, and stay listed with their directories, while a rollout adds new ones. One may be on a dead machine. Some
+ * start again before a restore, during it, or after it.
+ */
+async function crashAtStart(service: Service, run: Run): Promise<void> {
+  const { world, bucket, dns, reopenings } = service
+  await world.advance(world.random.integer(0, 10_000))
+  const old = world.shuffled(service.running)
+  for (const pod of old) service.crash(pod)
+  const dead = old.slice(0, world.pick([0, 0, 0, 1]))
+  for (const { replica } of dead) world.vanish(replica)
+  const added = await service.addMany(world.pick([1, 1, 2, 3]))
+  const claimant = bucket!.head?.claimant
+  const isClaimed = (): boolean => ![0, claimant].includes(bucket!.head?.claimant)
+  const isRestored = (): boolean =>
+    reopenings.some(({ type, pod }) => type === 'restore' && added.includes(pod))
+  await world.reaches(world.pick([isClaimed, isRestored]), world.pick([30_000, 50_000, 50_000]))
+  await world.advance(world.pick([0, 0, 300, 5_000]))
+  if (isRestored()) {
+    world.covered.push('a restore beside crashing pods')
+    if (dns.maxRecords === Infinity && dead.some((pod) => service.listed.includes(pod)))
+      throw new Error('B7: a restore beside a silent address')
+  }
+  for (const pod of dead) service.lose(pod)
+  for (const pod of old.filter((one) => service.stopped.includes(one))) {
+    if (world.pick([true, true, false])) await service.start(pod)
+    else service.lose(pod)
+  }
   await run.replace()
 }
 

@@ -224,6 +224,66 @@ describe('B2: the newest data wins', () => {
   })
 })
 
+describe('B7: pods that crash at every start, and stay listed,', () => {
+  function crashAll(service: Service): [Pod, Pod, Pod] {
+    const pods = three(service)
+    for (const pod of pods) service.crash(pod)
+    return pods
+  }
+
+  test('let one new replica restore, and join it when they are repaired', async () => {
+    const service = await backedUp()
+    const { world } = service
+    const old = crashAll(service)
+    const { replica } = await service.add()
+    await world.advance(25_000)
+    allWaitFor(service, 'the backup is restored in')
+    await service.timeToWrite(15_000)
+    expect(await world.isInService(replica)).toBe(true)
+    for (const pod of old) await service.start(pod)
+    await world.settle()
+
+    expect(reopeningsIn(service)).toEqual(['restore', 'set-aside', 'set-aside', 'set-aside'])
+  })
+
+  test('keep all their writes if they return within the hold', async () => {
+    const service = await backedUp()
+    await create(three(service)[0], '/not-uploaded')
+    const old = crashAll(service)
+    await service.add()
+    await service.world.advance(25_000)
+    for (const pod of old) await service.start(pod)
+    await service.world.settle()
+
+    expect(allHave(service, '/not-uploaded')).toBe(true)
+  })
+
+  test.each<[string, (service: Backed, pod: Pod) => void, Policy?]>([
+    ['while one of their addresses is silent', ({ world }, pod) => world.vanish(pod.replica)],
+    ['if the bucket is empty', ({ bucket }) => bucket.place.objects.clear()],
+    ['that have volumes', () => undefined, { volumes: true }],
+  ])('block new replicas %s', async (_, change, policy) => {
+    const service = await backedUp()
+    change(service, crashAll(service)[2])
+    await service.addMany(3, policy)
+    await service.world.advance(50_000)
+
+    expect(service.world.statuses.map(({ ensembleId }) => ensembleId)).toEqual([0, 0, 0])
+  })
+
+  test('allow no restore while a hidden majority renews the head', async () => {
+    const service = await backedUp()
+    const { world } = service
+    const hidden = service.running
+    const crashing = await addStrangers(service)
+    for (const pod of crashing.slice(1)) service.crash(pod)
+    await world.advance(50_000)
+
+    expect(crashing[0]!.replica.peer.status().waitsFor).toContain('another ensemble uses')
+    expect(hidden.every(({ replica }) => replica.isReady)).toBe(true)
+  })
+})
+
 describe('a second ensemble', () => {
   test('B3: does not begin while the first reaches the bucket', async () => {
     const service = await backedUp()

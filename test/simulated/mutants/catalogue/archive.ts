@@ -1,4 +1,5 @@
 /** Mutants of the rules of the option `backup`. */
+import { posix } from 'node:path'
 import { failing, type Mutant } from '../mutant.ts'
 
 const folder = 'packages/core/src/formation/archive'
@@ -118,6 +119,30 @@ const rows: readonly Row[] = [
     'this.#takeOver(',
     'replaces a head that was deleted',
   ],
+  [
+    'B7',
+    'a silent address passes for a pod that crashes',
+    '../recovery/absences',
+    "problem.type === 'probe-failed' && problem.isVacant",
+    "problem.type === 'probe-failed'",
+    'one of their addresses is silent',
+  ],
+  [
+    'B7',
+    'replicas start empty beside pods that crash',
+    '../recovery/hold',
+    'archiver?.hasSeenChain === true',
+    'archiver !== undefined',
+    'if the bucket is empty',
+  ],
+  [
+    'B7',
+    'the only new pod of a rollout is too few to restore',
+    '../recovery/plan',
+    'listed.length + restartingCount',
+    'listed.length',
+    'let one new replica restore',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(
@@ -126,7 +151,7 @@ export const archiveMutants: readonly Mutant[] = rows.map(
     bug,
     origin: '',
     expects: [invariant],
-    edits: [{ file: `${folder}/${file}.ts`, from, to }],
+    edits: [{ file: posix.join(folder, `${file}.ts`), from, to }],
     found: failing(rules, test),
   }),
 )

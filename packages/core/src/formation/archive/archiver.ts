@@ -8,7 +8,7 @@
  *   head-access.ts  the requests for the head, and how long it has not changed
  *   own-data.ts     whether the own data or the chain is newer
  *
- * Invariants B1 to B6: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B7: docs/internals/PROTOCOL.md.
  */
 import type { EnsembleId } from '../../ids.ts'
 import { decodeMarker, markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
@@ -109,6 +109,11 @@ export class Archiver {
   /** True if a peer without a leader has read a closed head. */
   get hasSeenClosedHead(): boolean {
     return this.#parts.access.reading?.head?.isClosed === true
+  }
+
+  /** True if a peer without a leader has read a head that names data. A bootstrap then becomes a restore. */
+  get hasSeenChain(): boolean {
+    return Boolean(this.#parts.access.reading?.head?.chain)
   }
 
   /** Why a bootstrap or a recovery would have to wait for the archive now. */

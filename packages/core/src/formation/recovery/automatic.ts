@@ -166,8 +166,10 @@ export class AutoRecovery {
     const blocker = this.#abstention?.blocker ?? null
     const isEnsembleLost = obstacle?.type === 'leaderless' || obstacle?.type === 'data-seen-earlier'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
-    // Report no countdown for a first bootstrap, which does not wait for the hold.
-    if (pending !== null && (isEnsembleLost || pending.type === 'recover')) {
+    // Report no countdown for a first bootstrap, which does not wait for the hold. A restore beside an address that
+    // does not answer waits for it (B7).
+    const needsHold = isEnsembleLost || obstacle?.type === 'probe-failed'
+    if (pending !== null && (needsHold || pending.type === 'recover')) {
       const { type: how, actor, inMs } = pending
       return { type: 'recovery-pending', how, address: actor.address, inMs }
     }

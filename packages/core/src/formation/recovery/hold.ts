@@ -9,12 +9,17 @@
  * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
  * they agree. If all are empty, their restarts only pause the hold (held-time.ts).
+ *
+ * Invariant B7: if all are empty and the archive has a chain, an address at which nothing listens counts as a replica.
+ * Old pods that crash at every start would otherwise block the rollout of their repair. The claim of the head then
+ * confirms that nobody serves, and turns the bootstrap into a restore.
  */
 import { memberWith, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { ZabState } from '../../zab/state.ts'
+import type { Archiver } from '../archive/archiver.ts'
 import { Absences } from './absences.ts'
 import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
@@ -35,6 +40,8 @@ export interface HoldParts {
   readonly replica: () => Replica
   readonly voterCount: number
   readonly options: FormationOptions
+  /** Only with the option `backup`. */
+  readonly archiver: Pick<Archiver, 'hasSeenChain'> | undefined
 }
 
 /** An automatic recovery that all replicas agree on. */
@@ -93,7 +100,7 @@ export class Hold {
    * - The timer runs on, but the recovery is blocked, while only empty replicas are missing or disagree.
    */
   step(own: Announcement): PendingRecovery | RecoveryBlocker {
-    const { state, discovered, voterCount } = this.#parts
+    const { state, discovered, voterCount, archiver } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
@@ -111,7 +118,9 @@ export class Hold {
     )
     const replicas = [own, ...others]
     const someHaveData = replicas.some(({ hasData }) => hasData)
-    if (!someHaveData && problems[0] !== undefined) return this.#resetFor(problems[0].problem)
+    const excused = archiver?.hasSeenChain === true ? restarting : []
+    const missed = problems.find(({ address }) => !excused.includes(address))
+    if (!someHaveData && missed !== undefined) return this.#resetFor(missed.problem)
     const restartingCount = restarting.length
     const plan = planRecovery({ own, replicas, restartingCount, listed, quorum, voterCount })
     if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
@@ -131,7 +140,8 @@ export class Hold {
       return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
     const isRenewal = !someHaveData && replicas.some(({ hasSeenData }) => hasSeenData)
-    if (isRenewal) this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
+    if (isRenewal && problems.length === 0)
+      this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
     const endMs = this.#agreedSinceMs + Math.max(...holds)
     // An empty replica may have started in the middle of the hold, so it uses the actor's countdown.

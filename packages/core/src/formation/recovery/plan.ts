@@ -25,7 +25,7 @@ export interface RecoveryCandidates {
   readonly own: Announcement
   /** All participating replicas, including `own`. */
   readonly replicas: readonly Announcement[]
-  /** The number of listed replicas without data whose process is restarting. They count as present. */
+  /** The number of listed replicas whose process is restarting, and that the hold does not wait for. They count as present. */
   readonly restartingCount: number
   /** Those of `replicas` that discovery lists. */
   readonly listed: readonly Answer[]
@@ -84,11 +84,12 @@ function planFromData(
 }
 
 /**
- * Chooses the first listed replica, once `founderCount` replicas (the `bootstrap` option) answer and none is closing.
+ * Chooses the first listed replica, once `founderCount` replicas (the `bootstrap` option) are present and none is closing.
  */
 function planBootstrap({
   own,
   replicas,
+  restartingCount,
   listed,
 }: RecoveryCandidates): RecoveryPlan | RecoveryBlocker {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
@@ -96,8 +97,9 @@ function planBootstrap({
   const { founderCount } = own
   const [actor] = listed
   if (founderCount === 0) return { type: 'bootstrap-off', problem: null }
-  if (actor === undefined || listed.length < founderCount) {
-    return { type: 'too-few-to-bootstrap', found: listed.length, needed: founderCount }
+  const found = listed.length + restartingCount
+  if (actor === undefined || found < founderCount) {
+    return { type: 'too-few-to-bootstrap', found, needed: founderCount }
   }
   const mismatched = listed.find((one) => one.founderCount !== founderCount)
   if (mismatched !== undefined) return { type: 'settings-mismatch', address: mismatched.address }

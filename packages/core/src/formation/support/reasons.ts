@@ -41,6 +41,16 @@ export function describe(obstacle: Obstacle): string {
   }
 }
 
+/** Describes a pending bootstrap of replicas whose archive has data. */
+export function describePendingRestore(inMs: number): string {
+  return `no replica with data answers: the backup is restored ${describeDelay(inMs)}, unless one returns`
+}
+
+/** Rounds up to 5 s, because every change of the status text is reported. */
+function describeDelay(ms: number): string {
+  return `in about ${String(5 * Math.max(1, Math.ceil(ms / 5_000)))} s`
+}
+
 function describeLeaderless({
   ensembleId,
   missing,
@@ -124,8 +134,7 @@ function describeRecovery(obstacle: RecoveryObstacle): string {
       return `does not vote until it knows that its ensemble was not replaced: ${why}`
     }
     case 'recovery-pending': {
-      // Round up to 5 s, because every change of the status text is reported.
-      const time = `in about ${String(5 * Math.max(1, Math.ceil(obstacle.inMs / 5_000)))} s`
+      const time = describeDelay(obstacle.inMs)
       return obstacle.how === 'recover'
         ? `the quorum is lost: ${time}, the ensemble starts again with the data of ${nameOf(obstacle.address)}, unless its voters return`
         : `no replica has data any more: ${time}, they begin a new ensemble, unless one with data returns`
