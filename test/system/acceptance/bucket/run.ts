@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
+import { Relay } from './relay.ts'
 import { bucketName as Bucket, credentials } from './server.ts'
 import { Shop } from './shop.ts'
 
@@ -41,28 +42,31 @@ const stops: ProgramOf<Extent> = ({ rounds }, say) =>
 
 const kills: ProgramOf<Extent> = ({ rounds }, say) =>
   Shop.run(async (shop) => {
-    await shop.start()
+    const relay = new Relay(shop.server.endpoint)
+    const env = { BACKUP: `s3://${Bucket}/shop?endpoint=${await relay.listen()}` }
+    await shop.start(env)
     await shop.serving()
     await sleep(11_000)
     const lossesMs: number[] = []
+    const hits = { uploads: 0, restores: 0 }
     while (lossesMs.length < rounds) {
       // Spread over the interval of the uploads.
       await sleep((lossesMs.length * 3_700) % 11_000)
+      if (lossesMs.length % 4 === 1) {
+        await relay.stall('PUT')
+        hits.uploads += 1
+      }
       const killedMs = nowMs()
       await shop.stop('SIGKILL')
       const { counts } = shop
       if (lossesMs.length % 4 === 3) {
-        await shop.start()
-        const isRestoring = (): boolean =>
-          shop.statuses.some(({ waitsFor }) => waitsFor?.includes('restores'))
-        await until(
-          'a restore',
-          () => isRestoring() || shop.output.includes('CONCLAVE_RESTARTED'),
-          180_000,
-        )
+        await shop.start(env)
+        await relay.stall('GET')
         await shop.stop('SIGKILL')
+        assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED/, 'the kill came after the restore')
+        hits.restores += 1
       }
-      await shop.start()
+      await shop.start(env)
       const found = await shop.serving()
       assert.ok(
         found >= Math.min(...counts.map(({ count }) => count)) - 1,
@@ -74,6 +78,7 @@ const kills: ProgramOf<Extent> = ({ rounds }, say) =>
       )
     }
     say(`${rounds} kills of all lose ${lossesMs.map(seconds).join(', ')}`)
+    say(`${hits.uploads} of them hit an upload, and ${hits.restores} more kills hit a restore`)
     assert.ok(Math.max(...lossesMs) <= maxLossMs)
   })
 
@@ -153,7 +158,30 @@ const truncations: ProgramOf<Extent> = (_, say) =>
     say('a run that is cut short costs its writes, with a warning')
   })
 
-const programs = { kills, stops, outage, truncations, mistakes }
+/** The second rollout that adds the option finds a bucket that 0.5.0 has left behind, and must not go back to it. */
+const rollouts: ProgramOf<Extent> = (_, say) =>
+  Shop.run(async (shop) => {
+    await shop.start({}, '0.5.0')
+    await shop.serving()
+    for (const version of ['current', '0.5.0', 'current'] as const) {
+      const before = shop.counts.length
+      shop.failures = []
+      await shop.roll(version)
+      const counts = shop.counts.map(({ count }) => count)
+      assert.equal(new Set(counts).size, counts.length, 'the counter went back')
+      assert.deepEqual(shop.failures, [])
+      assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED|CONCLAVE_BACKUP_FAILED/)
+      say(`a rollout to ${version}: ${counts.length - before} calls, and none fails or is lost`)
+      if (version !== 'current') continue
+      assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
+      const highest = highestIn(shop)
+      await shop.start()
+      assert.ok((await shop.serving()) >= highest, 'the full stop has lost writes')
+      say('a full stop after it loses nothing')
+    }
+  })
+
+const programs = { kills, rollouts, stops, outage, truncations, mistakes }
 const runner = new Runner(
   programs,
   { rounds: 20, outageMs: 300_000 },

@@ -1,0 +1,38 @@
+/** A TCP relay on loopback before the server. It withholds an answer, so that a kill hits a transfer for certain. */
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { until } from '../../../support/processes/waiting.ts'
+
+export class Relay {
+  readonly #listener = createServer((client) => this.#onConnection(client)).unref()
+  readonly #serverPort: number
+  #awaited: RegExp | null = null
+
+  constructor(serverEndpoint: string) {
+    this.#serverPort = Number(new URL(serverEndpoint).port)
+  }
+
+  /** Returns the endpoint. The relay keeps no process alive. */
+  async listen(): Promise<string> {
+    await once(this.#listener.listen(0, '127.0.0.1'), 'listening')
+    return `http://127.0.0.1:${(this.#listener.address() as AddressInfo).port}`
+  }
+
+  /** Waits for the next request with this method for an object of a chain. It reaches the server, but gets no answer. */
+  stall(method: 'GET' | 'PUT'): Promise<void> {
+    this.#awaited = new RegExp(`^${method} [^ ?]+/chains/`)
+    return until(`a ${method} of a chain`, () => this.#awaited === null, 180_000)
+  }
+
+  #onConnection(client: Socket): void {
+    const server = connect(this.#serverPort, '127.0.0.1')
+    client.pipe(server).pipe(client)
+    server.on('error', () => client.destroy())
+    client.on('error', () => undefined).on('close', () => server.destroy())
+    client.on('data', (chunk: Buffer) => {
+      if (this.#awaited?.test(chunk.toString('latin1')) !== true) return
+      this.#awaited = null
+      server.unpipe(client)
+    })
+  }
+}
