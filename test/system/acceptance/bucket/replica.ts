@@ -26,6 +26,8 @@ setInterval(() => {
   const { waitsFor, backup } = app.peer.status().peer ?? { waitsFor: 'its peer' }
   report({ waitsFor, ageMs: backup?.ageMs })
 }, 500)
+// A replica gets no traffic before it is ready.
+while (app.peer.status().peer?.ready !== true) await sleep(100)
 const counter = app.counter('count')
 for (;;) {
   await sleep(200)

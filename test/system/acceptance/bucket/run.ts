@@ -164,14 +164,16 @@ const rollouts: ProgramOf<Extent> = (_, say) =>
     await shop.start({}, '0.5.0')
     await shop.serving()
     for (const version of ['current', '0.5.0', 'current'] as const) {
-      const before = shop.counts.length
+      const [before, begunMs] = [shop.counts.length, nowMs()]
       shop.failures = []
       await shop.roll(version)
       const counts = shop.counts.map(({ count }) => count)
       assert.equal(new Set(counts).size, counts.length, 'the counter went back')
       assert.deepEqual(shop.failures, [])
       assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED|CONCLAVE_BACKUP_FAILED/)
-      say(`a rollout to ${version}: ${counts.length - before} calls, and none fails or is lost`)
+      say(
+        `a rollout to ${version} in ${seconds(nowMs() - begunMs)}: ${counts.length - before} calls, and none fails or is lost`,
+      )
       if (version !== 'current') continue
       assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
       const highest = highestIn(shop)

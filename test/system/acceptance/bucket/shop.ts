@@ -33,7 +33,7 @@ export class Shop {
   statuses: Report[] = []
   output = ''
   readonly #folder: string
-  #children: ChildProcess[] = []
+  readonly #children: ChildProcess[] = []
   #ports: readonly number[] = []
 
   constructor(folder: string, server: Server) {
