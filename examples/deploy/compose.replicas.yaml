@@ -16,6 +16,11 @@ services:
       # Each container keeps its volume, so nothing is lost, and any two of them can start again.
       ENSEMBLE: dns://shop:7000?volumes=true
       SECRET: ${SECRET:?put SECRET into .env}
+      # Optional, from .env. With a URL such as s3://bucket/shop, the data also outlives the volumes: docs/bucket.md.
+      BACKUP:
+      AWS_REGION:
+      AWS_ACCESS_KEY_ID:
+      AWS_SECRET_ACCESS_KEY:
     # Without a name, so that each container gets its own. All replicas would share a named volume.
     volumes: [/data]
     healthcheck:

@@ -1,5 +1,9 @@
 # Identical replicas of service.mjs, without volumes. Before you apply this file, create the secret:
 #   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
+# The data ends with the last pod, unless it is kept in a bucket. For that, write
+# BACKUP=s3://bucket/shop into backup.env, with AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods
+# have a role (docs/bucket.md), and run:
+#   kubectl create secret generic shop-backup --from-env-file=backup.env
 apiVersion: v1
 kind: Service
 metadata:
@@ -73,6 +77,9 @@ spec:
             - name: SECRET
               valueFrom:
                 secretKeyRef: { name: shop, key: secret }
+          # BACKUP and its credentials. Once you use a bucket, remove `optional`, so that no pod starts without it.
+          envFrom:
+            - secretRef: { name: shop-backup, optional: true }
           ports:
             - { name: peers, containerPort: 7000 }
             - { name: probes, containerPort: 8080 }

@@ -84,6 +84,12 @@ test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node
   })
 })
 
+test('single.yaml has the schema of Kubernetes, and stops its pod before the next one starts', () => {
+  expect(manifestsIn('single.yaml')).toMatchObject([
+    { spec: { replicas: 1, strategy: { type: 'Recreate' } } },
+  ])
+})
+
 test('compose.replicas.yaml gives each replica its own volume, and so keeps its voters', () => {
   expect(parse(textOf('compose.replicas.yaml'))).toMatchObject({
     services: {
