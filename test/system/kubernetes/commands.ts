@@ -5,6 +5,7 @@ import { checkout, log, shell } from './shell.ts'
 const sources = [
   'docs/deploy.md',
   'examples/deploy/deployment.yaml',
+  'examples/deploy/single.yaml',
   'examples/deploy/stateful-set.yaml',
 ]
 const commands = sources.flatMap(

@@ -8,9 +8,14 @@ import { eventually } from './shell.ts'
 import { Workload } from './workload.ts'
 
 export interface Event {
-  /** The same ensemble continues, a survivor's data is recovered, either of these, or the replicas bootstrap without data. */
-  readonly ending: 'continues' | 'recovers' | 'keeps its data' | 'bootstraps'
+  /**
+   * The same ensemble continues, the bucket is restored without a loss, a survivor's data is recovered, the data stays in
+   * any way, or the replicas bootstrap without data.
+   */
+  readonly ending: 'continues' | 'restores' | 'recovers' | 'keeps its data' | 'bootstraps'
   readonly cause: (shop: Workload) => Promise<unknown>
+  /** The Deployment keeps its bucket, so these events come last. */
+  readonly needsBucket?: true
 }
 
 export const events: Readonly<Record<string, Event>> = {
@@ -32,6 +37,10 @@ export const events: Readonly<Record<string, Event>> = {
   'bootstrap-off': { ending: 'bootstraps', cause: recreateWithoutBootstrap },
   'unready-hidden': { ending: 'bootstraps', cause: hideUnreadyPods },
   'stateful-set': { ending: 'continues', cause: rollStatefulSet },
+  'bucket-recreate': { ending: 'restores', cause: recreate, needsBucket: true },
+  'bucket-scale-to-zero': { ending: 'restores', cause: scaleToZeroAndBack, needsBucket: true },
+  'bucket-crash-loops': { ending: 'keeps its data', cause: rollOverCrashLoops, needsBucket: true },
+  'bucket-single': { ending: 'keeps its data', cause: runSingleReplica, needsBucket: true },
 }
 
 const broken = 'conclave:broken'
@@ -61,6 +70,12 @@ async function scale(shop: Workload): Promise<void> {
     await kubectl(`scale deployment/shop --replicas ${count}`)
     await shop.settle(count)
   }
+}
+
+async function scaleToZeroAndBack(shop: Workload): Promise<void> {
+  await kubectl('scale deployment/shop --replicas 0')
+  await shop.settle(0)
+  await kubectl('scale deployment/shop --replicas 3')
 }
 
 async function rollOutBrokenImage(shop: Workload): Promise<void> {
@@ -150,9 +165,7 @@ async function recreateWithoutBootstrap(shop: Workload): Promise<void> {
 async function hideUnreadyPods(shop: Workload): Promise<void> {
   const spec = { publishNotReadyAddresses: false }
   await api('PATCH', 'namespaces/default/services/shop-peers', { spec })
-  await kubectl('scale deployment/shop --replicas 0')
-  await shop.settle(0)
-  await kubectl('scale deployment/shop --replicas 3')
+  await scaleToZeroAndBack(shop)
   await shop.says(/or has records only for ready replicas|let discovery also return/)
   await documented('patch service')
 }
@@ -172,4 +185,39 @@ async function rollStatefulSet({ nodes }: Workload): Promise<void> {
   await peers.conclave('create', '/kept', 'yes')
   await peers.roll()
   assert.equal(await peers.conclave('get', '/kept'), 'yes')
+}
+
+async function recreate(shop: Workload): Promise<void> {
+  await patch('/spec/strategy', { type: 'Recreate' })
+  await shop.roll()
+  await patch('/spec/strategy', { type: 'RollingUpdate' })
+}
+
+/** All containers crash, and stay in DNS. The rollout of the repair adds one pod, and waits until it is ready. */
+async function rollOverCrashLoops(shop: Workload): Promise<void> {
+  await documented('set image pods', broken)
+  await eventually('all pods crash', () => shop.pods.every(isLooping))
+  await documented('rollout restart')
+  await shop.says(/the backup is restored in/)
+}
+
+/** One replica takes over the bucket of the three, is updated, loses its node, and hands the bucket back. */
+async function runSingleReplica(shop: Workload): Promise<void> {
+  const deploy = async (manifest: string, count: number): Promise<void> => {
+    await kubectl('delete deployment/shop --cascade=foreground')
+    await documented(`apply --filename ${manifest}`)
+    await shop.settle(count)
+  }
+  await deploy('single.yaml', 1)
+  await shop.conclave('create', '/alone', 'yes')
+  await documented('rollout restart')
+  await shop.settle(1)
+  assert.equal(await shop.conclave('get', '/alone'), 'yes')
+  const lost = shop.pods
+  await shop.nodes.replace(lost.map(({ node }) => node))
+  await deleteNodesOf(lost)
+  await shop.settle(1)
+  assert.equal(await shop.conclave('get', '/alone'), 'yes')
+  await deploy('deployment.yaml', 3)
+  assert.equal(await shop.conclave('get', '/alone'), 'yes')
 }

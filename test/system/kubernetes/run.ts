@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import sdk from '@aws-sdk/client-s3/package.json' with { type: 'json' }
 import { events } from './events.ts'
 import { checkout, logFolder, shell } from './shell.ts'
 
@@ -23,7 +24,7 @@ try {
     cp '${checkout}'examples/deploy/* .
     npm init --yes
     npm pack '${checkout}' --quiet
-    npm install --no-audit ./conclave-*.tgz`
+    npm install --no-audit ./conclave-*.tgz @aws-sdk/client-s3@${sdk.version}`
   await shell(steps, project)
   const isolation = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
   const program = ['--import', 'tsx', 'test/system/kubernetes/cluster-process.ts', project]

@@ -4,7 +4,9 @@
  */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import type { Server } from 'node:net'
 import type { IContainer, IPodSpec, IVolume } from 'kubernetes-models/v1'
+import { forwardBucket } from './bucket.ts'
 import { api, bridge, hostAddress, stateFolder } from './control-plane.ts'
 import { shell } from './shell.ts'
 
@@ -18,6 +20,7 @@ export class Sandbox {
   readonly #network: string
   readonly #folder: string
   #launcher: ChildProcessWithoutNullStreams | undefined
+  #bucketListener: Server | undefined
 
   constructor(name: string) {
     count += 1
@@ -46,6 +49,7 @@ export class Sandbox {
       ln -s usr/{bin,lib,lib64} .
       printf '%s\\n' 'nameserver ${hostAddress}' 'search ${domain} svc.cluster.local' 'options ndots:5' > etc/resolv.conf
       printf '%s\\n' '127.0.0.1 localhost' '${this.address} ${longName} ${this.#name}' > etc/hosts`)
+    this.#bucketListener = await forwardBucket(network)
   }
 
   /** Starts the container as the Dockerfile would. The working directory of this process is the project. */
@@ -90,6 +94,7 @@ export class Sandbox {
   async destroy(): Promise<void> {
     await shell(`ip link delete ${this.#network}; ip netns delete ${this.#network}`)
     this.signal('SIGKILL')
+    this.#bucketListener?.close()
   }
 
   get #initPid(): number {
@@ -113,10 +118,17 @@ export class Sandbox {
 
   async #environmentOf(
     { nodeName }: IPodSpec,
-    { env = [] }: IContainer,
+    { env = [], envFrom = [] }: IContainer,
   ): Promise<NodeJS.ProcessEnv> {
     const variables: NodeJS.ProcessEnv = { PATH: '/usr/sbin:/usr/bin', HOSTNAME: this.#name }
     const expand = (text: string, name: string): string => variables[name] ?? text
+    for (const { secretRef } of envFrom) {
+      const entries = await entriesOf('secrets', secretRef?.name).catch((error: unknown) => {
+        if (secretRef?.optional === true && String(error).includes('NotFound')) return []
+        throw error
+      })
+      for (const [name, value] of entries) variables[name] = value
+    }
     for (const { name, value, valueFrom } of env) {
       const secret = valueFrom?.secretKeyRef
       if (secret) variables[name] = (await entriesOf('secrets', secret.name)).get(secret.key)

@@ -1,0 +1,38 @@
+/** The cluster's bucket: a real MinIO on loopback, which each pod reaches at the same port of its own loopback. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { connect, type Server as Listener } from 'node:net'
+import { pipeline } from 'node:stream'
+import { credentials, Server } from '../acceptance/bucket/server.ts'
+import { documented } from './commands.ts'
+import { stateFolder } from './control-plane.ts'
+
+let server: Server | undefined
+
+export function hasBucket(): boolean {
+  return server !== undefined
+}
+
+/** Starts the server, and creates the secret that gives it to all later pods. */
+export async function createBucket(): Promise<void> {
+  server = await Server.start(stateFolder)
+  const variables = Object.entries({ BACKUP: server.urlOf('shop'), ...credentials })
+  writeFileSync('backup.env', variables.map(([name, value]) => `${name}=${value}\n`).join(''))
+  await documented('create secret generic shop-backup')
+}
+
+/** Forwards the server's port from a network namespace, if there is a bucket. */
+export async function forwardBucket(network: string): Promise<Listener | undefined> {
+  if (server === undefined) return undefined
+  const port = Number(new URL(server.endpoint).port)
+  // A socket stays in the namespace in which it was opened, even if another process takes it over.
+  const script = `const listener = net.createServer().listen(${port}, '127.0.0.1', () => process.send('', listener))`
+  const words = [`--net=/run/netns/${network}`, process.execPath, '--eval', script]
+  const opener = spawn('nsenter', words, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  const [, listener] = (await once(opener, 'message')) as [string, Listener]
+  opener.kill()
+  return listener.on('connection', (pod) =>
+    pipeline(pod, connect(port, '127.0.0.1'), pod, () => undefined),
+  )
+}
