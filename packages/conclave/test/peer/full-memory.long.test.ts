@@ -88,6 +88,20 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     await map.set('new', value)
   })
 
+  test('a new process can delete from a map after small znodes have used up the reserve', async () => {
+    const { app, peer } = await openApp()
+    await using earlier = await join(peer, '/shop')
+    await fill(earlier.map('orders'))
+    await using session = await peer.session()
+    const creates = Array.from({ length: 1_500 }, (_, at) =>
+      session.create(`/${at}`, new Uint8Array(3_500)),
+    )
+    expect((await Promise.allSettled(creates)).at(-1)).toMatchObject({ reason: refusal })
+
+    await expect(app.map('other').set('k0', 1)).rejects.toMatchObject(refusal)
+    expect(await app.map('orders').delete('k0')).toBe(true)
+  })
+
   test('a map with evict takes every write, and shrinks for data that cannot be evicted', async () => {
     const { app, treeMib } = await openApp()
     const cache = app.map('cache', { evict: true })

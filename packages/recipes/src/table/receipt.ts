@@ -4,7 +4,7 @@
  * Only one of the two writes can succeed, and the batch number in the receipt shows which.
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, ignoring } from '../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
 import { formatBounds, parseBounds } from './expiry-bounds.ts'
 import { formatSize, parseSize, sumOf } from './size.ts'
@@ -18,8 +18,30 @@ export interface Receipt extends ReadResult {
 /** Creates a receipt below `writers`, and returns its path. No path is used again after the sweeper has deleted it. */
 export async function createReceipt(dependencies: Dependencies, writers: string): Promise<string> {
   const path = `${writers}/${dependencies.entropy.id().slice(0, 16)}`
-  await ensureZnode(dependencies, path)
+  await ensureZnode(dependencies, path).catch(async (error: unknown) => {
+    if ((error as Partial<CoordinationError>).limit !== 'memory') throw error
+    // A missing parent means that the table is new, and so has nothing to delete.
+    await createInFullMemory(dependencies, path).catch((cause: unknown) => {
+      throw codeOf(cause) === 'NO_NODE' ? error : cause
+    })
+  })
   return path
+}
+
+/**
+ * Creates a receipt although the replicas' memory is full, because the deletes that make room need one. The leader
+ * always admits an ephemeral znode with its empty parent, as for a lock (ADR 0060).
+ */
+async function createInFullMemory(dependencies: Dependencies, path: string): Promise<void> {
+  const child = `${path}/new`
+  const create = (): Promise<unknown> =>
+    dependencies.session
+      .txn()
+      .create(path)
+      .create(child, undefined, { mode: 'ephemeral' })
+      .delete(child)
+      .commit()
+  await retry(dependencies, create).catch(ignoring('NODE_EXISTS'))
 }
 
 /**
