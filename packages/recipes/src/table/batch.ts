@@ -11,7 +11,7 @@ import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { isConflict } from '../support/writes/retry.ts'
 import type { Lane } from '../support/writes/write-queue.ts'
 import { Turn } from '../support/writes/turns.ts'
-import { maxVictims } from './evictor.ts'
+import { fullSampleSize, maxVictims } from './evictor.ts'
 import {
   answer,
   WriteSet,
@@ -152,9 +152,12 @@ export class Batch {
   /** Selects more entries to evict. Returns false if there are none, or no more fit into one write. */
   async #maybeEvict(session: Session, shortfall: Shortfall): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
+    const { evictor, chunkSize } = this.#reader
+    // With full memory, there is no room for the garbage of a full sample of large values.
+    const sampleSize = this.#memory === 'free' ? fullSampleSize : chunkSize
     const chosen =
       maxCount > 0
-        ? await this.#reader.evictor.choose(session, shortfall, maxCount, this.#reader.chunkSize)
+        ? await evictor.choose(session, shortfall, maxCount, { sampleSize, chunkSize })
         : []
     for (const { path, change } of chosen) {
       this.#victims.set(path, new Set([{ change, call: undefined }]))

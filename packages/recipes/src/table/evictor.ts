@@ -9,6 +9,8 @@ import { Cursor, type Found } from './cursor.ts'
 import type { Layout } from './layout.ts'
 import { sizeOf, type Mutation, type Shortfall } from './write-set.ts'
 
+/** A table with up to this many keys is evicted in exact order. */
+export const fullSampleSize = 256
 /**
  * The fraction of a sample that is evicted before the next sample is read. Redis also samples five keys per eviction.
  */
@@ -21,6 +23,18 @@ export interface Victim {
   readonly bytes: number
   /** Removes the entry, unless it was written again since the sample. */
   readonly change: Mutation<undefined>
+}
+
+/** A sampled entry, without its value. */
+interface Sampled extends Victim {
+  readonly expiresMs: number
+  readonly mzxid: number
+}
+
+/** How many entries are ranked together, and how many of them are read at once. */
+interface Sampling {
+  readonly sampleSize: number
+  readonly chunkSize: number
 }
 
 export class Evictor {
@@ -43,7 +57,7 @@ export class Evictor {
     session: Session,
     shortfall: Shortfall,
     maxCount: number,
-    sampleSize: number,
+    sampling: Sampling,
   ): Promise<Victim[]> {
     const spared = new Set(shortfall.spared)
     const chosen: Victim[] = []
@@ -58,9 +72,9 @@ export class Evictor {
         if (isEnough || chosen.length >= maxCount) return chosen
       }
       this.#candidates = candidatesOf(
-        await this.#sample(session, spared, sampleSize),
+        await this.#sample(session, spared, sampling),
         shortfall.keyCount,
-        sampleSize,
+        sampling.sampleSize,
       )
     } while (this.#candidates.size > 0)
     return chosen
@@ -75,17 +89,17 @@ export class Evictor {
   async #sample(
     session: Session,
     spared: ReadonlySet<string>,
-    sampleSize: number,
-  ): Promise<Found[]> {
-    const sample = new Map<string, Found>()
+    { sampleSize, chunkSize }: Sampling,
+  ): Promise<Sampled[]> {
+    const sample = new Map<string, Sampled>()
     for (let hasRestarted = false; sample.size < sampleSize;) {
       if (this.#cursor?.isDone !== false) {
         if (hasRestarted) break
         hasRestarted = true
         this.#cursor = new Cursor(this.#layout, this.#entropy.fraction(), this.#shuffle)
       }
-      for (const found of await this.#cursor.next(session, sampleSize)) {
-        if (!spared.has(found.path)) sample.set(found.path, found)
+      for (const found of await this.#cursor.next(session, chunkSize)) {
+        if (!spared.has(found.path)) sample.set(found.path, sampledOf(found))
       }
     }
     return [...sample.values()]
@@ -106,24 +120,23 @@ export class Evictor {
  * Ranks a sample, and keeps the best victims. A short sample is the whole table, so it must supply `neededCount` keys.
  */
 function candidatesOf(
-  sample: Found[],
+  sample: Sampled[],
   neededCount: number,
   sampleSize: number,
 ): Map<string, Victim> {
   const share = Math.ceil(sample.length * droppedShare)
   const first = sample
     // Two entries without expiry give `Infinity - Infinity`, which is NaN, and falls through to the zxids.
-    .sort(
-      (a, b) => a.entry.expiresMs - b.entry.expiresMs || a.znode.stat.mzxid - b.znode.stat.mzxid,
-    )
+    .sort((a, b) => a.expiresMs - b.expiresMs || a.mzxid - b.mzxid)
     .slice(0, sample.length < sampleSize ? Math.max(share, neededCount) : share)
-  return new Map(first.map((found) => [found.path, victimOf(found)]))
+  return new Map(first.map((victim) => [victim.path, victim]))
 }
 
-function victimOf({ path, znode, entry: { writtenMs } }: Found): Victim {
+function sampledOf({ path, znode, entry: { writtenMs, expiresMs } }: Found): Sampled {
   const apply: Victim['change']['apply'] = (entry) => ({
     entry: entry?.writtenMs === writtenMs ? undefined : entry,
     result: undefined,
   })
-  return { path, bytes: sizeOf(path, znode.data, 1).bytes, change: { isStrict: false, apply } }
+  const { bytes } = sizeOf(path, znode.data, 1)
+  return { path, bytes, expiresMs, mzxid: znode.stat.mzxid, change: { isStrict: false, apply } }
 }

@@ -21,8 +21,8 @@ import { noSize, readLedger, type Size } from './size.ts'
 
 /** The cached size is reused for `ms`, if the table has at least this much headroom in keys and bytes. */
 const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
-/** A search for expired keys stops after finding `keyCount` keys, or reading `chunkCount` chunks. */
-const search = { keyCount: 128, chunkCount: 8 }
+/** A search for expired keys stops after finding `keyCount` keys, or reading `readCount` entries. */
+const search = { keyCount: 128, readCount: 2_048 }
 
 /** What a batch reads. */
 export interface BatchReading extends Reading {
@@ -45,6 +45,7 @@ export class TableReader {
   #indexed: { readonly session: Session; readonly index: ExpiryIndex } | undefined
   #receiptPath: string | undefined
   #size = noSize
+  #measuredChunkSize = chunkSizeOf(noSize)
   #sizeReadMs = -Infinity
   #cursor: Cursor | undefined
   #nextSearchMs = -Infinity
@@ -63,7 +64,7 @@ export class TableReader {
 
   /** The number of entries that may be read at once, by the last known size of the table. */
   get chunkSize(): number {
-    return chunkSizeOf(this.#size)
+    return this.#measuredChunkSize
   }
 
   dependenciesOf(session: Session): Dependencies {
@@ -124,18 +125,24 @@ export class TableReader {
     if (this.#size.expiringCount <= 0 || beganMs < this.#nextSearchMs) return []
     const paths: string[] = []
     // A small table is searched whole, and a large one from where the last search has ended.
-    const isSmall = this.#size.keyCount < search.keyCount * search.chunkCount
+    const isSmall = this.#size.keyCount < search.readCount / 2
     if (isSmall || this.#cursor?.isDone !== false) {
       this.#cursor = new Cursor(this.layout, this.context.entropy.fraction())
     }
-    for (let count = 0; count < search.chunkCount && !this.#cursor.isDone; count += 1) {
-      const found = await this.#cursor.next(session, this.chunkSize)
+    const { chunkSize } = this
+    for (let count = 0; count < search.readCount && !this.#cursor.isDone; count += chunkSize) {
+      const found = await this.#cursor.next(session, chunkSize)
       const { latestMs } = this.clock
       for (const { path, entry } of found) if (entry.expiresMs <= latestMs) paths.push(path)
       if (paths.length >= search.keyCount) return paths
     }
     this.#nextSearchMs = beganMs + 10 * (this.clock.localMs - beganMs)
     return paths
+  }
+
+  /** Updates `chunkSize`, because other processes may have filled the table. */
+  async measure(session: Session): Promise<void> {
+    this.#measuredChunkSize = chunkSizeOf((await readLedger(session, this.layout)).size)
   }
 
   async #readSize(session: Session, { maxKeys, maxBytes }: Capacity): Promise<Size> {
@@ -145,6 +152,7 @@ export class TableReader {
     if (!hasHeadroom || Math.abs(localMs - this.#sizeReadMs) > reuse.ms) {
       this.#size = (await readLedger(session, this.layout)).size
       this.#sizeReadMs = localMs
+      this.#measuredChunkSize = chunkSizeOf(this.#size)
     }
     return this.#size
   }

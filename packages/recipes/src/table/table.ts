@@ -90,7 +90,10 @@ export class Table {
   ): AsyncGenerator<Chunk> {
     const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
-      await this.#timedRead(what, options, (session, signal) => session.sync({ signal }))
+      // The size limits the batches of a `clear`, which may be this process's first write.
+      await this.#timedRead(what, options, (session, signal) =>
+        Promise.all([this.reader.measure(session), session.sync({ signal })]),
+      )
     }
     for (const cursor = new Cursor(layout); ;) {
       yield await this.#timedRead(what, options, (session) => cursor.nextChunk(session, mustRead))

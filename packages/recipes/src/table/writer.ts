@@ -7,7 +7,6 @@ import { Batch, type MutationsByPath } from './batch.ts'
 import type { Mutation, PendingMutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
-const maxBatchKeys = 256
 /**
  * Yield to the event loop after this many calls without I/O. Otherwise a caller that keeps retrying a refused
  * `Limiter.take` would starve it.
@@ -54,7 +53,8 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
     const pending: MutationsByPath = new Map()
     for (const { item, call } of lane.waiting) {
       const ofKey = pending.get(item.path)
-      if (ofKey === undefined && pending.size === maxBatchKeys) break
+      // A batch reads the old values of all its keys at once, even to delete them.
+      if (ofKey === undefined && pending.size === reader.chunkSize) break
       pending.set(
         item.path,
         (ofKey ?? new Set<PendingMutation>()).add({ change: item.change, call }),

@@ -129,3 +129,40 @@ test('a map whose size is wrong still takes a write, and a bad option is refused
   expect(await keysOf(map)).toEqual(['next'])
   expect(() => app.map('m', { evict: 'lru' as never })).toThrow('expected true or false')
 })
+
+test('a small map of large values evicts in the exact order of the writes', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = await cacheOf(group, { maxKeys: 40 })
+  const keys = Array.from({ length: 60 }, (_, at) => `k${at}`)
+  for (const key of keys) await map.set(key, new Uint8Array(130_000))
+
+  expect(await keysOf(map)).toEqual(keys.slice(20))
+})
+
+test('a full map of large values finds its only expired key', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const map = app.map('m', { maxKeys: 130 })
+  for (let at = 1; at < 130; at += 1) await map.set(`k${at}`, new Uint8Array(130_000))
+
+  for (let at = 0; at < 8; at += 1) {
+    await expect(map.set(`brief${at}`, at, { ttlMs: 100 })).resolves.toBeUndefined()
+    await group.clock.sleep(500)
+  }
+})
+
+test('a new process clears large values a few at a time', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [map, other] = [await cacheOf(group, {}), await cacheOf(group, {})]
+  for (let at = 0; at < 40; at += 1) await map.set(`k${at}`, new Uint8Array(130_000))
+  const session = await group.peer(1).session()
+  await other.clear()
+
+  // The version of a writer's receipt counts its batches.
+  const writers = '/shop/maps/m/writers'
+  const receipts = (await session.children(writers)).map((id) => session.get(`${writers}/${id}`))
+  expect(new Set((await Promise.all(receipts)).map(({ stat }) => stat.version))).toEqual(
+    new Set([40, 5]),
+  )
+  expect(await keysOf(map)).toEqual([])
+})
