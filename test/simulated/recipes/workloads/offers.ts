@@ -61,9 +61,9 @@ export const recipe: Recipe = (run) => {
         )
         await act(ledger, member, role, job).finally(() => (worker.runningCount -= 1))
       }
-      const states = app.schedules('all', counted, { concurrency, retry, missed: 'once' })
+      const schedules = app.schedules('all', counted, { concurrency, retry, missed: 'once' })
       while (!quiet.aborted) {
-        await addPlans(ledger, states, random.integer(1, 8))
+        await addSchedules(ledger, schedules, random.integer(1, 8))
         await clock.sleep(random.integer(100, 1_000))
         if (random.chance(0.15)) {
           run.note(`member ${id} loses its session`)
@@ -74,13 +74,13 @@ export const recipe: Recipe = (run) => {
         }
         await clock.sleep(random.integer(5_000, 20_000), quiet).catch(() => undefined)
       }
-      await (checked ??= checkLiveness(ledger, states))
+      await (checked ??= checkLiveness(ledger, schedules))
       await app.close({ timeoutMs: 60_000 })
     },
   }
 }
 
-async function addPlans(
+async function addSchedules(
   { run, states }: Ledger,
   schedules: Schedules,
   count: number,
@@ -121,7 +121,7 @@ async function checkLiveness(ledger: Ledger, schedules: Schedules): Promise<void
   const { run, states, workers } = ledger
   const stepMs = 100
   await run.clock.sleep(calmMs)
-  await addPlans(ledger, schedules, 12)
+  await addSchedules(ledger, schedules, 12)
   for (let ms = 0; ms < catchUpMs; ms += stepMs) {
     const open = [...states].filter(([, one]) => !one.isDone && one.runningIn !== 'hanging')
     if (open.length === 0) return
@@ -134,5 +134,5 @@ async function checkLiveness(ledger: Ledger, schedules: Schedules): Promise<void
     }
     await run.clock.sleep(stepMs)
   }
-  run.require(false, 'all states succeed')
+  run.require(false, 'all schedules succeed')
 }
