@@ -45,7 +45,8 @@ let hasWarned = false
 /** Returns a pass-through callback for `then`, which warns once if a standalone peer in production looks accidental. */
 export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opened: T) => T {
   return (opened) => {
-    const isAlone = options.ensemble === 'standalone' && options.id === undefined
+    // With a backup, a second machine waits for this one, and does not run beside it.
+    const isAlone = options.ensemble === 'standalone' && options.id === undefined && !options.backup
     if (!isAlone || env['NODE_ENV'] !== 'production' || hasWarned) return opened
     hasWarned = true
     warn(
