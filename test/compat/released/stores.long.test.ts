@@ -1,4 +1,4 @@
-/** Replicas of 0.4.0 and of this version share their stores, as during a rollout. */
+/** Replicas of 0.4.0 or 0.5.0 and of this version share their stores, as during a rollout. */
 import { promisify } from 'node:util'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
@@ -10,6 +10,8 @@ import * as current from './stores-entry.ts'
 
 const program = await releasedProgram('test/compat/released/stores-entry.ts', '108b8216')
 const released = (await import(program.href)) as typeof current
+const laterProgram = await releasedProgram('test/compat/released/stores-entry.ts', 'e714c01c')
+const later = (await import(laterProgram.href)) as typeof current
 
 test('hashKeys takes effect when the last replica of 0.4.0 has left', async () => {
   await using group = await ensemble({ peers: 1 })
@@ -45,6 +47,8 @@ test('hashKeys takes effect when the last replica of 0.4.0 has left', async () =
 test.each([
   ['0.4.0', released, current],
   ['this version', current, released],
+  ['0.5.0', later, current],
+  ['the successor of 0.5.0', current, later],
 ])('the other version sweeps and counts what %s has written', async (_, writer, sweeper) => {
   await using group = await ensemble({ peers: 1 })
   const options = { clock: group.clock }

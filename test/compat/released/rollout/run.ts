@@ -1,6 +1,7 @@
 /**
- * Rolls three replicas from 0.4.0 to this version and back while 10,000 stored schedules run. Exits with 1 if a scheduled
- * time is lost or repeated. The replicas differ in `concurrency`, so that those of this version claim each other's runs.
+ * Rolls three replicas from a release to this version and back while 10,000 stored schedules run. Exits with 1 if a
+ * scheduled time is lost or repeated. The replicas differ in `concurrency`, so that they claim each other's runs.
+ * An argument, such as `0.5.0`, selects one release.
  */
 import assert from 'node:assert/strict'
 import { Ensemble } from '../../../support/processes/ensemble.ts'
@@ -15,11 +16,8 @@ const repeatingCount = 100
 const everyMs = 10_000
 const deadlineMs = 600_000
 const script = 'test/compat/released/rollout/schedules-service.ts'
-const programs = {
-  current: await asOneFile(script),
-  '0.4.0': await releasedProgram(script, '108b8216'),
-}
-let version: keyof typeof programs = '0.4.0'
+const current = await asOneFile(script)
+const releases = { '0.4.0': '108b8216', '0.5.0': 'e714c01c' } as const
 
 const attempts: string[] = []
 const doneTimes = new Map<string, number[]>()
@@ -42,50 +40,66 @@ function scheduleOf(at: number, startMs: number): Schedule {
   }
 }
 
-const replicas = await Ensemble.start<Request>({
-  launch: () => ({ command: nodeCommand(programs[version]), onNotice, deadlineMs }),
-  started: (member) => member.ask({ type: 'open', options: member.options }),
-})
-const work = (id: number): Promise<void> =>
-  replicas.member(id).ask({ type: 'work', concurrency: id === 1 ? 3 : 20 })
-try {
-  const startMs = Date.now() + 5_000
-  for (let from = 0; from < scheduleCount; from += 500) {
-    const entries = Array.from({ length: 500 }, (_, at) => scheduleOf(from + at, startMs))
-    await replicas.member(1).ask({ type: 'set', entries })
+async function rollOut(name: string, released: URL): Promise<void> {
+  let program = released
+  const replicas = await Ensemble.start<Request>({
+    launch: () => ({ command: nodeCommand(program), onNotice, deadlineMs }),
+    started: (member) => member.ask({ type: 'open', options: member.options }),
+  })
+  const work = (id: number): Promise<void> =>
+    replicas.member(id).ask({ type: 'work', concurrency: id === 1 ? 3 : 20 })
+  try {
+    const startMs = Date.now() + 5_000
+    for (let from = 0; from < scheduleCount; from += 500) {
+      const entries = Array.from({ length: 500 }, (_, at) => scheduleOf(from + at, startMs))
+      await replicas.member(1).ask({ type: 'set', entries })
+    }
+    await Promise.all(replicas.members.map(({ id }) => work(id)))
+    for (const [step, member] of [...replicas.members, ...replicas.members].entries()) {
+      await until(
+        'the runs make progress',
+        () => doneTimes.size >= ((step + 1) * scheduleCount) / 8,
+        deadlineMs,
+      )
+      program = step < 3 ? current : released
+      const version = program === current ? 'this version' : name
+      await member.ask({ type: 'close' })
+      await member.kill()
+      await member.start()
+      await work(member.id)
+      console.log(`replica ${member.id} runs ${version}, ${doneTimes.size} schedules have run`)
+    }
+    const endMs = Date.now()
+    const hasCaughtUp = (): boolean =>
+      doneTimes.size === scheduleCount &&
+      [...doneTimes].every(([key, times]) => key.startsWith('date') || Math.max(...times) > endMs)
+    await until('every schedule has run', hasCaughtUp, deadlineMs)
+  } finally {
+    await replicas.end()
   }
-  await Promise.all(replicas.members.map(({ id }) => work(id)))
-  for (const [step, member] of [...replicas.members, ...replicas.members].entries()) {
-    await until(
-      'the runs make progress',
-      () => doneTimes.size >= ((step + 1) * scheduleCount) / 8,
-      deadlineMs,
-    )
-    version = step < 3 ? 'current' : '0.4.0'
-    await member.ask({ type: 'close' })
-    await member.kill()
-    await member.start()
-    await work(member.id)
-    console.log(`replica ${member.id} runs ${version}, ${doneTimes.size} schedules have run`)
-  }
-  const endMs = Date.now()
-  const hasCaughtUp = (): boolean =>
-    doneTimes.size === scheduleCount &&
-    [...doneTimes].every(([key, times]) => key.startsWith('date') || Math.max(...times) > endMs)
-  await until('every schedule has run', hasCaughtUp, deadlineMs)
-} finally {
-  await replicas.end()
 }
-assert.equal(new Set(attempts).size, attempts.length, 'no attempt runs twice')
-for (const [key, times] of doneTimes) {
-  const wanted = times.map((_, at) => Math.min(...times) + at * everyMs)
-  assert.deepEqual(
-    times.toSorted((a, b) => a - b),
-    wanted,
-    `each time of ${key} succeeds once`,
+
+function checkRuns(): void {
+  assert.equal(new Set(attempts).size, attempts.length, 'no attempt runs twice')
+  for (const [key, times] of doneTimes) {
+    const wanted = times.map((_, at) => Math.min(...times) + at * everyMs)
+    assert.deepEqual(
+      times.toSorted((a, b) => a - b),
+      wanted,
+      `each time of ${key} succeeds once`,
+    )
+  }
+  const timeCount = [...doneTimes.values()].flat().length
+  console.log(
+    `${scheduleCount} schedules, ${timeCount} times, ${attempts.length} attempts: none lost, none repeated`,
   )
 }
-const timeCount = [...doneTimes.values()].flat().length
-console.log(
-  `${scheduleCount} schedules, ${timeCount} times, ${attempts.length} attempts: none lost, none repeated`,
-)
+
+const chosen = Object.entries(releases).filter(([name]) => (process.argv[2] ?? name) === name)
+assert.ok(chosen.length > 0, `the release must be ${Object.keys(releases).join(' or ')}`)
+for (const [name, commit] of chosen) {
+  attempts.length = 0
+  doneTimes.clear()
+  await rollOut(name, await releasedProgram(script, commit))
+  checkRuns()
+}
