@@ -1,7 +1,7 @@
 import { join } from 'conclave/recipes'
 
-const { ENSEMBLE = 'standalone', SECRET } = process.env
-const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }
+const { ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
+const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 const app = await join(options, '/shop', { closeOnSignals: true })
 
 app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
