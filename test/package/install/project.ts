@@ -51,6 +51,14 @@ export function asCommonJs(program: string): string {
   return `${lines.join('')}void (async () => {\n${program.replace(imports, '')}})()\n`
 }
 
+/** Replaces each of these texts, which must be there. */
+export function replaced(program: string, changes: Readonly<Record<string, string>>): string {
+  return Object.entries(changes).reduce((text, [from, to]) => {
+    assert.ok(text.includes(from), `the example has no ${from}`)
+    return text.replace(from, to)
+  }, program)
+}
+
 export class Project {
   readonly folder: string
 

@@ -9,7 +9,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { until } from '../../support/processes/waiting.ts'
 import { readCode } from '../../support/source-files.ts'
-import type { Project } from './project.ts'
+import { replaced, type Project } from './project.ts'
 
 /** What the program prints for each scheduled time. */
 const report = /^process \d+ writes the report of (.+)$/
@@ -68,12 +68,4 @@ export async function checkReportJob(
   const times = lines.map((line) => report.exec(line)?.[1])
   assert.ok(!times.includes(undefined), `the report job has printed ${lines.join('\n')}`)
   assert.equal(new Set(times).size, times.length, `a time has run twice:\n${lines.join('\n')}`)
-}
-
-/** Replaces each of these texts, which must be there. */
-function replaced(program: string, changes: Readonly<Record<string, string>>): string {
-  return Object.entries(changes).reduce((text, [from, to]) => {
-    assert.ok(text.includes(from), `the README's program has no ${from}`)
-    return text.replace(from, to)
-  }, program)
 }

@@ -12,12 +12,14 @@ import { readText, root } from '../../support/source-files.ts'
 import { checkBundles } from './bundles.ts'
 import { checkTestRunners } from './test-runners.ts'
 import { checkEntries } from './entries.ts'
+import { checkGuide } from './guide.ts'
 import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
 import { checkKeyvSuite } from './keyv-suite.ts'
 import { asCommonJs, Project, run } from './project.ts'
 import { checkReportJob } from './report-job.ts'
 import { checkStacks } from './stacks.ts'
+import { checkWithoutSdk } from './without-sdk.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
 /** With `--short`, the tarball is installed into one project: without the oldest hosts, other tools, and the other ways to install. */
@@ -124,6 +126,8 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   say('tarball: every entry loads, and works with the newest hosts')
   await checkStacks(project, nodes[0] ?? '')
   say('tarball: stacks show the caller, and files that exist')
+  await checkWithoutSdk(project)
+  say("tarball: did all that without AWS' SDK, which only s3:// asks for")
 }
 
 async function checkWithTools(tarball: string, nodes: readonly string[]): Promise<void> {
@@ -157,11 +161,15 @@ try {
   mkdirSync(scratch, { recursive: true })
   const [tarball, nodes] = await Promise.all([pack(), getNodes()])
   const installed = checkTarball(tarball, nodes).then(checkBuiltPackages)
+  const guide = checkGuide(join(scratch, 'guide'), tarball).then(() =>
+    say('tarball: the guide works'),
+  )
   const checks = await Promise.allSettled(
     isShort
-      ? [installed]
+      ? [installed, guide]
       : [
           installed.then(() => checkKeyv(tarball)),
+          guide,
           checkWithTools(tarball, nodes),
           // One after the other: the git URL needs as much of the machine as all else.
           checkInstalled('git', `git+file://${root}`, nodes).then(() =>
