@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { benchDirectory } from '../harness.ts'
 import { backlogLines, compareBacklogs } from './backlog/compare-backlogs.ts'
 import { chartOf } from './report/chart.ts'
-import { conclave } from './systems/conclave.ts'
+import { conclave, releasedConclave } from './systems/conclave.ts'
 import { withContenders } from './lines/contenders.ts'
 import { writeDocuments } from './report/documents.ts'
 import { findEtcd } from './systems/etcd.ts'
@@ -25,8 +25,8 @@ import { findZooKeeper } from './systems/zookeeper.ts'
 import { modelThreeZones } from './zones/three-zones.ts'
 
 /** Returns the systems that can be started here, and says why one is left out. */
-async function findSystems(without: readonly string[]): Promise<readonly System[]> {
-  const found: System[] = [conclave]
+async function findSystems({ released, without }: CompareOptions): Promise<readonly System[]> {
+  const found: System[] = released ? [conclave, releasedConclave] : [conclave]
   for (const [name, find] of [
     ['ZooKeeper', findZooKeeper],
     ['etcd', findEtcd],
@@ -43,10 +43,11 @@ async function findSystems(without: readonly string[]): Promise<readonly System[
 
 /** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
 async function compare(
-  { names, rounds, seconds, without }: CompareOptions,
+  options: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
-  const found = await findSystems(without)
+  const { names, rounds, seconds } = options
+  const found = await findSystems(options)
   const environment = describeMachine(found)
   for (const [key, value] of Object.entries(environment)) console.log(`${key.padEnd(12)} ${value}`)
   const systems = found.map(({ name }) => name)

@@ -6,10 +6,10 @@ import type { OpenOptions } from 'conclave'
 import { Client } from 'pg'
 import { Ensemble } from '../../../test/support/processes/ensemble.ts'
 import type { Launch } from '../../../test/support/processes/service-process.ts'
-import { releasedProgram } from '../../../test/system/acceptance/released-program.ts'
 import { startPostgres } from '../../../test/system/fencing/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
-import { benchLaunch, launchOf, startScript } from '../../processes.ts'
+import { benchLaunch, startScript } from '../../processes.ts'
+import { releasedLaunch, releasedName } from '../systems/last-release.ts'
 import { MissingProgram, requireProgram } from '../systems/system.ts'
 import type { BacklogRequest } from './backlog-worker.ts'
 import type { Connection } from './bullmq-worker.ts'
@@ -23,7 +23,6 @@ export interface BacklogSystem {
 
 type Endings = (() => Promise<unknown>)[]
 
-export const releasedName = '0.4'
 const script = 'compare/backlog/conclave-worker.ts'
 const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string }
 
@@ -97,11 +96,7 @@ export const backlogSystems: Readonly<
       endings,
     ),
   [releasedName]: async (endings) =>
-    startConclave(
-      'Conclave 0.4.0',
-      launchOf(await releasedProgram(`bench/${script}`, '108b8216')),
-      endings,
-    ),
+    startConclave(`Conclave ${releasedName}`, await releasedLaunch(script), endings),
   'BullMQ, Redis': startOnRedis,
   'BullMQ, PG': startOnPostgres,
 }

@@ -4,8 +4,9 @@ import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
+import { releasedName } from '../systems/last-release.ts'
 import { MissingProgram } from '../systems/system.ts'
-import { backlogSystems, releasedName, type BacklogSystem } from './backlog-systems.ts'
+import { backlogSystems, type BacklogSystem } from './backlog-systems.ts'
 
 const jobCount = 5_000
 const pollMs = 50

@@ -6,13 +6,13 @@ import { Redis } from 'ioredis'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
 import { until } from '../../../test/support/processes/waiting.ts'
-import { releasedProgram } from '../../../test/system/acceptance/released-program.ts'
 import { benchDirectory } from '../../harness.ts'
-import { benchLaunch, launchOf } from '../../processes.ts'
+import { benchLaunch } from '../../processes.ts'
 import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
+import { releasedLaunch, releasedName } from '../systems/last-release.ts'
 import { MissingProgram, requireProgram } from '../systems/system.ts'
 import type { MapRequest } from './map-service.ts'
 import { writeRounds, type Shape } from './writes.ts'
@@ -115,8 +115,7 @@ export async function compareMemory(
 ): Promise<void> {
   const script = 'compare/memory/map-service.ts'
   const starts = new Map([['Conclave', conclaveOf(await benchLaunch(script))]])
-  if (options.released)
-    starts.set('0.5', conclaveOf(launchOf(await releasedProgram(`bench/${script}`, 'e714c01c'))))
+  if (options.released) starts.set(releasedName, conclaveOf(await releasedLaunch(script)))
   try {
     requireProgram('redis-server', "install Debian's package redis-server")
     starts.set('Redis', startRedis)

@@ -1,4 +1,5 @@
 /** What every process with callers does, whichever system it calls: runs them for a time, and counts. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Latencies } from '../../latencies.ts'
 import type { Turn } from '../load/requests.ts'
 
@@ -6,6 +7,7 @@ import type { Turn } from '../load/requests.ts'
  * What one call does:
  * - `lock-new`, `lock-reused`, `lock-contended`: takes a lock and releases it. The name is new each time, the caller's
  *   own, or the same for all
+ * - `lock-paced`: as `lock-new`, but a caller begins a call every 20 ms, also while its last one still runs
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
  * - `lock-work`, `lock-work-signal`: the same two with a function that takes 5 ms
  * - `lock-mixed`: as `lock-new`, but each tenth call takes one of 16 names that all callers use
@@ -22,6 +24,7 @@ import type { Turn } from '../load/requests.ts'
  */
 export type Call =
   | 'lock-new'
+  | 'lock-paced'
   | 'lock-signal'
   | 'lock-work'
   | 'lock-work-signal'
@@ -64,6 +67,7 @@ export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promis
 
 const withNewNames: readonly Call[] = [
   'lock-new',
+  'lock-paced',
   'lock-signal',
   'lock-work',
   'lock-work-signal',
@@ -82,6 +86,8 @@ const withOwnName: readonly Call[] = [
   'route-limited',
   'route-plain',
 ]
+
+const pacedMs = 20
 
 let nameCount = 0
 let delays = new Latencies()
@@ -131,17 +137,32 @@ async function run(
   const endMs = warmMs + seconds * 1_000
   let answers = 0
   let count = 0
-  const repeat = async (_: unknown, caller: number): Promise<void> => {
-    const nextName = namesOf(operation, caller)
-    for (let nowMs = performance.now(); nowMs < endMs; answers += 1) {
-      const begunMs = nowMs
+  /** Returns the time of the answer. */
+  const onAnswer = (begunMs: number): number => {
+    const nowMs = performance.now()
+    answers += 1
+    if (nowMs >= warmMs && nowMs < endMs) count += 1
+    // Also a call that outlasts the round: it may have starved.
+    if (nowMs >= warmMs) latencies.add(nowMs - begunMs)
+    return nowMs
+  }
+  const repeat = async (nextName: () => string): Promise<void> => {
+    for (let nowMs = performance.now(); nowMs < endMs; nowMs = onAnswer(nowMs)) {
       await call(nextName(), endMs)
-      nowMs = performance.now()
-      if (nowMs >= warmMs && nowMs < endMs) count += 1
-      // Also a call that outlasts the round: it may have starved.
-      if (nowMs >= warmMs) latencies.add(nowMs - begunMs)
     }
   }
-  await Promise.all(Array.from({ length: outstanding }, repeat))
+  const pace = async (nextName: () => string): Promise<void> => {
+    const begun: Promise<number>[] = []
+    for (let dueMs = performance.now(); dueMs < endMs; dueMs += pacedMs) {
+      await sleep(Math.max(dueMs - performance.now(), 0))
+      const begunMs = performance.now()
+      begun.push(call(nextName(), endMs).then(() => onAnswer(begunMs)))
+    }
+    await Promise.all(begun)
+  }
+  const runCaller = operation === 'lock-paced' ? pace : repeat
+  await Promise.all(
+    Array.from({ length: outstanding }, (_, at) => runCaller(namesOf(operation, at))),
+  )
   return { perSecond: count / seconds, ...latencies.percentiles(), errors: 0, answers }
 }

@@ -1,6 +1,8 @@
 /** A service that calls the recipes of Conclave: with `share()`, with `open()`, or over `zk://`. */
 import { connect, open, share, type OpenOptions } from 'conclave'
+import { KeyvConclave } from 'conclave/keyv'
 import { join, type App, type SessionSource } from 'conclave/recipes'
+import { fastifyRateLimitStore } from 'conclave/stores'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import {
   answerCallers,
@@ -10,6 +12,8 @@ import {
   type CallersRequest,
   type Calls,
 } from './callers.ts'
+import { keyvCallsOf } from './keyv-calls.ts'
+import { limitCallsOf, rate } from './limit-calls.ts'
 
 export type ConclaveRequest =
   | CallersRequest
@@ -19,24 +23,17 @@ export type ConclaveRequest =
 const value = new Uint8Array(100)
 let calls: Calls = {}
 
-/** Answers the requests of the bench. `moreCallsOf` adds calls that need other entries. */
-export function serveCallers(moreCallsOf: (app: App) => Calls): void {
-  answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
-    if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
-    const source: SessionSource =
-      request.type === 'connect'
-        ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
-        : await (request.type === 'open' ? open : share)(request.options)
-    calls = await callsOf(source, `/${request.type}`, moreCallsOf)
-    return 'ready'
-  })
-}
+answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
+  if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
+  const source: SessionSource =
+    request.type === 'connect'
+      ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
+      : await (request.type === 'open' ? open : share)(request.options)
+  calls = await callsOf(source, `/${request.type}`)
+  return 'ready'
+})
 
-async function callsOf(
-  source: SessionSource,
-  path: string,
-  moreCallsOf: (app: App) => Calls,
-): Promise<Calls> {
+async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   const app = await join(source, path)
   const session = await app.session()
   const announced = await app.value('announced', { initial: 0 })
@@ -51,9 +48,14 @@ async function callsOf(
   const lockWithSignal = (name: string): Promise<unknown> =>
     app.lock(name, ({ signal }) => signal.aborted)
   return {
-    ...moreCallsOf(app),
+    ...keyvCallsOf(
+      new KeyvConclave(app, 'cache'),
+      new KeyvConclave(app, 'cache', { read: 'local' }),
+    ),
+    ...localLimitCallsOf(app),
     ...(await realTimeCallsOf(app)),
     'lock-new': lock,
+    'lock-paced': lock,
     'lock-work': (name) => app.lock(name, work),
     'lock-work-signal': (name) =>
       app.lock(name, ({ signal }) => (signal.aborted ? undefined : work())),
@@ -96,4 +98,12 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
     'limit-allowed': (name) => generous.take(name),
     'limit-refused': (name) => strict.take(name),
   }
+}
+
+function localLimitCallsOf(app: App): Calls {
+  const limiter = app.limiter('requests', { ...rate, exact: false })
+  return limitCallsOf(
+    async (key) => (await limiter.take(key)).isAllowed,
+    () => ({ store: fastifyRateLimitStore(app, 'routes') }),
+  )
 }

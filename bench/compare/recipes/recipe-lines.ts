@@ -48,6 +48,7 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   [
     line('lock', 'lock, new names', 'lock-new', many),
     line('lock-1', 'lock, new names', 'lock-new', one),
+    line('lock-paced', 'lock, 50 calls a second', 'lock-paced', one, [p50, p99]),
     line('lock-signal', 'lock that reads its signal', 'lock-signal', many),
     line('lock-work', 'lock for 5 ms', 'lock-work', [3, 256]),
     line('lock-work-signal', 'lock for 5 ms that reads its signal', 'lock-work-signal', [3, 256]),

@@ -58,6 +58,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
       () => ({ redis }),
     ),
     'lock-new': (name) => lock(name),
+    'lock-paced': (name) => lock(name),
     async 'lock-work'(name) {
       const held = await redlock.acquire([`locks/${name}`], lockMs)
       await work()

@@ -6,15 +6,15 @@ import { promisify } from 'node:util'
 import { javaCommand } from '../../../test/compat/programs.ts'
 import { modeOf } from '../../../test/support/processes/apache-zookeeper.ts'
 import { Ensemble, type Member } from '../../../test/support/processes/ensemble.ts'
-import { releasedProgram } from '../../../test/system/acceptance/released-program.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
 import { startPostgres } from '../../../test/system/fencing/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
-import { benchLaunch, launchOf, startScript } from '../../processes.ts'
+import { benchLaunch, startScript } from '../../processes.ts'
 import { portsOf } from '../lines/contenders.ts'
 import type { Turn } from '../load/requests.ts'
 import type { CompareOptions } from '../options.ts'
 import { findEtcd } from '../systems/etcd.ts'
+import { releasedLaunch, releasedName } from '../systems/last-release.ts'
 import { MissingProgram, requireProgram, type System } from '../systems/system.ts'
 import { findZooKeeper } from '../systems/zookeeper.ts'
 import type { Call } from './callers.ts'
@@ -72,16 +72,6 @@ const realTime: readonly Call[] = [
   'route-limited',
   'route-plain',
 ]
-const ofRelease: readonly Call[] = [
-  ...locks,
-  ...sharedData,
-  ...realTime.filter((call) => !/^(keyv|route|limit-keys)/.test(call)),
-  'lock-signal',
-  'lock-work-signal',
-  'try-refused',
-  'once',
-  'once-done',
-]
 
 /** Returns a rival with three processes of Node. `ordered` returns them with the leader's first. */
 function nodeRival(
@@ -104,7 +94,7 @@ function nodeRival(
   return { name, calls, run }
 }
 
-const script = 'compare/recipes/current-service.ts'
+const script = 'compare/recipes/conclave-callers.ts'
 
 /** Starts three services with a peer each. Returns their members, with the leader first. */
 async function startServices(
@@ -128,29 +118,26 @@ async function startServices(
 }
 
 /** An ensemble for `share()`, and one for `open()`, to which three more processes connect. */
-const startConclave: StartRivals = async (endings, { released }) => {
+const startConclave: StartRivals = async (endings, { released, without }) => {
   const launch = await benchLaunch(script)
-  const sharing = await startServices('share', launch, endings)
-  const opening = await startServices('open', launch, endings)
-  const guests = new Map<Callers, Callers>()
-  for (const member of await opening()) {
-    const guest = await startScript<ConclaveRequest>(script)
-    endings.push(() => guest.kill())
-    await guest.ask({ type: 'connect', port: member.clientPort })
-    guests.set(member, guest)
-  }
-  const rivals = [
-    nodeRival('share()', sharing),
-    nodeRival('open()', opening),
-    nodeRival('zk://', async () => (await opening()).map((one) => guests.get(one) as Callers)),
-  ]
+  const rivals = [nodeRival('share()', await startServices('share', launch, endings))]
   if (released) {
-    const old = launchOf(
-      await releasedProgram('bench/compare/recipes/released-service.ts', '75241d0f'),
-    )
-    for (const type of ['share', 'open'] as const) {
-      rivals.push(nodeRival(`0.3 ${type}()`, await startServices(type, old, endings), ofRelease))
+    const old = await startServices('share', await releasedLaunch(script), endings)
+    rivals.push(nodeRival(`${releasedName} share()`, old))
+  }
+  if (!without.includes('open()') || !without.includes('zk://')) {
+    const opening = await startServices('open', launch, endings)
+    const guests = new Map<Callers, Callers>()
+    for (const member of await opening()) {
+      const guest = await startScript<ConclaveRequest>(script)
+      endings.push(() => guest.kill())
+      await guest.ask({ type: 'connect', port: member.clientPort })
+      guests.set(member, guest)
     }
+    rivals.push(
+      nodeRival('open()', opening),
+      nodeRival('zk://', async () => (await opening()).map((one) => guests.get(one) as Callers)),
+    )
   }
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
 }
@@ -181,7 +168,13 @@ const startRedis: StartRivals = async (endings) => {
   const durable = await start(3, ['--appendonly', 'yes', '--appendfsync', 'always'])
   const inMemory = await start(1, [])
   const { stdout } = await promisify(execFile)('redis-server', ['--version'])
-  const redlock: readonly Call[] = [...locks, 'lock-signal', 'lock-work-signal', 'try-refused']
+  const redlock: readonly Call[] = [
+    ...locks,
+    'lock-paced',
+    'lock-signal',
+    'lock-work-signal',
+    'try-refused',
+  ]
   return {
     about: `Redis ${/v=(\S+)/.exec(stdout)?.[1] ?? ''} with Redlock 5`,
     rivals: [
