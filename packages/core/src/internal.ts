@@ -165,9 +165,10 @@ export {
 } from './session/wire-watches.ts'
 export { decodeSurrogates } from './text.ts'
 export { footprintOf, unlimitedMemory, type LogRetention, type MemoryBudget } from './budgets.ts'
-export { copyOfData } from './tree/data-copy.ts'
+export { copyOfData, copyOfWrittenData } from './tree/data-copy.ts'
 export { dropSpareSlabs } from './tree/data-pool.ts'
 export { lendData } from './tree/lent-data.ts'
+export { Offloading } from './tree/offloading.ts'
 export { digestOf } from './tree/digest.ts'
 export {
   ancestorsOf,

@@ -47,6 +47,7 @@ export { serveReader } from './snapshot/reader-program.ts'
 export { pageCodec } from './codec/page-codec.ts'
 export {
   CorruptionError,
+  type DataReader,
   type Snapshot,
   type SnapshotInstaller,
   type SnapshotReader,

@@ -28,3 +28,12 @@ export class BackupTable {
     await chunks?.return?.()
   }
 }
+
+/**
+ * Returns the buffers to transfer with a result of `next`. Copies would leave up to 32 MB of garbage in this thread.
+ * The header and the trailer are in Node's shared pool.
+ */
+export function ownBuffersOf(chunk: unknown): ArrayBuffer[] {
+  const isOwn = chunk instanceof Uint8Array && chunk.length > Buffer.poolSize
+  return isOwn ? [chunk.buffer as ArrayBuffer] : []
+}

@@ -241,7 +241,7 @@ function reportingSink(
   return {
     add(records) {
       builder.add(records)
-      driver.onStoreProgress()
+      driver.onStoreProgress(builder.footprint)
       onLoading?.(builder.footprint)
     },
     finish: (summary) => builder.finish(summary),

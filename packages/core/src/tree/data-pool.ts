@@ -31,8 +31,8 @@ const spareSlabs: Uint8Array[] = []
 
 /** The owner of a value. Only the pool writes these fields, also when it moves the value. */
 export interface DataHolder {
-  /** The slab with the value, or its pieces, or `null` if there is no value. */
-  place: Uint8Array | Piece[] | null
+  /** The slab with the value, its pieces, its source if it is offloaded, or `null` if there is no value. */
+  place: Uint8Array | Piece[] | DataSource | null
   /** The offset in the slab. */
   dataAt: number
   /** The index among the values of the size class. */
@@ -40,6 +40,9 @@ export interface DataHolder {
   /** The length of the value, which stays readable after `free`. */
   dataLength: number
 }
+
+/** Returns a copy of a value that is not in memory: see offloading.ts. */
+export type DataSource = (holder: DataHolder) => Uint8Array
 
 /** A part of a large value. Each piece but the last fills the largest slot. */
 export interface Piece extends DataHolder {
@@ -58,6 +61,7 @@ export class DataPool {
 
   /** Replaces the holder's value with a copy of `data`, which must not be borrowed. */
   write(holder: DataHolder, data: Uint8Array | null): void {
+    if (typeof holder.place === 'function') this.free(holder)
     if (data === null || data.length === 0) {
       this.free(holder)
       holder.place = data === null ? null : noBytes
@@ -71,8 +75,14 @@ export class DataPool {
     const { place, dataLength } = holder
     if (place === null) return
     if (Array.isArray(place)) for (const piece of place.toReversed()) this.free(piece)
-    else if (dataLength > 0) this.#classOf(dataLength).remove(holder)
+    else if (typeof place !== 'function' && dataLength > 0) this.#classOf(dataLength).remove(holder)
     holder.place = null
+  }
+
+  /** Frees the holder's value, which `source` returns from now on. */
+  offload(holder: DataHolder, source: DataSource): void {
+    this.free(holder)
+    holder.place = source
   }
 
   /** Frees all values. Their holders must not be used again. */
@@ -118,6 +128,7 @@ export class DataPool {
 export function copy(holder: DataHolder): Uint8Array | null {
   const { place, dataAt, dataLength } = holder
   if (place === null) return null
+  if (typeof place === 'function') return place(holder)
   const bytes = new Uint8Array(dataLength)
   if (Array.isArray(place)) join(place, bytes)
   else if (dataLength > maxInObjectBytes) bytes.set(viewOf(place, dataAt, dataLength))
@@ -131,6 +142,7 @@ let scratch = noBytes
 export function borrow(holder: DataHolder): Uint8Array | null {
   const { place, dataLength } = holder
   if (place === null) return null
+  if (typeof place === 'function') return place(holder)
   if (dataLength === 0) return noBytes
   if (!Array.isArray(place)) return viewOf(place, holder.dataAt, dataLength)
   if (dataLength > maxScratchBytes) return copy(holder)

@@ -50,6 +50,11 @@ export class DirtySet<Item extends Dirtyable> {
     return this.#generation
   }
 
+  /** True if the snapshot on disk has the item as it is now. The last checkpoint does not count: it may still be running. */
+  isWritten(item: Item): boolean {
+    return item.dirtyGeneration < this.#generation - 1
+  }
+
   /** Notes that an item is about to change. */
   mark(item: Item): void {
     const { dirtyGeneration: last, dirtyIndex: index } = item

@@ -7,7 +7,7 @@
 import { copyOfData } from './data-copy.ts'
 
 /** Shorter data is copied at once, because that costs little more than a view. */
-const minLentBytes = 257
+const minLentBytes = 65
 
 /** Returns a view of the bytes from `start` to `end`, or a copy if they are short. */
 export function lendData(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {

@@ -37,7 +37,6 @@ import { TransientMap } from '../transient.ts'
 export class Tree {
   readonly #znodes = new TransientMap<string, Znode>()
   readonly #rows = new Rows(znodeRowLength)
-  readonly #data = new DataPool()
   readonly #digest = new TreeDigest(this.#rows)
   readonly #acls = new AclPool()
   #bytes = 0
@@ -48,6 +47,9 @@ export class Tree {
 
   /** Called with each path whose znode is about to be changed, created or deleted. */
   onChange: ((path: string) => void) | undefined
+
+  /** The memory of the znodes' values. */
+  readonly data = new DataPool()
 
   /** The running scans. Each is notified before a znode changes. */
   readonly scans = new TreeScans()
@@ -71,7 +73,7 @@ export class Tree {
   static empty(): Tree {
     const tree = new Tree()
     for (const record of systemRecords()) {
-      tree.#insert(Znode.of(record, tree.#rows, tree.#data))
+      tree.#insert(Znode.of(record, tree.#rows, tree.data))
       if (record.path.length > 1) tree.link(record.path)
     }
     tree.settle()
@@ -106,7 +108,7 @@ export class Tree {
   discard(): void {
     this.settle()
     this.#isDiscarded = true
-    this.#data.freeAll()
+    this.data.freeAll()
     // Without this, any znode that is still referred to would retain its subtree.
     for (const znode of this.#znodes.values()) znode.children = null
     this.#znodes.clear()
@@ -183,7 +185,7 @@ export class Tree {
     this.#bytes += lengthOf(data) - znode.dataLength
     this.dirty.bytes += lengthOf(data) - znode.dataLength
     znode.keeper?.keepData(znode)
-    this.#data.write(znode, data)
+    this.data.write(znode, data)
   }
 
   /** Counts the znodes at and below a path, and the bytes of their data. Visits each of them. */
@@ -214,7 +216,7 @@ export class Tree {
     else this.dirty.remove(znode, { type: 'znode-gone', path })
     this.#acls.release(znode.acl)
     znode.keeper?.keepData(znode)
-    this.#data.free(znode)
+    this.data.free(znode)
     this.#znodes.delete(path)
     if (this.#lastParent === znode) this.#lastParent = undefined
     this.#bytes -= path.length + znode.dataLength
@@ -239,7 +241,7 @@ export class Tree {
     }
     const { generation } = this.dirty
     if (generation !== this.#firstCreate.generation) this.#firstCreate = { generation, zxid }
-    const znode = Znode.created(txn, zxid, timeMs, this.#rows, this.#data)
+    const znode = Znode.created(txn, zxid, timeMs, this.#rows, this.data)
     this.#touch(parent, staleness.stat)
     this.#insert(znode)
     parent.createCount = parentCreateCount
@@ -283,7 +285,7 @@ export class Tree {
    * Returns false if its parent is not loaded yet: then call `link` later.
    */
   load(record: ZnodeRecord): boolean {
-    const znode = Znode.of(record, this.#rows, this.#data)
+    const znode = Znode.of(record, this.#rows, this.data)
     const { path } = znode
     this.#register(znode)
     this.#digest.addLoaded(znode, record.data)

@@ -11,10 +11,10 @@ const memory = Uint8Array.from({ length: 10_000 }, (_, index) => index)
 
 describe('lent data', () => {
   test('long data is a view, short data a copy', () => {
-    const long = lendData(memory, 300, 557)
-    const short = lendData(memory, 300, 556)
+    const long = lendData(memory, 300, 365)
+    const short = lendData(memory, 300, 364)
 
-    expect([...long, ...short]).toEqual([...memory.slice(300, 557), ...memory.slice(300, 556)])
+    expect([...long, ...short]).toEqual([...memory.slice(300, 365), ...memory.slice(300, 364)])
     expect(long.buffer).toBe(memory.buffer)
     expect(short.buffer).not.toBe(memory.buffer)
   })

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ByteQueue } from '../../src/byte-queue.ts'
-import { makeZxid, noSession, RecentChanges, zeroZxid } from '../../src/internal.ts'
+import { makeZxid, noSession, Offloading, RecentChanges, zeroZxid } from '../../src/internal.ts'
 import { readingOf } from '../../src/state/read.ts'
 import { TreeScan } from '../../src/tree/scan.ts'
 import { Tree } from '../../src/tree/tree.ts'
@@ -115,6 +115,39 @@ test('D7: a discarded tree gives its memory to the next one, and is never read a
     Array.isArray(znode.place) ? znode.place.map((piece) => piece.place) : [],
   )
   expect(slabs.includes(place as Uint8Array)).toBe(true)
+})
+
+test('D8: a tree has the same values while they are offloaded, changed and reloaded', () => {
+  const action = fc.oneof(step, fc.constantFrom('checkpoint', 'offload', 'reload'))
+  fc.assert(
+    fc.property(steps, fc.array(action, { maxLength: 40, size: 'max' }), (before, actions) => {
+      const written = new Written()
+      const { tree, recent } = written
+      const disk = new Map<string, Uint8Array | null>()
+      const offloading = new Offloading(tree, (path) => disk.get(path) ?? null)
+      let offloadedBytes = 0
+      for (const one of [...before, 'checkpoint' as const, ...actions]) {
+        if (one === 'offload') offloading.freeUpTo((offloadedBytes += 20_000))
+        else if (one === 'reload') offloading.reload(1)
+        else if (one === 'checkpoint') {
+          // Completes one checkpoint, and begins the next.
+          for (const record of tree.dirty.take(Infinity)) {
+            if (record.type === 'znode') disk.set(record.znode.path, record.znode.data)
+            else if (record.type === 'znode-gone') disk.delete(record.path)
+          }
+          tree.dirty.freeze()
+        } else written.apply(one)
+        for (const [path, text] of written.values) expect(textOf(tree.get(path)?.data)).toBe(text)
+      }
+
+      offloading.reload(Infinity)
+      disk.clear()
+
+      for (const [path, text] of written.values) expect(textOf(tree.get(path)?.data)).toBe(text)
+      for (const { zxid, data } of recent.after(recent.horizon, '/', 'subtree', []) ?? [])
+        expect(textOf(data)).toBe(written.byZxid.get(zxid))
+    }),
+  )
 })
 
 test('the size of the changed data counts each znode once, and starts anew with a checkpoint', () => {

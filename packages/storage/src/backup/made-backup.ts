@@ -34,7 +34,7 @@ export function backupOfZnodes(
   return backupOfRecords(summary, records(), takenMs)
 }
 
-/** Yields the bytes of a backup of the replica, which must not change meanwhile. */
+/** Yields the bytes of a backup of the replica, which must not change meanwhile. Discards its tree at the end. */
 export function backupOfReplica(replica: Replica, takenMs: number): BackupBytes {
   const { end, digest, tree, sessions } = replica
   const summary = {
@@ -47,6 +47,7 @@ export function backupOfReplica(replica: Replica, takenMs: number): BackupBytes 
   function* records(): Generator<SnapshotRecord> {
     for (const session of sessions.sessions()) yield { type: 'session', session }
     for (const znode of tree.znodes()) yield { type: 'znode', znode: recordOf(znode) }
+    tree.discard()
   }
   return backupOfRecords(summary, records(), takenMs)
 }

@@ -44,6 +44,9 @@ const readAheadBytes = 256 * 1024
  */
 const writeBufferBytes = 1024 * 1024
 
+/** The declarations of `level` lack this option of its addon. */
+const uncached: object = { fillCache: false }
+
 /** Changes that are written all or not at all. Call `discard` if they are not written. */
 export interface DatabaseBatch {
   put(key: Uint8Array, value: Uint8Array): void
@@ -191,6 +194,15 @@ export class Database {
         if (isDurable) await syncDirectory(this.#folder.path)
       },
       discard: release,
+    }
+  }
+
+  /** Reads one entry, and blocks the thread meanwhile. */
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    try {
+      return this.#level.getSync(key, uncached)
+    } catch (error) {
+      throw readingError(this.#folder, error)
     }
   }
 

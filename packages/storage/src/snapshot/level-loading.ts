@@ -61,17 +61,16 @@ export async function readZnodeIn(
   database: Database,
   path: string,
 ): Promise<ZnodeRecord | undefined> {
-  if (!(await hasCheckpoint(database))) return undefined
+  return (await hasCheckpoint(database)) ? znodeIn(database, path) : undefined
+}
+
+/** The same for a database whose format is checked. */
+export function znodeIn(database: Database, path: string): ZnodeRecord | undefined {
   const key = znodeKey(path)
-  const view = database.view()
-  try {
-    const value = await view.get(key)
-    const entry = value && checkedEntry(database, key, value)
-    const record = entry?.type === 'record' ? entry.record : undefined
-    return record?.type === 'znode' ? record.znode : undefined
-  } finally {
-    await view.close()
-  }
+  const value = database.getSync(key)
+  const entry = value && checkedEntry(database, key, value)
+  const record = entry?.type === 'record' ? entry.record : undefined
+  return record?.type === 'znode' ? record.znode : undefined
 }
 
 /**

@@ -29,9 +29,15 @@ import {
 import { ZnodeEntryPacker } from './common-znode.ts'
 import { formatChange, recordChange, summaryChange } from './keyspace.ts'
 import { LevelInstaller, putChange } from './level-installer.ts'
-import { loadSnapshot, readZnodeIn } from './level-loading.ts'
+import { loadSnapshot, readZnodeIn, znodeIn } from './level-loading.ts'
 import type { StoreDirectory } from '../files/place.ts'
-import type { Snapshot, SnapshotInstaller, SnapshotReader, SnapshotSink } from './snapshot.ts'
+import type {
+  DataReader,
+  Snapshot,
+  SnapshotInstaller,
+  SnapshotReader,
+  SnapshotSink,
+} from './snapshot.ts'
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
 
 /**
@@ -118,6 +124,8 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   #failure: unknown = null
   /** Resolves when the replaced database is removed. */
   #retiring: Promise<void> = Promise.resolve()
+  /** The last reader of single values, which delays that removal. */
+  #dataReader: { readonly closed: Promise<void>; close(): void } | undefined
   #closed: Promise<void> | null = null
 
   /** Internal: use `open`. */
@@ -190,6 +198,14 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     return openReaderOf(this.#database, this.#options.readerThreads, true)
   }
 
+  openDataReader(): DataReader {
+    const database = this.#database
+    let close!: () => void
+    const closed = new Promise<void>((resolve) => (close = resolve))
+    this.#dataReader = { closed, close }
+    return { read: (path) => znodeIn(database, path)?.data ?? null, close }
+  }
+
   async beginInstall(): Promise<SnapshotInstaller<T>> {
     const isFree = this.#installer === null || this.#installer.isDiscarded
     assert(isFree && !this.#isBeginningInstall, 'one snapshot is received at a time')
@@ -229,8 +245,9 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     this.#retiring = this.#retire(replaced, this.#writing)
   }
 
-  /** Closes and deletes the replaced database, after any checkpoint that is still being written to it. */
+  /** Closes and deletes the replaced database, once no reader of values and no checkpoint uses it. */
   async #retire(replaced: Database, writing: Promise<void> | null): Promise<void> {
+    await this.#dataReader?.closed
     try {
       await writing
     } catch {
@@ -260,6 +277,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     } catch {
       // `write` has rejected with this already.
     }
+    this.#dataReader?.close()
     await this.#retiring
     try {
       await this.#installer?.close()

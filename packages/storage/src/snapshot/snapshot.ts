@@ -21,6 +21,14 @@ export interface SnapshotReader {
   close(): Promise<void>
 }
 
+/** Reads single values of the snapshot that was in use when this reader was opened, as of its last checkpoint. */
+export interface DataReader {
+  /** Returns a copy of a znode's data. Throws `CorruptionError`. */
+  readonly read: (path: string) => Uint8Array | null
+  /** Allows a replaced snapshot to be deleted. */
+  close(): void
+}
+
 /** Receives a snapshot, beside the one in use. */
 export interface SnapshotInstaller<T> {
   /** Writes the next chunk. Resolves when it is written, but not yet durable. */
@@ -38,6 +46,8 @@ export interface Snapshot<T> {
   /** Writes one checkpoint as one atomic, synced batch. Only one at a time. */
   write(checkpoint: Checkpoint): Promise<void>
   openReader(): Promise<SnapshotReader>
+  /** Only one at a time. A snapshot in memory has none, because reading from it saves no memory. */
+  openDataReader?(): DataReader
   /** Begins to receive a snapshot. Only one at a time. */
   beginInstall(): Promise<SnapshotInstaller<T>>
   close(): Promise<void>

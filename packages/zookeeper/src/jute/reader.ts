@@ -7,7 +7,7 @@
  * Every length is checked: a field that is longer than the rest of its frame throws `MalformedError`.
  * Extra bytes after a record are ignored, as in ZooKeeper, because later versions append fields.
  */
-import { copyOfData, decodeSurrogates, lendData } from '@conclave/core/internal'
+import { copyOfData, copyOfWrittenData, decodeSurrogates, lendData } from '@conclave/core/internal'
 import type { Long } from './long.ts'
 import { MalformedError } from './malformed-error.ts'
 
@@ -98,11 +98,11 @@ export class JuteReader {
    * least 1/16 of a socket's read, which limits the memory that a waiting write retains.
    */
   writtenData(): Uint8Array | null {
-    if (this.#frameBytes < minLendingFrameBytes) return this.buffer()
     const length = this.#length()
     if (length < 0) return null
     const at = this.#advance(length)
-    return lendData(this.#bytes, at, at + length)
+    const take = this.#frameBytes < minLendingFrameBytes ? copyOfWrittenData : lendData
+    return take(this.#bytes, at, at + length)
   }
 
   /**

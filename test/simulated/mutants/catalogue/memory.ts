@@ -5,6 +5,8 @@ const core = 'packages/core/src'
 const pool = `${core}/tree/data-pool.ts`
 const poolTests = 'packages/core/test/tree/data-pool.test.ts'
 const reuseTests = 'packages/core/test/tree/reused-memory.test.ts'
+const replacedTests = 'packages/conclave/test/driver/replaced-tree.long.test.ts'
+const replacedTree = 'packages/conclave/src/peer/driver/replaced-tree.ts'
 
 /** The id, the bug, the edit, and what finds it. */
 type Row = readonly [
@@ -51,8 +53,8 @@ const rows: readonly Row[] = [
     'a set overwrites the data of a recent change',
     [
       `${core}/tree/tree.ts`,
-      'znode.keeper?.keepData(znode)\n    this.#data.write',
-      'this.#data.write',
+      'znode.keeper?.keepData(znode)\n    this.data.write',
+      'this.data.write',
     ],
     swarm(),
     ['W1', 'W6'],
@@ -60,11 +62,7 @@ const rows: readonly Row[] = [
   [
     'X905',
     'a delete frees the data of a recent change',
-    [
-      `${core}/tree/tree.ts`,
-      'znode.keeper?.keepData(znode)\n    this.#data.free',
-      'this.#data.free',
-    ],
+    [`${core}/tree/tree.ts`, 'znode.keeper?.keepData(znode)\n    this.data.free', 'this.data.free'],
     failing(reuseTests, 'D7, W6: a recent change'),
   ],
   [
@@ -115,6 +113,27 @@ const rows: readonly Row[] = [
       'this.#start > this.#blocksStart',
     ],
     failing(reuseTests, 'D7: a queue of bytes'),
+  ],
+  [
+    'X912',
+    'a value is offloaded while its checkpoint is still running',
+    [`${core}/tree/dirty-set.ts`, '< this.#generation - 1', '< this.#generation'],
+    failing(reuseTests, 'D8: a tree has the same values'),
+    ['D8'],
+  ],
+  [
+    'X913',
+    'a replaced tree stays offloaded although a scan reads it',
+    [replacedTree, 'tree.scans.size > 0', 'tree.scans.size < 0'],
+    failing(replacedTests, 'D8: a scan'),
+    ['D8'],
+  ],
+  [
+    'X914',
+    'a replaced snapshot is deleted while offloaded values are read from it',
+    ['packages/storage/src/snapshot/level-snapshot.ts', 'await this.#dataReader?.closed', ''],
+    failing(replacedTests, 'D8: a scan'),
+    ['D8'],
   ],
 ]
 

@@ -149,14 +149,16 @@ export class Driver implements SessionHost {
     const onEvent = (event: Event): void => this.#enqueue(event)
     const onFailed = (cause: unknown): void => this.fail(cause)
     this.#storeWork = new StoreWork({ ...world, clock, measured, onEvent, onFailed })
-    this.#transfers = new SnapshotTransfers(world.snapshot, onEvent, onFailed)
+    const current = (): Replica | undefined => (this.#isStopped ? undefined : this.replica)
+    this.#transfers = new SnapshotTransfers(world.snapshot, onEvent, onFailed, current)
     this.#schedule()
     const early = this.#earlyFailure
     if (early !== undefined) this.clock.soon(() => this.fail(early.cause))
   }
 
-  /** Reports progress of a long task of the store. Does nothing before `start()`. */
-  onStoreProgress(): void {
+  /** Reports the size so far of a snapshot that is being loaded. Does nothing before `start()`. */
+  onStoreProgress(treeBytes: number): void {
+    this.#transfers?.onLoading(treeBytes)
     if (this.#world !== undefined) this.#enqueue({ type: 'store-progressed' })
   }
 

@@ -20,6 +20,7 @@ import {
   TransferError,
 } from '@conclave/storage'
 import { storageError } from './failures.ts'
+import { ReplacedTree } from './replaced-tree.ts'
 
 interface Transfer {
   /** Settles after the last effect so far. The next effect waits for it. */
@@ -37,6 +38,7 @@ export class SnapshotTransfers {
   readonly #snapshot: Snapshot<Replica>
   readonly #onEvent: (event: Event) => void
   readonly #onStoreFailed: (error: CoordinationError) => void
+  readonly #replaced: ReplacedTree
   readonly #transfers = new Map<number, Transfer>()
   /** Closed transfers whose resources are being freed. */
   readonly #freeing = new Set<Promise<void>>()
@@ -48,13 +50,15 @@ export class SnapshotTransfers {
 
   /**
    * `onStoreFailed` is called if the snapshot in use is corrupt, or the disk refuses a received
-   * one.
+   * one. `current` returns the replica in use, or `undefined` once the peer has stopped.
    */
   constructor(
     snapshot: Snapshot<Replica>,
     onEvent: (event: Event) => void,
     onStoreFailed: (error: CoordinationError) => void,
+    current: () => Replica | undefined = () => undefined,
   ) {
+    this.#replaced = new ReplacedTree(snapshot, current)
     this.#snapshot = snapshot
     this.#onEvent = onEvent
     this.#onStoreFailed = onStoreFailed
@@ -93,6 +97,11 @@ export class SnapshotTransfers {
     })
   }
 
+  /** Called while a received snapshot is loaded, with the size of its tree so far. */
+  onLoading(treeBytes: number): void {
+    this.#replaced.onLoading(treeBytes)
+  }
+
   /**
    * Frees the resources of a transfer after its running effect. A received snapshot that the log refers to
    * by then stays in the store.
@@ -102,7 +111,7 @@ export class SnapshotTransfers {
     if (state === undefined) return
     this.#transfers.delete(transfer)
     state.isClosed = true
-    const freeing = state.tail.then(() => free(state))
+    const freeing = state.tail.then(() => this.#free(state))
     this.#freeing.add(freeing)
     void freeing.then(() => {
       this.#freeing.delete(freeing)
@@ -157,6 +166,19 @@ export class SnapshotTransfers {
     return state
   }
 
+  async #free({ reader, installer }: Transfer): Promise<void> {
+    try {
+      await reader?.close()
+      await installer?.discard()
+    } catch {
+      // The next start of the store finds and removes the rest.
+    }
+    if (installer === undefined) return
+    await this.#replaced.end().catch((error: unknown) => {
+      this.#onStoreFailed(storageError('reading the snapshot', error))
+    })
+  }
+
   #answer(state: Transfer, event: Event): void {
     if (!state.isClosed) this.#onEvent(event)
   }
@@ -169,13 +191,4 @@ const tooManyFiles = /EMFILE|ENFILE|Too many open files|No file descriptors avai
 function isRefusedByDisk(error: unknown): boolean {
   const isInvalid = error instanceof TransferError || error instanceof CorruptionError
   return !isInvalid && !tooManyFiles.test(messageOf(error))
-}
-
-async function free(state: Transfer): Promise<void> {
-  try {
-    await state.reader?.close()
-    await state.installer?.discard()
-  } catch {
-    // The next start of the store finds and removes the rest.
-  }
 }

@@ -1,12 +1,14 @@
 /** Collects messages for another thread, and sends them as one list at the end of the turn. */
 
+type Post<Message> = (messages: readonly Message[], moved?: ArrayBuffer[]) => void
+
 export class Outbox<Message> {
-  readonly #post: (messages: readonly Message[]) => void
+  readonly #post: Post<Message>
   readonly #later: (callback: () => void) => void
   #waiting: Message[] = []
 
   /** `later` calls back at the end of the turn. */
-  constructor(post: (messages: readonly Message[]) => void, later: (callback: () => void) => void) {
+  constructor(post: Post<Message>, later: (callback: () => void) => void) {
     this.#post = post
     this.#later = later
   }
@@ -16,11 +18,11 @@ export class Outbox<Message> {
     if (this.#waiting.length === 1) this.#later(() => this.flush())
   }
 
-  /** Sends the collected messages now. */
-  flush(): void {
+  /** Sends the collected messages now. The buffers in `moved` are transferred instead of copied. */
+  flush(moved?: ArrayBuffer[]): void {
     if (this.#waiting.length === 0) return
     const messages = this.#waiting
     this.#waiting = []
-    this.#post(messages)
+    this.#post(messages, moved)
   }
 }

@@ -2,7 +2,7 @@
  * A list of messages as it crosses threads: numbers and bytes in one array, texts in another. `postMessage` needs several
  * µs to clone each object, so frequent messages are written field by field. All others are cloned.
  */
-import { copyOfData } from '@conclave/core/internal'
+import { copyOfWrittenData } from '@conclave/core/internal'
 
 export type Packet = readonly [numbers: Float64Array, texts: string[], cloned: unknown[]]
 
@@ -107,6 +107,6 @@ export class PacketReader {
     const from = 8 * this.#at
     this.#at += Math.ceil(length / 8)
     this.#bytes ??= new Uint8Array(this.#numbers.buffer)
-    return copyOfData(this.#bytes, from, from + length)
+    return copyOfWrittenData(this.#bytes, from, from + length)
   }
 }

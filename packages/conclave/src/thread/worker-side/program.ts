@@ -6,7 +6,7 @@ import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
 import { systemClock } from '@conclave/runtime'
 import { CloseBudget } from '../../peer/close-budget.ts'
-import { BackupTable } from '../../peer/backup-table.ts'
+import { BackupTable, ownBuffersOf } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
 import { openHere } from '../../peer/open-here.ts'
 import {
@@ -128,6 +128,7 @@ class PeerService {
     }
     this.#controllers.delete(number)
     this.#outbox.add({ type: 'reply', number, reply })
+    if (request.type === 'backup' && 'value' in reply) this.#outbox.flush(ownBuffersOf(reply.value))
   }
 
   #startRequest(
@@ -239,9 +240,9 @@ async function serve(data: ProgramData): Promise<void> {
   const { port, urgentPort, memory, options, channels } = data
   alignClock(data.wallAheadMs)
   const sharedState = new SharedPeerState(memory)
-  const outbox = new Outbox<ToApplication>((messages) => {
+  const outbox = new Outbox<ToApplication>((messages, moved) => {
     sharedState.noteMail()
-    port.postMessage(packMail({ at: guests.lastApplied, messages }))
+    port.postMessage(packMail({ at: guests.lastApplied, messages }), moved)
   }, queueMicrotask)
   const send = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(

@@ -1,0 +1,55 @@
+/**
+ * Gives the memory of the tree in use to a received snapshot while that is loaded, and takes it back if the tree is
+ * still needed afterwards. The core's tree/offloading.ts keeps the tree readable meanwhile.
+ */
+import { Offloading, type Replica } from '@conclave/core/internal'
+import { startImmediate } from '@conclave/runtime'
+import type { DataReader, Snapshot } from '@conclave/storage'
+
+/** A snapshot of up to this size is simply loaded beside the tree. */
+const maxDoubledBytes = 4 * 1024 * 1024
+const reloadedBytesPerTurn = 128 * 1024
+
+export class ReplacedTree {
+  readonly #snapshot: Snapshot<Replica>
+  readonly #current: () => Replica | undefined
+  #begun: { readonly reader: DataReader; readonly offloading: Offloading } | undefined
+
+  /** `current` returns the replica in use, or `undefined` once the peer has stopped. */
+  constructor(snapshot: Snapshot<Replica>, current: () => Replica | undefined) {
+    this.#snapshot = snapshot
+    this.#current = current
+  }
+
+  /** Frees as much as the new tree has taken so far. */
+  onLoading(treeBytes: number): void {
+    const tree = this.#current()?.tree
+    if (tree === undefined || treeBytes <= maxDoubledBytes) return
+    if (this.#begun === undefined) {
+      const reader = this.#snapshot.openDataReader?.()
+      if (reader === undefined) return
+      this.#begun = { reader, offloading: new Offloading(tree, reader.read) }
+    }
+    this.#begun.offloading.freeUpTo(treeBytes - maxDoubledBytes)
+  }
+
+  /** Call this when the transfer has ended. Rejects if the snapshot in use cannot be read. */
+  async end(): Promise<void> {
+    if (this.#begun === undefined) return
+    const { reader, offloading } = this.#begun
+    this.#begun = undefined
+    try {
+      while (this.#isRead(offloading) && offloading.reload(reloadedBytesPerTurn)) {
+        await new Promise<void>((resolve) => void startImmediate(resolve))
+      }
+    } finally {
+      reader.close()
+    }
+  }
+
+  /** True if the transfer has failed, or a scan still walks the replaced tree. */
+  #isRead({ tree }: Offloading): boolean {
+    const current = this.#current()
+    return current !== undefined && (current.tree === tree || tree.scans.size > 0)
+  }
+}
