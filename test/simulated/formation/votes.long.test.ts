@@ -213,6 +213,25 @@ describe('rollouts', () => {
     },
   )
 
+  test('F11: the last two voters wait for slow successors, although the third has crashed', async () => {
+    const world = newWorld()
+    const platform = new Platform(world)
+    const [crashing, ...leaving] = [0, 0, 0].map((ms) => platform.create(ms))
+    await platform.idle()
+    await world.settle()
+    platform.crash(crashing!)
+    await world.advance(1_500)
+
+    for (const pod of leaving) {
+      platform.create(12_000, { bootstrap: false })
+      platform.stop(pod)
+    }
+    await platform.idle()
+
+    await world.settle()
+    expect(world.oracle.ensembles.size).toBe(1)
+  })
+
   test.each([300, 3_000, 22_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {

@@ -473,9 +473,12 @@ export class Formation {
     if (id !== 0 && newest !== null && isBound(newest)) {
       // Links break in every election, and reconnect slowly on a busy machine. Stopping then could cost the quorum.
       const isAlone = nowMs - this.#lastQuorumMs > 3 * silence.ms
-      const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
+      const presence = {
+        isGone: (member: Member) => this.#neighbours.reachOf(member) === 'vacant',
+        isLinked: (member: Member) => this.#state.isLinked(member.id),
+      }
       const announcements = [own, ...this.#chosen.others]
-      if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
+      if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, presence)) {
         return this.#noteOvertime(departure)
       }
       const result = departureResultOf(own, newest)

@@ -264,6 +264,20 @@ export const formationMutants: readonly Mutant[] = [
     found: failing(votes, 'old replicas stop every'),
   },
   {
+    id: 'X915',
+    bug: 'the last voters get no overtime, because a crashed voter seems to stay',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/membership/departure.ts`,
+        from: ' && isLinked(other)',
+        to: '',
+      },
+    ],
+    found: failing(votes, 'although the third has crashed'),
+  },
+  {
     id: 'X244',
     bug: 'the last voters trust a lookup from before their departure',
     origin: '',

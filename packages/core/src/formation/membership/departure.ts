@@ -71,13 +71,16 @@ export class Departure {
     announcements: readonly Announcement[],
     newest: Configuration,
     nowMs: number,
-    isGone: (member: Member) => boolean,
+    { isGone, isLinked }: Record<'isGone' | 'isLinked', (member: Member) => boolean>,
   ): boolean {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
     this.#departureVersion = isOut ? Math.min(this.#departureVersion, newest.version) : Infinity
-    const stays = (one: Announcement): boolean =>
-      !one.isLeaving && memberWith(newest, one.directoryId)?.role === 'voter'
+    const stays = (one: Announcement): boolean => {
+      const other = memberWith(newest, one.directoryId)
+      // The last announcement of a crashed voter also says that it stays.
+      return !one.isLeaving && other?.role === 'voter' && isLinked(other)
+    }
     // This member still votes, and no other voter stays: wait for a new replica to take over the data.
     if (!isOut && member.role === 'voter' && !announcements.some(stays)) this.extend(nowMs)
     const confirmedIds = announcements
