@@ -12,7 +12,7 @@ import {
   resetBackup,
   rewindBackup,
 } from 'conclave/backup'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 class Shop {
@@ -122,6 +122,25 @@ test('an older copy of a directory gives way to the backup', async () => {
 })
 
 describe('damage', () => {
+  test.each(['the same ensemble', 'a successor'])(
+    'a chain of %s does not replace a directory that has more, which continues with another prefix',
+    async (writer) => {
+      const [shop, dir, copy] = [await newShop(), await temporaryFolder(), await temporaryFolder()]
+      await shop.create('/a', dir)
+      const count = (await shop.files('log-')).length
+      await shop.create('/b', dir)
+      await cp(dir, copy, { recursive: true })
+      await shop.create('/c', writer === 'a successor' ? undefined : dir)
+      await cutShort((await shop.files('log-'))[count]!)
+
+      const peer = await shop.open(copy)
+      await vi.waitFor(() => expect(peer.status().reason).toContain('another prefix'), 60_000)
+      await peer.close()
+
+      expect((await (await newShop()).restored(copy))[0]).toEqual(['a', 'b'])
+    },
+  )
+
   test('a rewind refuses a time beyond a gap, and names one that works', async () => {
     const shop = await newShop()
     await shop.create('/a')

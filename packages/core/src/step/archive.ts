@@ -77,6 +77,8 @@ export type ArchiveEffect =
       readonly head: Head
       readonly seed: Seed
       readonly supersedes: readonly EnsembleId[]
+      /** A damaged chain must reach this zxid, or the peer's own data is newer. 0 if any data may replace that. */
+      readonly ownLast: number
     }
 
 /** `failure` is a sentence that says why an effect has failed, and what to do. */

@@ -151,15 +151,24 @@ export class ArchiveWork {
     })
   }
 
-  async #prepareRestore({ head, seed, supersedes }: Effect<'prepare-restore'>): Promise<void> {
+  async #prepareRestore({
+    head,
+    seed,
+    supersedes,
+    ownLast,
+  }: Effect<'prepare-restore'>): Promise<void> {
     const { archive, location, newMember, prepareStore } = this.#parts
-    const { bytes, loss, isDamaged } = await loadCurrent(archive, head).then((loaded) => ({
-      // Only the stream refers to the replica, so that it can be freed before the store loads its own.
-      bytes: backupOfReplica(loaded.replica, loaded.upToMs),
-      loss: lossOf(head, loaded, location.label),
-      isDamaged: loaded.damage !== null,
-    }))
-    const epoch = seed.epoch + (isDamaged ? epochsSkippedAfterDamage : 0)
+    const loaded = await loadCurrent(archive, head)
+    const { replica, damage } = loaded
+    if (damage !== null && replica.end.last < ownLast) {
+      replica.tree.discard()
+      throw new Error(
+        `${damage}, and what is left is older than this replica's data. To keep that, give the replicas another prefix. To take what is left, start this one on an empty directory`,
+      )
+    }
+    const loss = lossOf(head, loaded, location.label)
+    const bytes = backupOfReplica(replica, loaded.upToMs)
+    const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterDamage)
     const lineage = { cause: 'restored from the backup', supersedes }
     const backup = await BackupReader.open(this.#untilClosed(bytes))
     try {

@@ -17,6 +17,7 @@ import { sessionMarginMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import {
   closedMarkerOf,
+  comparableLastOf,
   firstEpochAfter,
   firstGeneration,
   isChainNewer,
@@ -179,7 +180,13 @@ export class Claim {
       }
       const supersedes = joinLineages(head.lineage, data.lineage)
       this.#preparing = restore
-      outbox.add({ type: 'prepare-restore', head, seed, supersedes })
+      outbox.add({
+        type: 'prepare-restore',
+        head,
+        seed,
+        supersedes,
+        ownLast: comparableLastOf(data, head),
+      })
     }
     return this.restoreBlocker ?? { type: 'restoring' }
   }

@@ -117,6 +117,14 @@ export function isOutdated(
   return !isForeign(head, data, null) && isChainNewer(head, data)
 }
 
+/** Returns how far the data reaches in the history of the head's chain, or 0 if an operator has discarded that history. */
+export function comparableLastOf(data: OwnData, head: Head): number {
+  const { generation, closedAt } = closedMarkerOf(data, head)
+  const isRewound = head.chain?.generation !== head.generation
+  const isSameHistory = !isRewound && [head.generation, outdatedGeneration].includes(generation)
+  return isSameHistory && !data.isPristine ? closedAt : 0
+}
+
 /** Returns the lowest epoch whose fencing tokens are above all those of the head's owner (B4). */
 export function firstEpochAfter(head: Head): number {
   if (head.lineage.length === 0) return 0
