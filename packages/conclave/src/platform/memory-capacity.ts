@@ -16,6 +16,8 @@ const costPerByte = 1.25
  * the application still needs its Conclave.
  */
 const guaranteedPart = 1 / 16
+/** A small tree needs no more headroom than this for each byte, so that it still grows beside a large application. */
+const headroomPerByte = 1.5
 
 /** Returns the memory that growth must leave free. V8 lets up to 64 MB of dead buffers lie, and a load can change at any time. */
 export function headroomOf(limitBytes: number): number {
@@ -59,8 +61,10 @@ export class MemoryCapacity {
     }
     const room = limitBytes - headroom - usedBytes
     const grown = room > 0 ? treeBytes + room / costPerByte : 0
+    const small =
+      (limitBytes - usedBytes + costPerByte * treeBytes) / (costPerByte + headroomPerByte)
     this.#capacityBytes = Math.floor(
-      Math.max(grown, this.#heldBytes, guaranteedBytesOf(limitBytes)),
+      Math.max(grown, small, this.#heldBytes, guaranteedBytesOf(limitBytes)),
     )
     return this.#capacityBytes
   }

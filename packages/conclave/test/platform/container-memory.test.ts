@@ -63,6 +63,10 @@ describe('the capacity of a container of 256 MiB', () => {
     expect(capacities([92, 0], [167, 60], [192, 80])).toEqual([80, 80, 80])
   })
 
+  test('leaves only one and a half times a small tree, beside a large application', () => {
+    expect(capacities([193, 15], [220, 24]).map(Math.floor)).toEqual([29, 24])
+  })
+
   test('does not rise with what locks and jobs add beyond it', () => {
     expect(capacities([192, 80], [220, 84], [230, 90])).toEqual([80, 80, 80])
   })
