@@ -27,6 +27,8 @@ import { openZooKeeperPort } from './zookeeper-port.ts'
 
 /** From this size on, reading a snapshot takes longer than starting a thread for it. */
 const largeSnapshotBytes = 16 * 1024 * 1024
+/** A peer with a thread of its own reads fewer znodes itself: that is brief, and a reader thread takes about 50 MiB. */
+const manyZnodes = 250_000
 
 /**
  * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` serves the socket file
@@ -71,6 +73,7 @@ export async function openHere(
           get fromBytes() {
             return memory.hasRoomForThread ? largeSnapshotBytes : Infinity
           },
+          fromZnodes: application && manyZnodes,
           onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
         },
       }),

@@ -173,6 +173,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   }
 
   #clear(): void {
+    this.#initial?.return?.()
     this.#initial = undefined
     this.#awaitsInitial = false
     this.#requestMore = undefined

@@ -85,7 +85,7 @@ export class DataPool {
     holder.place = source
   }
 
-  /** Frees all values. Their holders must not be used again. */
+  /** Frees all values, and keeps all slabs for the tree that is loaded next. Their holders must not be used again. */
   freeAll(): void {
     for (const sizeClass of this.#classes.values()) sizeClass.freeAll()
   }
@@ -217,7 +217,7 @@ class SizeClass {
 
   freeAll(): void {
     for (const holder of this.#holders.splice(0)) holder.place = null
-    for (const slab of this.#slabs.splice(0)) keepSpare(slab.fill(freedByte))
+    for (const slab of this.#slabs.splice(0)) spareSlabs.push(slab.fill(freedByte))
   }
 
   #assign(holder: DataHolder, slot: number): void {

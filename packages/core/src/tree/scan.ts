@@ -9,6 +9,7 @@
  */
 import type { Acl } from '../access/acl.ts'
 import type { Zxid } from '../zxid.ts'
+import type { HeldValues } from './held-values.ts'
 import { childPath, isAncestor, parentOf } from './path.ts'
 import { statOf, type Stat, type Znode } from './znode.ts'
 
@@ -51,11 +52,13 @@ const nameBytes = 8
 
 /** The running scans of one tree, oldest first. */
 export class TreeScans {
+  /** The readers that need only old values. No limit ends them. */
+  readonly held = new Set<HeldValues>()
   readonly #running = new Set<TreeScan>()
   #keptBytes = 0
 
   get size(): number {
-    return this.#running.size
+    return this.#running.size + this.held.size
   }
 
   /** Notifies all scans that the tree is about to change or delete this znode. */
@@ -64,6 +67,7 @@ export class TreeScans {
     // All scans share one list: both the names and the scans can be many.
     const childNames = (): readonly string[] => (names ??= znode.childNames)
     for (const scan of this.#running) scan.keep(znode, childNames)
+    for (const values of this.held) values.keep(znode)
   }
 
   add(scan: TreeScan): void {

@@ -107,6 +107,7 @@ export class Tree {
    */
   discard(): void {
     this.settle()
+    for (const values of this.scans.held) values.detach()
     this.#isDiscarded = true
     this.data.freeAll()
     // Without this, any znode that is still referred to would retain its subtree.

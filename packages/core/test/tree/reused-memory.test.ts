@@ -2,7 +2,14 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ByteQueue } from '../../src/byte-queue.ts'
-import { makeZxid, noSession, Offloading, RecentChanges, zeroZxid } from '../../src/internal.ts'
+import {
+  HeldValues,
+  makeZxid,
+  noSession,
+  Offloading,
+  RecentChanges,
+  zeroZxid,
+} from '../../src/internal.ts'
 import { readingOf } from '../../src/state/read.ts'
 import { TreeScan } from '../../src/tree/scan.ts'
 import { Tree } from '../../src/tree/tree.ts'
@@ -68,6 +75,8 @@ test('D7: reads, scans and checkpoints keep their data while later txns replace 
       const expected = new Map(written.values)
       const reads = [...tree.znodes()].map((znode) => ({ path: znode.path, ...readingOf(znode) }))
       const scan = new TreeScan(tree, '/', 'subtree', written.zxid, Infinity)
+      const [znodes, values] = [[...tree.znodes()], new HeldValues(tree.scans)]
+      for (const znode of znodes) values.add(znode)
       tree.dirty.freeze()
 
       for (const one of after) written.apply(one)
@@ -75,7 +84,10 @@ test('D7: reads, scans and checkpoints keep their data while later txns replace 
       const scanned = []
       for (let next = scan.next(); next !== null; next = scan.next()) scanned.push(next)
       const saved = tree.dirty.take(Infinity).flatMap((one) => ('znode' in one ? [one.znode] : []))
-      for (const found of [reads, scanned, saved]) {
+      tree.discard()
+      const held = znodes.map((znode) => ({ path: znode.path, data: values.take(znode) }))
+      expect(tree.scans.size).toBe(0)
+      for (const found of [reads, scanned, saved, held]) {
         const own = found.filter(({ path }) => path.length === 2)
         expect(new Map(own.map(({ path, data }) => [path, textOf(data)]))).toEqual(expected)
       }

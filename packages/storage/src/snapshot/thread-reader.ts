@@ -16,6 +16,8 @@ export interface ReaderThreads {
   readonly start: () => Promise<Worker>
   /** The minimum database size for using a worker. Smaller databases are read on the calling thread. */
   readonly fromBytes: number
+  /** The same for the number of znodes. */
+  readonly fromZnodes?: number | undefined
   /** Called with the reason if the worker cannot be started, and the calling thread reads instead. */
   readonly onMissing?: (reason: string) => void
 }
@@ -31,6 +33,11 @@ export async function openReaderOf(
 ): Promise<SnapshotReader> {
   if (threads === undefined || database.tableBytes < threads.fromBytes) {
     return LevelReader.open(database)
+  }
+  if (threads.fromZnodes !== undefined) {
+    const here = await LevelReader.open(database)
+    if (here.summary.znodeCount < threads.fromZnodes) return here
+    await here.close()
   }
   const reader = new ThreadReader(() => database.removeBorrower(reader))
   try {

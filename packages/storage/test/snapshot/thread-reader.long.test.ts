@@ -42,6 +42,20 @@ describe('a snapshot that another thread reads', () => {
     await snapshot.close()
   })
 
+  test.each([
+    [100, 1],
+    [1_000, 0],
+  ])('with a minimum of %i znodes, 500 start %i threads', async (fromZnodes, count) => {
+    const { directory, replica } = await written(500)
+    const workers: Worker[] = []
+    const threads = testedThreads((worker) => workers.push(worker))
+    const snapshot = await opened(directory, { ...threads, fromZnodes })
+
+    expect((await snapshot.load())?.summary).toStrictEqual(replica.summary)
+    expect(workers).toHaveLength(count)
+    await snapshot.close()
+  })
+
   test('has the changed, deleted and new records of several tables and the log, and the configuration', async () => {
     const { directory, replica } = await written(3_000)
     const members = [{ id: 1, role: 'voter', address: { host: 'a', port: 1 } }] as const

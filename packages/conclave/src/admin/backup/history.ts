@@ -4,6 +4,7 @@ import type { Call, Zxid } from '@conclave/core'
 import {
   CoordinationError,
   decodeMarker,
+  dropSpareSlabs,
   epochOf,
   makeZxid,
   markerPath,
@@ -106,6 +107,8 @@ export async function* exportBackup(
     },
   )
   yield* backupOfReplica(replica, upToMs)
+  // No tree follows in this thread.
+  dropSpareSlabs()
 }
 
 /**

@@ -25,7 +25,7 @@ import { publicAcl } from '../../options/call-arguments.ts'
 import type { ReadAnswers } from '../session-backend.ts'
 import { readQuota } from '../session-quotas.ts'
 import { publicReading, publicStat } from './session-results.ts'
-import { beginningOf } from './watch-beginning.ts'
+import { beginningOf, type InitialChanges } from './watch-beginning.ts'
 
 /** The result type of each read: the public reads, plus those that sessions use internally. */
 export interface StateAnswers extends ReadAnswers {
@@ -62,9 +62,7 @@ export interface StateScan {
 export type BeginningFrom = 'initial' | Zxid | 'now'
 
 /** The initial changes of a watch, delivered before its live events. `later`: another thread sends them. */
-export type Beginning =
-  | { readonly now: Iterator<Change, undefined> }
-  | { readonly later: LaterBeginning }
+export type Beginning = { readonly now: InitialChanges } | { readonly later: LaterBeginning }
 
 /** Streams the initial changes from another thread in batches, ahead of the live events. */
 export interface LaterBeginning {
@@ -197,7 +195,7 @@ export class ReplicaState implements AppliedState {
     path: string,
     depth: Depth,
     identities: readonly Identity[],
-  ): { readonly now: Iterator<Change, undefined> } | undefined {
+  ): { readonly now: InitialChanges } | undefined {
     // Nothing to catch up on: the host registers the watch before it applies another change.
     if (since === 'now') return undefined
     const { replica, recent } = this.#source

@@ -4,6 +4,7 @@
  */
 import {
   childPath,
+  HeldValues,
   mayRead,
   statOf,
   type Identity,
@@ -11,6 +12,7 @@ import {
   type Replica,
   type WatchEvent,
   type Zxid,
+  type Znode,
   type ZnodeReading,
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
@@ -25,10 +27,16 @@ export interface BeginningRequest {
   readonly identities: readonly Identity[]
 }
 
+/** A reader that does not take all changes must call `return`, or `detach` if they may still be taken. */
+export interface InitialChanges extends Iterator<Change, undefined> {
+  detach?(): void
+}
+
+const done = { done: true, value: undefined } as const
 const forgotten: Change = { type: 'gap', reason: 'forgotten' }
 
 /** Returns the initial changes of a watch, or a gap if the changes after `since` are no longer retained. */
-export function beginningOf(request: BeginningRequest): Iterator<Change, undefined> {
+export function beginningOf(request: BeginningRequest): InitialChanges {
   const { replica, recent, since, path, depth, identities } = request
   if (since === 'initial') return initialChanges(replica, identities, path, depth)
   const changes = recent.after(since, path, depth, identities)
@@ -47,27 +55,37 @@ function initialChanges(
   identities: readonly Identity[],
   path: string,
   depth: Depth,
-): Iterator<Change, undefined> {
-  const found: (readonly [path: string, reading: ZnodeReading])[] = []
+): InitialChanges {
+  const found: (readonly [Znode, ZnodeReading['stat']])[] = []
+  const values = new HeldValues(replica.tree.scans)
   const collect = (at: string, below: number): void => {
     const znode = replica.tree.get(at)
     if (znode === undefined) return
-    if (mayRead(znode, identities)) found.push([at, { data: znode.data, stat: statOf(znode) }])
+    if (mayRead(znode, identities)) {
+      found.push([znode, statOf(znode)])
+      values.add(znode)
+    }
     if (below === 0 || znode.numChildren === 0) return
     for (const name of replica.tree.childrenOf(at)) {
       collect(childPath(at, name), below - 1)
     }
   }
   collect(path, levelsBelow[depth])
-  return snapshotChanges(found.reverse(), replica.lastApplied)
-}
-
-/** Yields the znodes from the last to the first, and lets go of each one's data. */
-function* snapshotChanges(
-  found: (readonly [path: string, reading: ZnodeReading])[],
-  zxid: Zxid,
-): Generator<Change, undefined> {
-  for (let next = found.pop(); next !== undefined; next = found.pop()) {
-    yield { type: 'snapshot', path: next[0], zxid, ...publicReading(next[1]) }
+  found.reverse()
+  const zxid = replica.lastApplied
+  return {
+    next() {
+      const next = found.pop()
+      if (next === undefined) return done
+      const [znode, stat] = next
+      const reading = publicReading({ data: values.take(znode), stat })
+      return { done: false, value: { type: 'snapshot', path: znode.path, zxid, ...reading } }
+    },
+    return() {
+      found.length = 0
+      values.close()
+      return done
+    },
+    detach: () => values.detach(),
   }
 }

@@ -98,6 +98,6 @@ function watchSeries(beginning: Iterator<Change, undefined>): Series {
       }
       return { changes, isLast: false }
     },
-    close: () => undefined,
+    close: () => void beginning.return?.(),
   }
 }
