@@ -63,3 +63,4 @@ export {
   type StoreOptions,
 } from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'
+export type { ReaderThreads } from './snapshot/thread-reader.ts'

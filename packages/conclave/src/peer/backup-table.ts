@@ -3,6 +3,7 @@
  * flight between the threads, however slow the consumer is.
  */
 import type { Call } from '@conclave/core'
+import { isBytes } from '@conclave/core/internal'
 import type { Peer } from './peer.ts'
 
 export class BackupTable {
@@ -34,6 +35,6 @@ export class BackupTable {
  * The header and the trailer are in Node's shared pool.
  */
 export function ownBuffersOf(chunk: unknown): ArrayBuffer[] {
-  const isOwn = chunk instanceof Uint8Array && chunk.length > Buffer.poolSize
+  const isOwn = isBytes(chunk) && chunk.length > Buffer.poolSize
   return isOwn ? [chunk.buffer as ArrayBuffer] : []
 }

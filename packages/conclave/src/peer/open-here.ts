@@ -2,7 +2,7 @@
 import type { RequestListener } from 'node:http'
 import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
-import { openStore, pageCodec } from '@conclave/storage'
+import { openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import { containerMemory } from '../platform/container-memory.ts'
 import { storeChannel } from '../platform/diagnostics.ts'
@@ -29,6 +29,17 @@ import { openZooKeeperPort } from './zookeeper-port.ts'
 const largeSnapshotBytes = 16 * 1024 * 1024
 /** A peer with a thread of its own reads fewer znodes itself: that is brief, and a reader thread takes about 50 MiB. */
 const manyZnodes = 250_000
+
+function readerThreadsOf(id: number, memory: MemoryWatch, isInWorker: boolean): ReaderThreads {
+  return {
+    start: () => startProgramThread('reader', id),
+    get fromBytes() {
+      return memory.hasRoomForThread ? largeSnapshotBytes : Infinity
+    },
+    fromZnodes: isInWorker ? manyZnodes : undefined,
+    onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
+  }
+}
 
 /**
  * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` serves the socket file
@@ -68,14 +79,7 @@ export async function openHere(
         ...replicas,
         listener,
         clock: systemClock,
-        readerThreads: {
-          start: () => startProgramThread('reader', id),
-          get fromBytes() {
-            return memory.hasRoomForThread ? largeSnapshotBytes : Infinity
-          },
-          fromZnodes: application && manyZnodes,
-          onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
-        },
+        readerThreads: readerThreadsOf(id, memory, application !== undefined),
       }),
     ...networkOf(options, find),
     // These run only after `replacement` is assigned below: the peer's first step is in a later turn.

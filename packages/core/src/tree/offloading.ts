@@ -5,7 +5,7 @@
  * Invariant D8: a value is offloaded only while that snapshot has it.
  */
 import { assert } from '../assert.ts'
-import type { DataSource } from './data-pool.ts'
+import type { DataHolder, DataSource } from './data-pool.ts'
 import { isSystemPath } from './system-znodes.ts'
 import type { Tree } from './tree.ts'
 import type { Znode } from './znode.ts'
@@ -25,7 +25,7 @@ export class Offloading {
     this.tree = tree
     this.#unvisited = tree.znodes()
     this.#source = (holder) => {
-      const data = read((holder as Znode).path)
+      const data = read((holder as DataHolder & Pick<Znode, 'path'>).path)
       assert(data?.length === holder.dataLength, 'D8: the snapshot has each offloaded value')
       return data
     }
