@@ -120,7 +120,12 @@ export class Sandbox {
     { nodeName }: IPodSpec,
     { env = [], envFrom = [] }: IContainer,
   ): Promise<NodeJS.ProcessEnv> {
-    const variables: NodeJS.ProcessEnv = { PATH: '/usr/sbin:/usr/bin', HOSTNAME: this.#name }
+    // A container runtime always sets HOME, and the SDK of AWS fails without it.
+    const variables: NodeJS.ProcessEnv = {
+      PATH: '/usr/sbin:/usr/bin',
+      HOME: '/',
+      HOSTNAME: this.#name,
+    }
     const expand = (text: string, name: string): string => variables[name] ?? text
     for (const { secretRef } of envFrom) {
       const entries = await entriesOf('secrets', secretRef?.name).catch((error: unknown) => {
