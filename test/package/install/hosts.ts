@@ -166,6 +166,11 @@ async function checkHost(
     // Without an orderly end, they would stay until their sessions expire.
     assert.deepEqual(await childrenOf(session, '/billing/members'), [], `${name}: members`)
     checkRuns(name, linesOf(), await childrenOf(session, '/billing/fires'))
+  } catch (error) {
+    const printed = services.map((service) => service.errors).join('')
+    throw new Error(`the example ${name} has failed, and has printed:\n${printed}`, {
+      cause: error,
+    })
   } finally {
     for (const service of services) service.process.kill('SIGKILL')
     await peer.close()
