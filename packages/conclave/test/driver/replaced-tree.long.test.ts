@@ -9,8 +9,8 @@ import {
   TreeScan,
   type Event,
 } from '@conclave/core/internal'
+import { createLevelSnapshot, LevelSnapshot } from '@conclave/storage/suite'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createLevelSnapshot, LevelSnapshot } from '../../../storage/src/snapshot/level-snapshot.ts'
 import { SnapshotTransfers } from '../../src/peer/driver/snapshot-transfers.ts'
 import { temporaryFolder } from '../workspace.ts'
 

@@ -19,7 +19,6 @@ import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { ZabState } from '../../zab/state.ts'
-import type { Archiver } from '../archive/archiver.ts'
 import { Absences } from './absences.ts'
 import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
@@ -41,7 +40,7 @@ export interface HoldParts {
   readonly voterCount: number
   readonly options: FormationOptions
   /** Only with the option `backup`. */
-  readonly archiver: Pick<Archiver, 'hasSeenChain'> | undefined
+  readonly archiver: { readonly hasSeenChain: boolean } | undefined
 }
 
 /** An automatic recovery that all replicas agree on. */
