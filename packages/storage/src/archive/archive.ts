@@ -80,6 +80,8 @@ export class Archive {
   /** Rejects if the place ignores the conditions of writes, as some imitations of S3 do. Checks only once. */
   async checkConditionalWrites(): Promise<void> {
     if (this.#hasConditionalWrites) return
+    // A read precedes the first write: SeaweedFS creates a missing bucket for a write, so a misspelt name would start empty.
+    await this.hasChains()
     const key = `${probeKey}-${this.#random().toString(16)}`
     const swap = (text: string, version: string | null): Promise<string | null> =>
       this.place.swap(key, Buffer.from(text), version)

@@ -57,6 +57,14 @@ test('a folder that is missing does not pass for an empty one, and is not create
   await expect(archive.readHead()).rejects.toThrow('does not exist')
 })
 
+test('B5: a missing bucket gets no write, which could create it', async () => {
+  const place = new MemoryPlace()
+  place.list = () => Promise.reject(new Error('the bucket does not exist'))
+
+  await expect(new Archive(place, () => 1).probe()).rejects.toThrow('does not exist')
+  expect(place.objects.size).toBe(0)
+})
+
 test('a place that ignores If-Match is refused', async () => {
   const place = new MemoryPlace()
   const swap = place.swap.bind(place)
