@@ -126,7 +126,8 @@ export class Run {
     if (world.pick([true, false])) await this.bringBack()
     // Corrupt stores without any intact one wait for an operator, who replaces their pods.
     if (!service.running.some(hasIntactData)) {
-      for (const pod of service.running) if (factsOf(pod).hasData) service.lose(pod)
+      for (const pod of service.running)
+        if (factsOf(pod).hasData || pod.disk.hasSetCorruptAside) service.lose(pod)
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.replace()

@@ -39,6 +39,10 @@ export class Disk {
     return this.#kept !== null
   }
 
+  get hasSetCorruptAside(): boolean {
+    return this.#kept !== null && this.#remains.has(this.#kept)
+  }
+
   crash(): void {
     this.#store.crash()
   }
