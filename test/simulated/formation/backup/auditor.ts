@@ -20,6 +20,7 @@ export class Auditor {
   #unsaved: Write[] = []
   /** The ensembles that have acknowledged a write. */
   readonly #served = new Set<number>()
+  readonly #fromOperator = new Set<number>()
   /** When a leader has read the head of another owner, by its ensemble and epoch. */
   readonly #displacedMs = new Map<string, number>()
   #highestToken = 0
@@ -36,6 +37,7 @@ export class Auditor {
   /** An operator has decided which data counts, and perhaps has begun an ensemble with it. */
   forgive(ensembleId = 0): void {
     this.#served.add(ensembleId)
+    this.#fromOperator.add(ensembleId)
     this.saved.length = 0
     this.#unsaved = []
   }
@@ -79,8 +81,11 @@ export class Auditor {
 
   #onRead(head: Head, pod: Pod): void {
     if (!pod.replica.isRunning || ownerOf(head) === 0) return
-    const { id, leader, ensembleId, epoch } = factsOf(pod)
+    const { id, leader, ensembleId, epoch, configuration } = factsOf(pod)
     if (leader !== id || ownerOf(head) === ensembleId) return
+    // The owner that an operator has declared lost is no successor.
+    if (this.#fromOperator.has(ensembleId) && configuration?.supersedes?.includes(ownerOf(head)))
+      return
     const key = `${ensembleId} ${epoch}`
     if (!this.#displacedMs.has(key)) this.#displacedMs.set(key, this.#service.world.nowMs)
   }
