@@ -15,7 +15,6 @@ export interface PhaseFigures {
   readonly readySeconds: number
   readonly perSecond: number
   readonly closeSeconds: number
-  readonly peakMib: number
 }
 
 const callers = 64
@@ -43,6 +42,5 @@ answerRequests(async ({ dataMib, seconds, ...options }: Phase): Promise<PhaseFig
     readySeconds,
     perSecond: load.operations / load.seconds,
     closeSeconds: (performance.now() - closingMs) / 1_000,
-    peakMib: process.resourceUsage().maxRSS / 1_024,
   }
 })

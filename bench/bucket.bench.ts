@@ -7,16 +7,19 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Phase, PhaseFigures } from './bucket-peer.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
-import { startScript } from './processes.ts'
+import { anonymousMibOf, startScript } from './processes.ts'
 
-/** Covers two uploads. */
-const minSeconds = 20
+/** Covers two uploads of the log, and the time between two snapshots, which are limited to 4 MiB a second. */
+const minSecondsOf = (dataMib: number): number => Math.max(20, dataMib / 4)
 
-async function run(phase: Phase): Promise<PhaseFigures> {
+async function run(phase: Phase): Promise<PhaseFigures & { readonly peakMib: number }> {
   const child = await startScript<Phase>('bucket-peer.ts')
+  let peakMib = 0
+  const sampler = setInterval(() => (peakMib = Math.max(peakMib, anonymousMibOf(child.pid))), 50)
   try {
-    return await child.ask<PhaseFigures>(phase, 600_000)
+    return { ...(await child.ask<PhaseFigures>(phase, 600_000)), peakMib }
   } finally {
+    clearInterval(sampler)
     await child.kill()
   }
 }
@@ -26,7 +29,8 @@ function mibIn(folder: string): number {
   return files.reduce((sum, one) => sum + statSync(join(folder, one)).size, 0) / 2 ** 20
 }
 
-async function measure(dataMib: number, seconds: number, index: number): Promise<Figures> {
+async function measure(dataMib: number, askedSeconds: number, index: number): Promise<Figures> {
+  const seconds = Math.max(askedSeconds, minSecondsOf(dataMib))
   const pathOf = (name: string): string => join(benchDirectory(), `${name}-${dataMib}-${index}`)
   const backup = pathToFileURL(pathOf('bucket')).href
   mkdirSync(pathOf('bucket'))
@@ -55,9 +59,8 @@ export const bucketBench: Bench = {
   about: 'the option backup: its cost, a stop and a restore',
   async run({ runs, seconds }) {
     const results: Figures[][] = []
-    const floodSeconds = Math.max(seconds, minSeconds)
     for (let index = 0; index < runs; index += 1) {
-      results.push([await measure(5, floodSeconds, index), await measure(200, floodSeconds, index)])
+      results.push([await measure(5, seconds, index), await measure(200, seconds, index)])
     }
     return medianRun(results)
   },

@@ -1,4 +1,5 @@
 /** The processes of a bench: scripts of this folder, each compiled into one file like a deployed application. */
+import { readFileSync } from 'node:fs'
 import type { OpenOptions, ReplicaOptions } from 'conclave'
 import { Ensemble } from '../test/support/processes/ensemble.ts'
 import { asOneFile } from '../test/support/processes/one-file.ts'
@@ -46,4 +47,10 @@ export function startPeers<Request>(
     started: (member) => member.ask({ type: 'open', options: { ...member.options, ...options } }),
     leads: async (member) => (await member.ask({ type: 'role' })) === 'leader',
   })
+}
+
+/** Returns the memory that the kernel cannot reclaim from a process. Linux only. */
+export function anonymousMibOf(pid: number): number {
+  const status = readFileSync(`/proc/${String(pid)}/status`, 'utf8')
+  return Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1]) / 1_024
 }

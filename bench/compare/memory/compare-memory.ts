@@ -1,13 +1,13 @@
 /** The lines about memory: one process that holds a map, beside one Redis. Linux only. */
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
 import { until } from '../../../test/support/processes/waiting.ts'
 import { benchDirectory } from '../../harness.ts'
-import { benchLaunch } from '../../processes.ts'
+import { anonymousMibOf, benchLaunch } from '../../processes.ts'
 import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
@@ -75,12 +75,6 @@ const startRedis: Start = async (dir, onStarted) => {
     write: (shape) => writeRounds(shape, (key, bytes) => redis.set(key, randomBytes(bytes))),
     save: () => redis.save(),
   }
-}
-
-/** Returns the memory that the kernel cannot reclaim from a process. */
-function anonymousMibOf(pid: number): number {
-  const status = readFileSync(`/proc/${String(pid)}/status`, 'utf8')
-  return Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1]) / 1_024
 }
 
 const figures = ['written three times', 'peak, with a backup', 'peak of a restart'] as const
