@@ -176,8 +176,9 @@ describe('page codec', () => {
 
     bytes.fill(0xee)
 
-    expect(decoded.slice(0, -1)).toStrictEqual(txns.slice(0, -1))
-    expect(decoded.at(-1)).toMatchObject({ data: new Uint8Array(5000).fill(0xee) })
+    expect(decoded).toStrictEqual(
+      sizes.map((size) => setOf('/a', new Uint8Array(size).fill(size > 64 ? 0xee : 7))),
+    )
   })
 
   test('a page made from Buffers is read as plain bytes', () => {
