@@ -188,9 +188,11 @@ describe('an open directory', () => {
     async () => {
       const path = temporaryDirectory()
       const directory = await open(path)
-      const child = spawn(process.execPath, ['-e', 'process.stdin.resume()'])
+      const child = spawn(process.execPath, ['-e', 'process.stdin.pipe(process.stdout)'])
       onTestFinished(() => void child.kill('SIGKILL'))
-      await once(child, 'spawn')
+      // Until it echoes, the child opens and closes files of its own.
+      child.stdin.write('\n')
+      await once(child.stdout, 'data')
       const descriptors = `/proc/${String(child.pid)}/fd`
       const links = readdirSync(descriptors).map((name) => readlinkSync(join(descriptors, name)))
       expect(links).toContain(join(path, 'lock', 'LOCK'))
