@@ -342,7 +342,10 @@ export class Run {
     const lines = new Set(service.running.map((pod) => factsOf(pod).ensembleId).filter(Boolean))
     for (const pod of lines.size === 1 ? service.running : []) {
       if (!(await service.recover(pod))) continue
-      await service.timeToWrite(10_000)
+      const count = world.oracle.writeCount
+      // The survivor may be lost too, while another pod joins it. The dead nodes then block the rest again (F16).
+      const isLost = (): boolean => !world.replicas.includes(pod.replica)
+      await world.until('a write', () => world.oracle.writeCount > count || isLost(), 10_000)
       break
     }
     for (const pod of dead) service.lose(pod)
