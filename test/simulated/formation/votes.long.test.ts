@@ -232,6 +232,31 @@ describe('rollouts', () => {
     expect(world.oracle.ensembles.size).toBe(1)
   })
 
+  test.each([2_800, 6_000])(
+    'F11: the last voters get their overtime, although they stall across its beginning for %i ms',
+    async (stallMs) => {
+      const world = newWorld()
+      const platform = new Platform(world)
+      const pods = [0, 0, 0].map((ms) => platform.create(ms))
+      await platform.idle()
+      await world.settle()
+      const leaving = world.running
+
+      for (const pod of pods) {
+        platform.create(14_000, { bootstrap: false })
+        platform.stop(pod)
+      }
+      await world.advance(7_500)
+      for (const replica of leaving) replica.pause()
+      await world.advance(stallMs)
+      for (const replica of leaving) replica.resume()
+      await platform.idle()
+
+      await world.settle()
+      expect(world.oracle.ensembles.size).toBe(1)
+    },
+  )
+
   test.each([300, 3_000, 22_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {

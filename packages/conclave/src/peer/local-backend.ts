@@ -381,7 +381,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return new Promise((resolve) => {
       let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
         const { formation, archive } = this.#view()
-        if (signal?.aborted === true || !(formation?.isInOvertime ?? archive?.isEnding)) resolve()
+        if (signal?.aborted === true || !(formation?.mayNeedOvertime ?? archive?.isEnding))
+          resolve()
         else release = onCancelled({ signal, timeoutMs: overtimeMs }, this.#clock, () => resolve())
       })
       // Without a leader, sessions cannot be closed. They expire, as after a crash.

@@ -189,7 +189,8 @@ export class Formation {
       changes: this.#chosen.changes,
       otherEnsembles: otherEnsemblesAmong(this.#discovered.introduced, this.#state.ensembleId),
       seesLeader: this.#chosen.hasLeader,
-      isInOvertime: this.#isInOvertime,
+      mayNeedOvertime:
+        this.#isInOvertime || (this.#phase.type === 'leaving' && this.#options.shrink),
       votersWithoutArchive: this.#reconciler?.votersWithoutArchive ?? [],
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },

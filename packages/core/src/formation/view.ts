@@ -16,8 +16,11 @@ export interface FormationView {
   }[]
   /** True if another peer of this ensemble has just announced that it has a leader. */
   readonly seesLeader: boolean
-  /** True once a closing voter has stayed beyond the timeout of `close()`, to wait for a replica that replaces it. */
-  readonly isInOvertime: boolean
+  /**
+   * True if a closing voter is in overtime, to wait for a replica that replaces it, or has not decided that yet. After a
+   * stall, the timeout of `close()` comes before the step that decides.
+   */
+  readonly mayNeedOvertime: boolean
   /** From a leader with the option `backup`: the voters that lack it. */
   readonly votersWithoutArchive: readonly PeerId[]
   /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */

@@ -278,6 +278,20 @@ export const formationMutants: readonly Mutant[] = [
     found: failing(votes, 'although the third has crashed'),
   },
   {
+    id: 'X916',
+    bug: 'the last voters get no overtime, because they stall when it would begin',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/formation.ts`,
+        from: "this.#phase.type === 'leaving' && this.#options.shrink",
+        to: 'false',
+      },
+    ],
+    found: failing(votes, 'they stall across its beginning'),
+  },
+  {
     id: 'X244',
     bug: 'the last voters trust a lookup from before their departure',
     origin: '',
