@@ -4,7 +4,7 @@ import { join, type App } from 'conclave/recipes'
 import {
   expressSessionStore,
   fastifySessionStore,
-  type AwaitableSessionStore,
+  type ExpressSessionStore,
   type SessionStoreOptions,
 } from 'conclave/stores'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
@@ -23,8 +23,8 @@ function appOf(group: TestEnsemble): Promise<App> {
   return join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
 }
 
-function storeOf(app: App, options?: SessionStoreOptions): AwaitableSessionStore<Data> {
-  return expressSessionStore(session, app, 'sessions', options) as AwaitableSessionStore<Data> &
+function storeOf(app: App, options?: SessionStoreOptions): ExpressSessionStore<Data> {
+  return expressSessionStore(session, app, 'sessions', options) as ExpressSessionStore<Data> &
     session.Store
 }
 

@@ -25,6 +25,7 @@ export {
 export {
   expressSessionStore,
   type AwaitableSessionStore,
+  type ExpressSessionStore,
 } from './adapters/sessions/express-store.ts'
 export { fastifySessionStore, type FastifySessionStore } from './adapters/sessions/fastify-store.ts'
 export type { SessionStoreOptions } from './adapters/sessions/sessions.ts'

@@ -5,11 +5,7 @@ import { promisify } from 'node:util'
 import fastifyCookie from '@fastify/cookie'
 import fastifySession from '@fastify/session'
 import { join, type App } from 'conclave/recipes'
-import {
-  expressSessionStore,
-  fastifySessionStore,
-  type AwaitableSessionStore,
-} from 'conclave/stores'
+import { expressSessionStore, fastifySessionStore, type ExpressSessionStore } from 'conclave/stores'
 import { ensemble } from 'conclave/testing'
 import express from 'express'
 import session from 'express-session'
@@ -168,7 +164,7 @@ test('a user ends their other sessions, and keeps the current one', async () => 
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
   const store = expressSessionStore(session, app, 'sessions', {
     hashKeys: true,
-  }) as AwaitableSessionStore<{ user: string }> & session.Store
+  }) as ExpressSessionStore<{ user: string }> & session.Store
   const users = { laptop: 'ada', phone: 'ada', other: 'bob' }
   for (const [id, user] of Object.entries(users)) await store.set(id, { user })
   const request = { sessionID: 'laptop', session: { user: 'ada' } }

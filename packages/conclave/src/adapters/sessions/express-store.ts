@@ -11,7 +11,7 @@ import { Sessions, type Callback, type SessionStoreOptions } from './sessions.ts
 
 /**
  * The methods of `expressSessionStore` without their callbacks. The types of express-session have no promises, so write
- * `store as AwaitableSessionStore<SessionData> & session.Store`.
+ * `store as ExpressSessionStore<SessionData> & session.Store`.
  */
 export interface AwaitableSessionStore<Data> {
   /** Reads a session; `null` if there is none. */
@@ -30,6 +30,10 @@ export interface AwaitableSessionStore<Data> {
   length(): Promise<number>
   /** Removes all sessions. */
   clear(): Promise<void>
+}
+
+/** An `AwaitableSessionStore` that also compares the ids which it lists. */
+export interface ExpressSessionStore<Data> extends AwaitableSessionStore<Data> {
   /**
    * Returns true if `listedId`, from `all` or `ids`, names the session `sessionId`, such as `request.sessionID`. With
    * `hashKeys` the two differ.
