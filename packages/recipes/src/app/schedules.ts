@@ -77,7 +77,7 @@ export interface Schedules<Data = unknown> extends Work {
   list(options?: PlanListOptions): Promise<PlanPage<Data>>
   /** Asks for a run of the schedule, as `Job.runNow` does. Rejects with `NO_NODE` if there is no such schedule. */
   runNow(key: string, call?: Call): Promise<void>
-  /** Stops the schedule's timingd runs and retries from starting, until `resume`. Rejects like `runNow`. */
+  /** Stops the schedule's regular runs and retries from starting, until `resume`. Rejects like `runNow`. */
   pause(key: string, call?: Call): Promise<void>
   /** Resumes the schedule. Scheduled times during the pause count as missed. Rejects like `runNow`. */
   resume(key: string, call?: Call): Promise<void>

@@ -91,9 +91,10 @@ export class Table {
     const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
       // The size limits the batches of a `clear`, which may be this process's first write.
-      await this.#timedRead(what, options, (session, signal) =>
-        Promise.all([this.reader.measure(session), session.sync({ signal })]),
-      )
+      await this.#timedRead(what, options, async (session, signal) => {
+        await session.sync({ signal })
+        await this.reader.measure(session)
+      })
     }
     for (const cursor = new Cursor(layout); ;) {
       yield await this.#timedRead(what, options, (session) => cursor.nextChunk(session, mustRead))
