@@ -21,6 +21,14 @@ export interface QueuedChange {
   readonly data?: Uint8Array | null | undefined
 }
 
+/**
+ * A reader that does not take all changes must call `return`, or `detach` if they may still be taken. `next` and `detach`
+ * throw a `CoordinationError` if an offloaded value cannot be read.
+ */
+export interface InitialChanges extends Iterator<Change, undefined> {
+  detach?(): void
+}
+
 type GapReason = (Change & { readonly type: 'gap' })['reason']
 
 /** A gap in the queue. */
@@ -42,7 +50,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   /** Changes up to this zxid are skipped: an earlier watch has reported them. */
   readonly #since: Zxid
   /** The initial changes, such as existing znodes. They are delivered first, and do not count towards the bounds. */
-  #initial: Iterator<Change> | undefined
+  #initial: InitialChanges | undefined
   /** True while more initial changes will follow. `#requestMore` requests them. */
   #awaitsInitial = false
   #requestMore: (() => void) | undefined
@@ -83,7 +91,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   }
 
   /** Supplies a batch of initial changes. If `more` is given, it is called when the consumer needs the next batch. */
-  begin(initial: Iterator<Change>, more?: () => void): void {
+  begin(initial: InitialChanges, more?: () => void): void {
     if (this.#ended) return
     this.#initial = initial
     this.#awaitsInitial = more !== undefined
@@ -132,6 +140,11 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     if (this.#ended) return
     // Drop the queued changes, which would be misleading without the initial ones.
     if (this.#awaitsInitial) this.#clear()
+    try {
+      this.#initial?.detach?.()
+    } catch (unreadable) {
+      return this.fail(error ?? (unreadable as CoordinationError))
+    }
     this.#ended = true
     this.#error = error
     this.#onEnd()
@@ -185,8 +198,12 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
 
   /** Returns the next change, if any: first the initial ones, then the queued ones, then the gap of an overflow. */
   #take(): Change | undefined {
-    const first = this.#initial?.next()
-    if (first?.done === false) return first.value
+    try {
+      const first = this.#initial?.next()
+      if (first?.done === false) return first.value
+    } catch (unreadable) {
+      this.fail(unreadable as CoordinationError)
+    }
     this.#initial = undefined
     if (this.#awaitsInitial) {
       const more = this.#requestMore

@@ -12,6 +12,8 @@ import {
 import { createLevelSnapshot, LevelSnapshot } from '@conclave/storage/suite'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SnapshotTransfers } from '../../src/peer/driver/snapshot-transfers.ts'
+import { beginningOf, type BeginningRequest } from '../../src/session/local/watch-beginning.ts'
+import { SessionWatch } from '../../src/session/session-watch.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 const mib = 2 ** 20
@@ -56,7 +58,9 @@ async function filled(age: string, onLoading?: (treeBytes: number) => void) {
 }
 
 /** Returns a follower that has loaded its leader's snapshot, and has not switched to it yet. */
-async function receiving() {
+async function receiving(
+  onStoreFailed = (error: Error): void => expect.unreachable(error.message),
+) {
   const leader = await filled('new')
   const {
     directory,
@@ -68,7 +72,7 @@ async function receiving() {
   const transfers: SnapshotTransfers = new SnapshotTransfers(
     snapshot,
     (event) => onEvent(event),
-    (error) => expect.unreachable(error.message),
+    onStoreFailed,
     () => current,
   )
   const reader = await leader.snapshot.openReader()
@@ -122,4 +126,50 @@ test('D8: a scan of the old tree outlives its snapshot', async () => {
     if (one.data !== null && valueOf(one.path, 'old').equals(one.data)) intact.push(one.path)
   }
   expect(intact).toEqual(paths)
+})
+
+/** Returns a watch whose initial change is not read yet. */
+function watchOf(replica: Replica, path: string): SessionWatch<never> {
+  const watch = new SessionWatch<never>(
+    { changes: 1, bytes: 1 },
+    (event) => event,
+    () => undefined,
+  )
+  const request: Partial<BeginningRequest> = {
+    replica,
+    since: 'initial',
+    path,
+    depth: 'node',
+    identities: [],
+  }
+  watch.begin(beginningOf(request as BeginningRequest))
+  return watch
+}
+
+test('an unread watch keeps its value of the old tree, and no others', async () => {
+  const { snapshot, transfers, old, install } = await receiving()
+  const watch = watchOf(old, '/0')
+
+  install()
+  await transfers.closeAll()
+  await snapshot.close()
+
+  expect(old.tree.data.bytes).toBeLessThan(5 * mib)
+  const { data } = (await watch.next()).value as { data: Uint8Array }
+  expect(valueOf('/0', 'old').equals(data)).toBe(true)
+})
+
+test('a value that cannot be read stops the peer, and fails the watches that need it', async () => {
+  const onStoreFailed = vi.fn()
+  const { snapshot, transfers, old } = await receiving(onStoreFailed)
+  const [read, ended] = [watchOf(old, '/0'), watchOf(old, '/1')]
+  const failure = { code: 'STORAGE_FAILED' }
+
+  await snapshot.close()
+  ended.end()
+
+  await expect(read.next()).rejects.toMatchObject(failure)
+  await expect(ended.next()).rejects.toMatchObject(failure)
+  expect(onStoreFailed).toHaveBeenCalledWith(expect.objectContaining(failure))
+  await transfers.closeAll()
 })

@@ -58,7 +58,7 @@ export class SnapshotTransfers {
     onStoreFailed: (error: CoordinationError) => void,
     current: () => Replica | undefined = () => undefined,
   ) {
-    this.#replaced = new ReplacedTree(snapshot, current)
+    this.#replaced = new ReplacedTree(snapshot, current, onStoreFailed)
     this.#snapshot = snapshot
     this.#onEvent = onEvent
     this.#onStoreFailed = onStoreFailed

@@ -25,7 +25,8 @@ import { publicAcl } from '../../options/call-arguments.ts'
 import type { ReadAnswers } from '../session-backend.ts'
 import { readQuota } from '../session-quotas.ts'
 import { publicReading, publicStat } from './session-results.ts'
-import { beginningOf, type InitialChanges } from './watch-beginning.ts'
+import type { InitialChanges } from '../session-watch.ts'
+import { beginningOf } from './watch-beginning.ts'
 
 /** The result type of each read: the public reads, plus those that sessions use internally. */
 export interface StateAnswers extends ReadAnswers {

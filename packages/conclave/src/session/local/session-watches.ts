@@ -43,7 +43,6 @@ export class SessionWatches {
         this.#host.submit({ type: 'watch-removed', session, watch: number })
       }
       if (first !== undefined && 'later' in first) first.later.end()
-      else first?.now.detach?.()
     }
     const since = from === 'initial' ? undefined : from
     const watch = new SessionWatch(bounds, publicChange, onEnd, since)

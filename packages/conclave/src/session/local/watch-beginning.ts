@@ -16,6 +16,7 @@ import {
   type ZnodeReading,
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
+import type { InitialChanges } from '../session-watch.ts'
 import { publicChange, publicReading } from './session-results.ts'
 
 export interface BeginningRequest {
@@ -27,10 +28,7 @@ export interface BeginningRequest {
   readonly identities: readonly Identity[]
 }
 
-/** A reader that does not take all changes must call `return`, or `detach` if they may still be taken. */
-export interface InitialChanges extends Iterator<Change, undefined> {
-  detach?(): void
-}
+type Found = readonly [Znode, ZnodeReading['stat']]
 
 const done = { done: true, value: undefined } as const
 const forgotten: Change = { type: 'gap', reason: 'forgotten' }
@@ -56,7 +54,7 @@ function initialChanges(
   path: string,
   depth: Depth,
 ): InitialChanges {
-  const found: (readonly [Znode, ZnodeReading['stat']])[] = []
+  const found: Found[] = []
   const values = new HeldValues(replica.tree.scans)
   const collect = (at: string, below: number): void => {
     const znode = replica.tree.get(at)
@@ -71,8 +69,12 @@ function initialChanges(
     }
   }
   collect(path, levelsBelow[depth])
+  return snapshotChanges(found, values, replica.lastApplied)
+}
+
+/** Has a scope of its own, so that an unread watch does not keep a replaced replica in memory. */
+function snapshotChanges(found: Found[], values: HeldValues, zxid: Zxid): InitialChanges {
   found.reverse()
-  const zxid = replica.lastApplied
   return {
     next() {
       const next = found.pop()

@@ -44,7 +44,12 @@ export class SeriesTable {
   continue(series: number): void {
     const current = this.#inProgress.get(series)
     if (current === undefined) return
-    const contents = current.next()
+    let contents: Contents
+    try {
+      contents = current.next()
+    } catch (error) {
+      contents = { isLast: true, error: packError(error) }
+    }
     if (contents.isLast) this.end(series)
     this.#send({ type: 'part', series, ...contents })
   }
