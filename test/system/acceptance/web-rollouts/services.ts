@@ -59,11 +59,14 @@ async function written(
 }
 
 function express(project: Project): Promise<string> {
+  const option = 'closeOnSignals: { drain: () => server.close() }'
+  assert.ok(readText('docs/deploy.md').includes(option), `the page no longer has ${option}`)
   const program = `
     import express from 'express'
     import { join } from 'conclave/recipes'
     const web = express().get('/pay', async ({ url }, response) => response.send(await pay(app, url)))
-    ${replaced(drainingCode('docs/deploy.md', 'js'), 'listen(port)', "listen(port, '127.0.0.1')")}`
+    const app = await join(options, '/shop', { ${option} })
+    const server = web.listen(port, '127.0.0.1')`
   return written(project, ['express'], program)
 }
 
