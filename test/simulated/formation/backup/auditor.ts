@@ -20,7 +20,8 @@ export class Auditor {
   #unsaved: Write[] = []
   /** The ensembles that have acknowledged a write. */
   readonly #served = new Set<number>()
-  readonly #fromOperator = new Set<number>()
+  /** The ensembles that an operator has begun, with the bucket's `faultCount` at that time. */
+  readonly #fromOperator = new Map<number, number>()
   /** When a leader has read the head of another owner, by its ensemble and epoch. */
   readonly #displacedMs = new Map<string, number>()
   #highestToken = 0
@@ -37,7 +38,7 @@ export class Auditor {
   /** An operator has decided which data counts, and perhaps has begun an ensemble with it. */
   forgive(ensembleId = 0): void {
     this.#served.add(ensembleId)
-    this.#fromOperator.add(ensembleId)
+    this.#fromOperator.set(ensembleId, this.#bucket.faultCount)
     this.saved.length = 0
     this.#unsaved = []
   }
@@ -105,7 +106,10 @@ export class Auditor {
       if (isOwner) this.check(write)
     }
     this.#served.add(ensembleId)
-    this.#highestToken = Math.max(this.#highestToken, zxid)
+    // An operator's ensemble serves although the bucket fails, which then cannot know its tokens.
+    const hasMetFault = this.#bucket.faultCount > (this.#fromOperator.get(ensembleId) ?? Infinity)
+    const isUnknown = hasMetFault && !head?.lineage.includes(ensembleId)
+    if (!isUnknown) this.#highestToken = Math.max(this.#highestToken, zxid)
     this.#unsaved.push(write)
     if (head !== null) this.#save(head)
   }

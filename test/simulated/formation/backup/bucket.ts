@@ -19,6 +19,8 @@ export class Bucket {
   lossRate = 0
   outageOf: (pod: Pod) => Outage | undefined = () => undefined
   requestCount = 0
+  /** The requests that have met an outage or a loss. */
+  faultCount = 0
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
@@ -73,6 +75,7 @@ export class Bucket {
     const outage = this.outageOf(pod)
     const isLost = random.integer(0, 999) < 1_000 * this.lossRate
     const fate = isLost ? random.integer(1, 3) : 0
+    if (isLost || outage !== undefined) this.faultCount += 1
     await travel()
     await whilePaused()
     if (outage === 'hangs') return never

@@ -224,6 +224,35 @@ describe('B2: the newest data wins', () => {
   })
 })
 
+describe('a survivor that an operator has recovered', () => {
+  async function recovered(faults: Partial<Bucket>): Promise<Backed> {
+    const service = await backedUp()
+    service.onOperator = (ensembleId) => service.auditor.forgive(ensembleId)
+    service.world.writeMs = 100
+    const survivor = await loseMajority(service)
+    await service.world.advance(4_000)
+    Object.assign(service.bucket, faults)
+    expect(await service.recover(survivor)).toBe(true)
+    return service
+  }
+
+  test('B4: gives out no token before the head has its epoch', async () => {
+    const service = await recovered({ maxDelayMs: 1_000 })
+    await service.timeToWrite(20_000)
+
+    expect(service.bucket.head?.epoch).toBe(service.world.leader?.peer.status().epoch)
+  })
+
+  test.each(['refuses', 'hangs', 'read-only'] as const)(
+    'serves without the bucket: %s',
+    async (outage) => {
+      const service = await recovered({ outageOf: () => outage })
+
+      expect(await service.timeToWrite(20_000)).toBeLessThan(8_000)
+    },
+  )
+})
+
 describe('B7: pods that crash at every start, and stay listed,', () => {
   function crashAll(service: Service): [Pod, Pod, Pod] {
     const pods = three(service)

@@ -345,7 +345,9 @@ export class Run {
       const count = world.oracle.writeCount
       // The survivor may be lost too, while another pod joins it. The dead nodes then block the rest again (F16).
       const isLost = (): boolean => !world.replicas.includes(pod.replica)
-      await world.until('a write', () => world.oracle.writeCount > count || isLost(), 10_000)
+      // With a bucket, it first tests that, and writes the head.
+      const withinMs = service.bucket ? 15_000 + 20 * service.bucket.maxDelayMs : 10_000
+      await world.until('a write', () => world.oracle.writeCount > count || isLost(), withinMs)
       break
     }
     for (const pod of dead) service.lose(pod)

@@ -143,6 +143,14 @@ const rows: readonly Row[] = [
     'listed.length',
     'let one new replica restore',
   ],
+  [
+    'B4',
+    'a recovered survivor serves before the head has its epoch',
+    'archiver',
+    '&& !this.#hasFailed',
+    '&& false',
+    'gives out no token before the head has its epoch',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

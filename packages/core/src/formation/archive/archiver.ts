@@ -50,6 +50,8 @@ export class Archiver {
   #nextMs = 0
   /** True once this run of the peer has had an answer from the archive, or has followed a leader. */
   #hasLooked = false
+  /** True once this run of the peer has been unable to use the archive as a leader. */
+  #hasFailed = false
   #marker: { readonly zxid: number; readonly value: ArchiveMarker | null } = {
     zxid: 0,
     value: null,
@@ -78,7 +80,9 @@ export class Archiver {
       return true
     const marker = this.#appliedMarker
     if (marker === null) return isPristine(replica())
-    if (marker.closedAt === null || marker.ensembleId !== state.ensembleId) return false
+    // B4: an operator's ensemble has skipped more epochs than a restore does, so the head must learn its epoch first.
+    if (marker.ensembleId !== state.ensembleId) return zab.role === 'leader' && !this.#hasFailed
+    if (marker.closedAt === null) return false
     return zab.role === 'leader' || !this.#hasSessionAfterMarker
   }
 
@@ -219,6 +223,7 @@ export class Archiver {
     if (state.nowMs < this.#nextMs && !isPaused && this.#ending === 'none') return
     this.#nextMs = state.nowMs + calmMs
     this.#tenure.step(this.#ending, isPaused)
+    this.#hasFailed ||= this.#failure !== undefined
     this.#maybeWarn()
   }
 
