@@ -257,6 +257,30 @@ describe('rollouts', () => {
     },
   )
 
+  test('F11: a successor is awaited although the first samples of a slow DNS server miss it', async () => {
+    const world = newWorld()
+    const platform = new Platform(world)
+    const pods = [0, 0, 0].map((ms) => platform.create(ms))
+    await platform.idle()
+    await world.settle()
+    const { dns, nowMs } = world
+    world.dns = async (asker) => {
+      await world.sleep(300)
+      const missing = Math.floor((world.nowMs - nowMs) / 300) % pods.length
+      const sample = pods.filter((_, index) => index !== missing).map(({ port }) => port)
+      return world.nowMs < nowMs + 1_500 ? sample : dns(asker)
+    }
+
+    for (const pod of pods) {
+      platform.create(4_000, { bootstrap: false })
+      platform.stop(pod)
+    }
+    await platform.idle()
+
+    await world.settle()
+    expect(world.oracle.ensembles.size).toBe(1)
+  })
+
   test.each([300, 3_000, 22_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {

@@ -292,6 +292,20 @@ export const formationMutants: readonly Mutant[] = [
     found: failing(votes, 'they stall across its beginning'),
   },
   {
+    id: 'X917',
+    bug: 'the last voters stop their lookups while those still return other addresses',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/membership/reconciler.ts`,
+        from: 'discovered.hasGained',
+        to: 'false',
+      },
+    ],
+    found: failing(votes, 'the first samples of a slow DNS server'),
+  },
+  {
     id: 'X244',
     bug: 'the last voters trust a lookup from before their departure',
     origin: '',

@@ -58,6 +58,8 @@ export class DiscoveredPeers {
   lookupCount = 0
   /** True if all lookups have returned the same addresses. */
   isUnchanged = true
+  /** True if the last lookup has returned an address that the one before lacked, as samples do. */
+  hasGained = false
   /** Why the last lookup has failed, or `null`. */
   failure: string | null = null
   readonly #outbox: Outbox
@@ -159,8 +161,8 @@ export class DiscoveredPeers {
 
   onDiscovered(addresses: readonly MemberAddress[], nowMs: number): void {
     this.#isLookingUp = false
-    const isSame =
-      addresses.length === this.listed.length && addresses.every((one) => this.isInLastLookup(one))
+    this.hasGained = !addresses.every((one) => this.isInLastLookup(one))
+    const isSame = addresses.length === this.listed.length && !this.hasGained
     this.isUnchanged &&= isSame || this.lookupCount === 0
     this.listed = addresses
     this.listedAtMs = nowMs

@@ -277,7 +277,8 @@ export class Reconciler {
     if (sinceMs === -Infinity) return 'none'
     // Without volumes, always wait: the data would be lost, and DNS may list a successor late.
     if (this.#parts.volumes === false) return 'coming'
-    const areLookupsDone = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
+    const forMs = discovered.hasGained ? successorLookups.maxMs : successorLookups.forMs
+    const areLookupsDone = discovered.lookupEndedMs >= sinceMs + forMs
     if (!areLookupsDone) discovered.lookUp(state.nowMs, successorLookups.everyMs)
     const isSuccessor = (one: Heard | undefined): boolean =>
       one !== undefined &&

@@ -91,8 +91,11 @@ export const fullStopMs = 1_000
  * their departure at slightly different times, and a successor that leaves too would cost a second election.
  */
 export const lingerMs = fullStopMs / 2
-/** After a departure, the leader looks for successors this long and this often: a lookup may return only a sample. */
-export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
+/**
+ * After a departure, the leader looks for successors this long and this often: a lookup may return only a sample. It
+ * continues up to `maxMs` while each lookup returns other addresses, because a slow server gives few samples.
+ */
+export const successorLookups = { forMs: 4 * decideMs, maxMs: 2_000, everyMs: decideMs }
 
 // Automatic recovery without volumes.
 
