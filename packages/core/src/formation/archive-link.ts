@@ -35,10 +35,10 @@ export class ArchiveLink {
     if (seed === null) return null
     if (action.type === 'recover')
       return { ...action, ...seed, epoch: Math.max(action.epoch, seed.epoch ?? 0) }
-    return {
-      ...action,
-      configuration: { ...action.configuration, ensembleId: seed.ensembleId ?? ensembleId },
-    }
+    if (seed.ensembleId === undefined) return action
+    // An owner that has uploaded nothing may still run. It no longer serves, so its replicas must join this ensemble (F17).
+    const claimed = { ensembleId: seed.ensembleId, supersedes: this.#archiver.owners }
+    return { ...action, configuration: { ...action.configuration, ...claimed } }
   }
 
   /** The same for the choice of a peer without data. */

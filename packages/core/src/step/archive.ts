@@ -42,6 +42,8 @@ export interface Head {
   /** True if the owner has stopped accepting writes, and the chain has all of them. */
   readonly isClosed: boolean
   readonly chain: Chain | null
+  /** The ensemble that has last extended or replaced the chain, or 0. */
+  readonly uploader: EnsembleId
 }
 
 /** The result of reading or writing the head. `version` identifies it for the next compare-and-swap. */

@@ -52,12 +52,12 @@ function isHead({
   sessionMs,
   isClosed,
   chain,
+  uploader,
 }: Head): boolean {
+  const numbers = [service, generation, counter, epoch, claimant, sessionMs, uploader]
   return (
     Array.isArray(lineage) &&
-    [service, generation, counter, epoch, claimant, sessionMs, ...(lineage as unknown[])].every(
-      Number.isSafeInteger,
-    ) &&
+    [...numbers, ...(lineage as unknown[])].every(Number.isSafeInteger) &&
     (name === null || typeof name === 'string') &&
     typeof isClosed === 'boolean' &&
     (chain === null || (isRecord(chain) && isChain(chain)))

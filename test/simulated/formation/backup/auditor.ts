@@ -67,6 +67,8 @@ export class Auditor {
     world.note(`port ${pod.port} writes the head ${JSON.stringify(what)}`)
     if (before !== null) this.#checkChange(head, before)
     this.#changedMs = world.nowMs
+    // What this leader has read before was the head of its predecessor.
+    this.#displacedMs.delete(`${ownerOf(head)} ${epoch}`)
     if (isClosed && before?.isClosed !== true) world.covered.push('a closed head')
     this.#save(head)
   }

@@ -340,6 +340,47 @@ describe('a second ensemble', () => {
 
     expect(await world.reaches(() => serving().length > 0, 10_000)).toBe(false)
   })
+
+  test('B2: keeps its uploads, although the first has reached a higher epoch', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const [first, leader] = [service.running, world.leader!]
+    bucket.outageOf = (pod) => (first.includes(pod) ? 'hangs' : undefined)
+    const added = await addStrangers(service)
+    await world.until('the successor', () => added.every(({ replica }) => replica.isReady), 60_000)
+    await create(added[0]!, '/uploaded')
+    await world.advance(11_000)
+    for (const pod of added) service.lose(pod)
+    while (world.leader!.peer.status().epoch <= bucket.head!.epoch) {
+      await world.leader!.peer.handOver()
+      await world.until('a leader', () => world.leader !== undefined)
+    }
+    service.dns.apart = []
+    bucket.outageOf = () => undefined
+    await world.until('the restore', () => reopeningsIn(service).length > 1, 60_000)
+    await world.settle()
+
+    expect(leader.isRunning && allHave(service, '/uploaded')).toBe(true)
+  })
+
+  test('B6: takes in the replicas of a first that has uploaded nothing', async () => {
+    const world = newWorld()
+    world.writeMs = 2_000
+    const bucket = new Bucket(world)
+    bucket.uploadMs = 2_000
+    const service = new Service(world, {}, bucket)
+    const first = await service.addMany(3)
+    await world.settle()
+    bucket.outageOf = (pod) => (first.includes(pod) ? 'refuses' : undefined)
+    const added = await addStrangers(service)
+    await world.until('the successor', () => added.every(({ replica }) => replica.isReady), 60_000)
+    bucket.outageOf = () => undefined
+    service.dns.apart = []
+    world.heal()
+    await world.settle()
+
+    expect(reopeningsIn(service)).toEqual(['set-aside', 'set-aside', 'set-aside'])
+  })
 })
 
 describe('a running ensemble', () => {

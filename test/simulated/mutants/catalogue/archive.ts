@@ -151,6 +151,22 @@ const rows: readonly Row[] = [
     '&& false',
     'gives out no token before the head has its epoch',
   ],
+  [
+    'B2',
+    'a replaced ensemble beats the uploads of its successor by a higher epoch',
+    'own-data',
+    ' || isOvertaken(head, data)',
+    '',
+    'although the first has reached a higher epoch',
+  ],
+  [
+    'B6',
+    'a bootstrap does not supersede an owner that has uploaded nothing',
+    '../archive-link',
+    'supersedes: this.#archiver.owners',
+    'supersedes: []',
+    'a first that has uploaded nothing',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

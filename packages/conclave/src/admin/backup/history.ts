@@ -247,5 +247,6 @@ async function guessHead(archive: Archive): Promise<Head> {
     sessionMs: chains.length === 0 ? 0 : unknownSessionMs,
     isClosed: chains.length === 0,
     chain: null,
+    uploader: 0,
   }
 }

@@ -120,6 +120,11 @@ export class Archiver {
     return Boolean(this.#parts.access.reading?.head?.chain)
   }
 
+  /** The ensembles that have owned the head, as a peer without a leader has read it. */
+  get owners(): readonly EnsembleId[] {
+    return this.#parts.access.reading?.head?.lineage ?? []
+  }
+
   /** Why a bootstrap or a recovery would have to wait for the archive now. */
   get startReason(): string | null {
     return this.#startBlocker && describeBlocker(this.#startBlocker, this.#parts.options.label)

@@ -87,7 +87,8 @@ export class Claim {
     const service = marker?.service ?? random.identifier()
     const generation = Math.max(marker?.generation ?? 0, firstGeneration)
     const owner = { lineage: [], epoch: 0, claimant: 0, sessionMs: 0, isClosed: false }
-    return { service, name: options.name, generation, counter: 0, ...owner, chain: null }
+    const { name } = options
+    return { service, name, generation, counter: 0, ...owner, chain: null, uploader: 0 }
   }
 
   /** Returns why the claimant could not claim the head now, or `null` if it could. */

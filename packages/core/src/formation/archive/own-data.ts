@@ -1,8 +1,8 @@
 /**
  * Compares a peer's data with the head of the archive: whether both belong to one service, and which is newer.
  *
- * Invariant B2: the newest data wins, by generation and then by zxid. Data that an operator has put in place counts as
- * the newest.
+ * Invariant B2: the newest data wins, by generation and then by zxid. The uploads of a successor beat its predecessors,
+ * and data that an operator has put in place counts as the newest.
  */
 import type { Configuration } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
@@ -97,7 +97,17 @@ export function closedMarkerOf(
 export function isChainNewer(head: Head, data: OwnData): boolean {
   if (head.chain === null || isFromOperator(data)) return false
   const { generation, closedAt } = closedMarkerOf(data, head)
-  return data.isPristine || (head.generation - generation || head.chain.end.last - closedAt) > 0
+  if (data.isPristine || isOvertaken(head, data)) return true
+  return (head.generation - generation || head.chain.end.last - closedAt) > 0
+}
+
+/**
+ * Returns true if a successor has uploaded writes that the data lacks. Zxids cannot tell: an ensemble that was replaced
+ * while it ran may have reached any epoch.
+ */
+function isOvertaken({ lineage, uploader }: Head, data: OwnData): boolean {
+  const lastOwner = data.lineage.findLast((id) => lineage.includes(id))
+  return lastOwner !== undefined && lineage.indexOf(uploader) > lineage.indexOf(lastOwner)
 }
 
 /** The same for a stopped peer, whose replica has applied its whole log. */

@@ -174,7 +174,7 @@ export class Tenure {
     this.#inheritedLast = Infinity
     uploads.step(head, this.#ending !== 'none')
     const chain = uploads.chainFor(head)
-    if (chain !== null) this.#takeOver({ ...head, chain }, data, 0)
+    if (chain !== null) this.#takeOver({ ...head, chain, uploader: data.ensembleId }, data, 0)
   }
 
   /** Stops serving, also under later leaders, and tries to win the head. */
@@ -236,7 +236,8 @@ export class Tenure {
     // The first upload follows this leader's first write, after which no earlier leader can change the chain.
     if (isOwnMarker && isOwnHead && !isClosed)
       uploads.step(head, isClosing || (chain?.end.last ?? 0) < this.#flushUpTo)
-    const next = { ...this.#renewed(head), chain, isClosed }
+    const uploader = chain === head.chain ? head.uploader : ensembleId
+    const next = { ...this.#renewed(head), chain, uploader, isClosed }
     const isDue = !isClosed && (!isConfirmed || state.nowMs >= access.writtenMs + renewMs)
     const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
     if (isDue || outlastsHold || chain !== head.chain || isClosed !== head.isClosed) {

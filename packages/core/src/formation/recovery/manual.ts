@@ -27,7 +27,8 @@ export function recoveryCause(formerId: EnsembleId, last: Zxid, isManual: boolea
 
 /** Returns true for the first configuration of a recovered ensemble. Its only member is the seed. */
 export function isSeed(configuration: Configuration | null): boolean {
-  return configuration?.version === 1 && (configuration.supersedes?.length ?? 0) > 0
+  if (configuration?.version !== 1 || configuration.members.length > 1) return false
+  return (configuration.supersedes?.length ?? 0) > 0
 }
 
 /** Returns true for the first configuration after `conclave recover`. */
