@@ -1,6 +1,7 @@
 /** `backups`, and `doctor --backup`. */
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { open } from 'conclave'
 import { expect, test } from 'vitest'
 import { run } from './captured-screen.ts'
@@ -41,6 +42,7 @@ test.each([
   [['rewind'], 'rewind URL TIME'],
   [['rewind', 'yesterday'], 'yesterday is no time'],
   [['rewind', '2d'], 'it has no data'],
+  [['reset', '--force'], 'it has no data: check the prefix'],
   [['restore'], 'unknown action restore'],
 ])('explains the mistake in %j', async ([action = '', ...rest], advice) => {
   const { code, notes } = await run([
@@ -52,6 +54,25 @@ test.each([
 
   expect(code).not.toBe(0)
   expect(notes).toContain(advice)
+})
+
+test('list and doctor notice a snapshot that was deleted', async () => {
+  const url = await backedUp()
+  const folder = fileURLToPath(url)
+  for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
+    if (name.includes('snapshot')) rmSync(join(folder, name))
+
+  expect((await run(['backups', 'list', url])).out).toMatch(/^incomplete: /)
+  expect(await run(['doctor', '--backup', url])).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('were deleted') as string,
+  })
+})
+
+test('explains how a copy of a bucket becomes a folder', async () => {
+  const url = pathToFileURL(await folderWith({ head: '{}' })).href
+
+  expect((await run(['backups', 'list', url])).notes).toContain('move its file head to head/1')
 })
 
 test('doctor checks a folder, and fails for one that is missing', async () => {

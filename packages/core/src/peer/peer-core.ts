@@ -260,6 +260,7 @@ export class PeerCore {
         return this.#close(event)
       case 'head-accessed':
       case 'uploaded':
+      case 'chain-checked':
       case 'restore-prepared':
         return this.#archiver?.handle(event)
       case 'discovered':

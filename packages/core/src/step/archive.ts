@@ -73,6 +73,8 @@ export type ArchiveEffect =
       readonly upTo: Zxid
       readonly upToMs: number
     }
+  /** Look whether the chain still has all its objects. Answered by `chain-checked`. */
+  | { readonly type: 'check-chain'; readonly chain: Chain }
   /** Build a store from the head's chain, beside the one in use. Answered by `restore-prepared`. */
   | {
       readonly type: 'prepare-restore'
@@ -88,6 +90,7 @@ export type ArchiveEvent =
   /** Without either field, a write has met another version. A write that has failed may still take effect. */
   | { readonly type: 'head-accessed'; readonly reading?: HeadReading; readonly failure?: string }
   | { readonly type: 'uploaded'; readonly chain?: Chain; readonly failure?: string }
+  | { readonly type: 'chain-checked'; readonly incompleteId?: string; readonly failure?: string }
   | { readonly type: 'restore-prepared'; readonly failure?: string }
 
 /** The option `backup`, as the core needs it. */

@@ -14,6 +14,7 @@ import {
   folderOf,
   partKey,
   runKey,
+  runsUpTo,
   type StoredChain,
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
@@ -166,6 +167,13 @@ export class Archive {
   /** Lists all chains, the oldest first, or only the one with this id. */
   async chains(id?: string): Promise<StoredChain[]> {
     return chainsAmong(await this.place.list(id === undefined ? chainsFolder : folderOf(id)))
+  }
+
+  /** Returns true if the chain has its snapshot, and the runs up to its end. Does not read them. */
+  async isComplete({ id, end }: Chain): Promise<boolean> {
+    const [stored] = await this.chains(id)
+    if (!stored?.snapshot) return false
+    return (runsUpTo(stored, end.last).at(-1) ?? stored.snapshot).last >= end.last
   }
 
   /** Deletes the chains that no time since `sinceMs` needs. */

@@ -134,10 +134,11 @@ export class FolderPlace implements Place {
       throw new Error(`the folder ${this.#root} does not exist: create it, or mount its volume`)
     }
     if (result.status === 'fulfilled') return result.value
-    throw new Error(
-      `${messageOf(result.reason)}: check the permissions and the free space of the folder`,
-      { cause: result.reason },
-    )
+    const remedy =
+      (result.reason as NodeJS.ErrnoException).code === 'ENOTDIR'
+        ? 'if this is a copy of a bucket, move its file head to head/1'
+        : 'check the permissions and the free space of the folder'
+    throw new Error(`${messageOf(result.reason)}: ${remedy}`, { cause: result.reason })
   }
 }
 

@@ -405,10 +405,30 @@ describe('a running ensemble', () => {
     world.writeMs = 1_000_000
     await world.advance(15_000)
     const count = bucket.requestCount
-    await world.advance(60_000)
+    await world.advance(120_000)
 
-    expect(bucket.requestCount - count).toBeLessThanOrEqual(7)
+    expect(bucket.requestCount - count).toBeLessThanOrEqual(14)
     expect(backupIn(service).ageMs).toBe(0)
+  })
+
+  test.each([
+    ['snapshot', 1_000_000],
+    ['log', 2_000],
+  ])('replaces a chain whose %s was deleted, and warns', async (kind, writeMs) => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    world.writeMs = writeMs
+    await world.advance(25_000)
+    const { id } = bucket.head!.chain!
+    const { objects } = bucket.place
+    objects.delete([...objects.keys()].find((key) => key.includes(`/${kind}-`))!)
+    await world.until('a new chain', () => bucket.head?.chain?.id !== id, 130_000)
+    expect(world.warnings.get(world.leader!)).toContain('CONCLAVE_BACKUP_FAILED')
+    for (const pod of await stopAll(service)) service.lose(pod)
+    await service.addMany(3)
+    await world.until('the restore', () => world.isSettled())
+
+    expect(allHave(service, service.auditor.saved.at(-1)!.path)).toBe(true)
   })
 
   test('that has lost the option after a full stop serves a follower that has it again', async () => {

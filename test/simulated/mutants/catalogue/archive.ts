@@ -167,6 +167,14 @@ const rows: readonly Row[] = [
     'supersedes: []',
     'a first that has uploaded nothing',
   ],
+  [
+    'B1',
+    'an idle leader keeps a chain whose snapshot was deleted',
+    'uploads',
+    ' && !this.isIncomplete(chain)',
+    '',
+    'whose snapshot was deleted',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

@@ -1,12 +1,13 @@
 /** Tests whether a peer could use the bucket or folder of the option `backup`. */
 import type { Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
+import type { Archive } from '@conclave/storage'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import { usingArchive } from './using-archive.ts'
 
 /** One test of `checkBackup`. */
 export interface BackupCheck {
-  /** `write` includes the conditional writes that keep a second ensemble out. */
+  /** `read` includes that no object of the newest data is missing. `write` includes the conditional writes that keep a second ensemble out. */
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
@@ -17,7 +18,7 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
   return usingArchive('checkBackup()', backup, call, async (archive) => {
     const attempts: [BackupCheck['access'], () => Promise<unknown>][] = [
       ['list', () => archive.hasChains()],
-      ['read', () => archive.readHead()],
+      ['read', () => checkData(archive)],
       ['write', () => archive.probe()],
       ['delete', () => archive.removeProbe()],
     ]
@@ -28,4 +29,10 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
     refuseAborted(call, 'checkBackup()')
     return checks
   })
+}
+
+async function checkData(archive: Archive): Promise<void> {
+  const { head } = await archive.readHead()
+  if (head?.chain && !(await archive.isComplete(head.chain)))
+    throw new Error('objects of its newest data were deleted: remove any rule that expires them')
 }

@@ -44,8 +44,11 @@ export interface BackupSpan {
 
 /** The result of `listBackups`. */
 export interface BackupHistory {
-  /** `open`: an ensemble runs, or has crashed. `closed`: it has stopped, and lost nothing. `broken`: the head is corrupt or deleted. */
-  readonly state: 'empty' | 'open' | 'closed' | 'broken'
+  /**
+   * `open`: an ensemble runs, or has crashed. `closed`: it has stopped, and lost nothing. `broken`: the head is corrupt or deleted.
+   * `incomplete`: objects of the current span were deleted.
+   */
+  readonly state: 'empty' | 'open' | 'closed' | 'broken' | 'incomplete'
   /** The oldest first. */
   readonly spans: readonly BackupSpan[]
 }
@@ -81,6 +84,8 @@ export function listBackups(backup: string, call?: Call): Promise<BackupHistory>
         isCurrent: chain.id === head?.chain?.id,
       }))
     if (head === null) return { state: chains.length === 0 ? 'empty' : 'broken', spans }
+    if (head.chain !== null && !(await archive.isComplete(head.chain)))
+      return { state: 'incomplete', spans }
     return { state: head.isClosed ? 'closed' : 'open', spans }
   })
 }
@@ -135,7 +140,10 @@ export function rewindBackup(
   })
 }
 
-/** Does the same as `rewindBackup` with an empty tree, so that the service starts afresh. Fencing tokens still rise. */
+/**
+ * Does the same as `rewindBackup` with an empty tree, so that the service starts afresh. Fencing tokens still rise.
+ * Rejects with `BAD_BACKUP` if no service has used `backup`.
+ */
 export function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
   return withName('resetBackup()', backup, options, (archive, name) =>
     replaceHead(archive, name, ({ generation, chain }) => {
@@ -216,6 +224,8 @@ async function replaceHead(
     const found = await findHead(archive)
     // A conflict can be a retry that has met its own write.
     if (found.head?.lineage.includes(operatorId) === true) return
+    if (found.version === null && !(await archive.hasChains()))
+      throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
     const head = found.head ?? (await guessHead(archive))
     chain ??= await chainFor(head)
     const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name }

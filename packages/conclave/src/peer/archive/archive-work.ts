@@ -78,6 +78,8 @@ export class ArchiveWork {
           'uploaded',
           this.#upload(effect).then((chain) => ({ chain })),
         )
+      case 'check-chain':
+        return this.#answer('chain-checked', this.#check(effect.chain))
       case 'prepare-restore':
         return this.#answer(
           'restore-prepared',
@@ -136,6 +138,10 @@ export class ArchiveWork {
       this.#maybePrune()
       await reader.close()
     }
+  }
+
+  async #check(chain: Chain): Promise<{ readonly incompleteId?: string }> {
+    return (await this.#parts.archive.isComplete(chain)) ? {} : { incompleteId: chain.id }
   }
 
   #maybePrune(): void {

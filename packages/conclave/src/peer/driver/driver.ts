@@ -391,6 +391,7 @@ export class Driver implements SessionHost {
       case 'write-head':
       case 'upload-snapshot':
       case 'upload-log':
+      case 'check-chain':
       case 'prepare-restore':
         return void archive?.perform(effect).then((event) => this.#enqueue(event))
       case 'send':

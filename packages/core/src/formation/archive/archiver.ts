@@ -170,6 +170,7 @@ export class Archiver {
     this.#hasLooked = true
     if (event.type === 'head-accessed') access.onAccessed(event)
     else if (event.type === 'uploaded') uploads.onUploaded(event)
+    else if (event.type === 'chain-checked') uploads.onChecked(event.incompleteId)
     else claim.onPrepared(event.failure)
   }
 

@@ -232,6 +232,7 @@ export class Tenure {
       isMarked &&
       this.#marking === null &&
       (chain?.end.last ?? 0) >= this.#markerZxid &&
+      !uploads.isIncomplete(chain) &&
       isOwnHead
     // The first upload follows this leader's first write, after which no earlier leader can change the chain.
     if (isOwnMarker && isOwnHead && !isClosed)
@@ -246,13 +247,14 @@ export class Tenure {
       access.write(next)
     }
     const failure = access.failure ?? uploads.failure
-    this.#saved = head.chain && {
-      last: head.chain.end.last,
-      upToMs: Math.max(this.#saved?.upToMs ?? 0, head.chain.upToMs),
+    const usable = uploads.isIncomplete(head.chain) ? null : head.chain
+    this.#saved = usable && {
+      last: usable.end.last,
+      upToMs: Math.max(this.#saved?.upToMs ?? 0, usable.upToMs),
     }
     this.hasEnded = isClosing
       ? head.isClosed && isClosed
-      : (head.chain?.end.last ?? 0) >= this.#flushUpTo
+      : (usable?.end.last ?? 0) >= this.#flushUpTo
     this.blocker = failure === undefined ? null : { type: 'failing', failure }
   }
 

@@ -10,6 +10,8 @@ export const pollMs = 2_000
 export const retryMs = 5_000
 /** The interval at which a leader looks whether the head of another service is still there. */
 export const foreignPollMs = 60_000
+/** The interval at which a leader looks whether objects of its chain were deleted, as a bucket's rule of expiry does. */
+export const checkChainMs = 120_000
 /** A peer that has not read the head for this long was paused, and begins its hold again. */
 export const maxPollGapMs = 15_000
 /** How long the first leader after a start waits for the head before it serves, in case it has been replaced. */

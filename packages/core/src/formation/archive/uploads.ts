@@ -1,17 +1,26 @@
 /**
  * Decides what a leader uploads to the archive, and when: the pages since the end of the chain, or a snapshot that
  * begins a new chain. One upload runs at a time, and reads from the disk, so no write waits for it, and nothing piles up
- * in memory.
+ * in memory. A chain that has lost an object is replaced.
  */
 import type { Replica } from '../../state/replica.ts'
-import type { ArchiveEvent, Chain, Head } from '../../step/archive.ts'
+import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../step/archive.ts'
 import type { Checkpoints } from '../../zab/checkpoints.ts'
 import type { ZabState } from '../../zab/state.ts'
 import { samePageEnd, type Zxid } from '../../zxid.ts'
-import { backoffMs, maxBytesPerMs, maxRunCount, minLogBytes, pollMs, renewMs } from './timing.ts'
+import {
+  backoffMs,
+  checkChainMs,
+  maxBytesPerMs,
+  maxRunCount,
+  minLogBytes,
+  pollMs,
+  renewMs,
+} from './timing.ts'
 
 export interface UploadParts {
   readonly state: ZabState
+  readonly options: ArchiveOptions
   readonly checkpoints: Checkpoints
   readonly replica: () => Replica
   readonly wallMs: () => number
@@ -33,6 +42,9 @@ export class Uploads {
   #nextSnapshotMs = -Infinity
   #failedMs = -Infinity
   #failureCount = 0
+  #nextCheckMs: number | undefined
+  /** The last chain that has lacked an object. */
+  #incompleteId: string | undefined
 
   constructor(parts: UploadParts) {
     this.#parts = parts
@@ -41,7 +53,14 @@ export class Uploads {
   /** Returns the chain that the next head should name. */
   chainFor({ chain }: Head): Chain | null {
     const uploaded = this.#uploaded
-    return uploaded !== null && uploaded.end.last > (chain?.end.last ?? -1) ? uploaded : chain
+    if (uploaded === null || chain === null) return uploaded ?? chain
+    const repairs = this.isIncomplete(chain) && !this.isIncomplete(uploaded)
+    const gain = uploaded.end.last - chain.end.last
+    return gain > 0 || (gain === 0 && repairs) ? uploaded : chain
+  }
+
+  isIncomplete(chain: Chain | null): boolean {
+    return chain !== null && chain.id === this.#incompleteId
   }
 
   /** Forgets all uploads, because another leader may have changed the chain. */
@@ -56,13 +75,15 @@ export class Uploads {
   step(head: Head, isUrgent: boolean): void {
     const { state, checkpoints, replica, wallMs } = this.#parts
     const { nowMs, history, outbox } = state
+    if (head.chain !== null) this.#maybeCheck(head.chain)
     const retryMs = this.#failedMs + (isUrgent ? pollMs : backoffMs(this.#failureCount))
     if (this.#running !== null || nowMs < retryMs) return
     if (this.#awaited !== null) return this.#maybeUploadSnapshot(head, this.#awaited)
     const chain = this.chainFor(head)
     const { lastApplied, tree } = replica()
     const upTo = Math.min(lastApplied, history.durable.last) as Zxid
-    if (upTo <= (chain?.end.last ?? 0) || (nowMs < this.#nextMs && !isUrgent)) return
+    const hasAll = upTo <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)
+    if (hasAll || (nowMs < this.#nextMs && !isUrgent)) return
     const dataBytes = tree.bytes + tree.size * recordBytes
     const backlogBytes = this.#backlogOf(chain, head)
     const isOutgrown =
@@ -93,11 +114,27 @@ export class Uploads {
     else this.#failedMs = this.#nextMs = this.#parts.state.nowMs
   }
 
+  onChecked(incompleteId: string | undefined): void {
+    if (incompleteId === undefined || incompleteId === this.#incompleteId) return
+    this.#incompleteId = incompleteId
+    const { state, options } = this.#parts
+    const message = `objects of the backup at ${options.label} were deleted, so the leader uploads all data again: remove any rule that expires them`
+    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+  }
+
+  #maybeCheck(chain: Chain): void {
+    const { nowMs, outbox } = this.#parts.state
+    this.#nextCheckMs ??= nowMs + checkChainMs
+    if (nowMs < this.#nextCheckMs) return
+    this.#nextCheckMs = nowMs + checkChainMs
+    outbox.add({ type: 'check-chain', chain })
+  }
+
   /** Returns the size of the pages after the chain; `Infinity` if the log cannot continue it. */
   #backlogOf(chain: Chain | null, { generation }: Head): number {
     const { history } = this.#parts.state
     // A chain of an earlier generation may have runs beyond the end that the operator has chosen.
-    if (chain?.generation !== generation) return Infinity
+    if (chain?.generation !== generation || this.isIncomplete(chain)) return Infinity
     const found = history.find(chain.end.last)
     return found !== undefined && samePageEnd(found, chain.end)
       ? history.bytesAfter(found.last)
