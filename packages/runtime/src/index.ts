@@ -17,6 +17,7 @@ export {
   writeConfiguration,
   writeMembers,
 } from './configuration-tuple.ts'
+export { containerMemory, type ContainerMemory } from './container-memory.ts'
 export {
   badOption,
   badSecretOption,

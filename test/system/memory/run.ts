@@ -1,11 +1,12 @@
 /**
- * `npm run acceptance:memory -- [evicting] [refusing] [rewriting] [--minutes 20]`: three replicas in real containers take
+ * `npm run acceptance:memory -- [evicting] [refusing] [rewriting] [single] [--minutes 20]`: three replicas in real containers take
  * endless writes to maps, sessions and a topic, beside locks and jobs. Needs root and `runc`. The writes are paced, so
- * all three programs can run at once. None may lose a replica, and no lock or job may fail for lack of room.
+ * all programs can run at once. None may lose a replica, and no lock or job may fail for lack of room.
  *
  * - `evicting`: 256 MiB, and maps with `evict`. One replica is replaced, and later two at once, which takes a recovery.
  * - `refusing`: the same with 512 MiB, and maps that do not evict. Writes are refused, and work again after deletes.
  * - `rewriting`: a few MB of data on disks of 64 MiB, for a fifth of the time.
+ * - `single`: one full peer of 256 MiB survives a burst of writes. After a restart and a `clear()`, it fills up again.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -38,6 +39,7 @@ const durationMs = Number(values.minutes) * 60_000
 const mib = 2 ** 20
 const { folder: project } = await installedProject()
 await installedProgram('test/system/memory/replica.ts')
+await installedProgram('test/system/memory/single.ts')
 chmodSync(project, 0o755)
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-memory-'))
 const begunMs = nowMs()
@@ -212,7 +214,21 @@ const programs: Record<string, readonly [Deployment, (service: Deployment) => Pr
   ],
 }
 
+async function runSingle(): Promise<boolean> {
+  const volumes = { '/data': newVolume(scratch) }
+  const fill = async (): Promise<number> => {
+    const args = ['node', '--no-warnings', 'single.mjs']
+    const container = new Container({ project, args, volumes, memoryBytes: 256 * mib })
+    const code = await container.ended
+    console.log(`single: exit code ${code}, ${container.text.trim()}`)
+    return code === 0 ? (JSON.parse(container.text) as { keyCount: number }).keyCount : 0
+  }
+  const [first, second] = [await fill(), await fill()]
+  return first > 600 && second > 0.75 * first
+}
+
 async function run(name: string): Promise<boolean> {
+  if (name === 'single') return runSingle()
   const [service, program] = programs[name] ?? assert.fail(`there is no program ${name}`)
   try {
     await service.add(3)
@@ -250,7 +266,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 
 const results = await Promise.all(
-  (positionals.length > 0 ? positionals : Object.keys(programs)).map(run),
+  (positionals.length > 0 ? positionals : [...Object.keys(programs), 'single']).map(run),
 )
 rmSync(scratch, { recursive: true, force: true })
 const passedCount = results.filter(Boolean).length

@@ -8,7 +8,7 @@ import {
   unlimitedMemory,
   type MemoryBudget,
 } from '@conclave/core/internal'
-import type { ContainerMemory } from '../platform/container-memory.ts'
+import type { ContainerMemory } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import {
   guaranteedBytesOf,

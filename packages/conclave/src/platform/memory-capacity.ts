@@ -5,7 +5,7 @@
  * A process seldom returns memory, but reuses it. So after deletes the measurement stays high, and the tree may grow
  * back to a size that it has had.
  */
-import type { ContainerMemory } from './container-memory.ts'
+import type { ContainerMemory } from '@conclave/runtime'
 
 const mib = 1024 * 1024
 
@@ -18,6 +18,8 @@ const costPerByte = 1.25
 const guaranteedPart = 1 / 16
 /** A small tree needs no more headroom than this for each byte, so that it still grows beside a large application. */
 const headroomPerByte = 1.5
+/** Growth of this size without a new peak of the use shows that the tree reuses memory. */
+const minReusedBytes = 4 * mib
 
 /** Returns the memory that growth must leave free. V8 lets up to 64 MB of dead buffers lie, and a load can change at any time. */
 export function headroomOf(limitBytes: number): number {
@@ -41,6 +43,10 @@ export function isMemoryLow(
 export class MemoryCapacity {
   /** The largest tree for which the process has the memory already. Growth beyond the capacity does not count. */
   #heldBytes = 0
+  /** The highest that `#heldBytes` has been. */
+  #mostHeldBytes = 0
+  /** The smallest tree since `#heldBytes` was last judged. */
+  #judgedBytes = 0
   #capacityBytes = Infinity
   /** The highest use since half of the headroom was used up; 0 while that is free. */
   #peakBytes = 0
@@ -49,15 +55,25 @@ export class MemoryCapacity {
   measure({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): number {
     const headroom = headroomOf(limitBytes)
     this.#heldBytes = Math.max(this.#heldBytes, Math.min(treeBytes, this.#capacityBytes))
+    this.#mostHeldBytes = Math.max(this.#mostHeldBytes, this.#heldBytes)
+    this.#judgedBytes = Math.min(this.#judgedBytes, treeBytes)
     if (usedBytes < limitBytes - headroom / 2) this.#peakBytes = 0
     else if (usedBytes > this.#peakBytes + mib) {
       // The use still rises, so something else may have taken the memory that the tree once had. Lowering the
       // capacity to the present size would make maps that evict, which stay below it, shrink with every new peak.
       this.#peakBytes = usedBytes
+      this.#judgedBytes = treeBytes
       this.#heldBytes = Math.min(
         this.#heldBytes,
         treeBytes + Math.max(limitBytes - usedBytes, 0) / 2,
       )
+    }
+    const leastFree = Math.min(limitBytes - this.#peakBytes, headroom / 2)
+    if (treeBytes >= this.#judgedBytes + minReusedBytes && leastFree >= headroom / 4) {
+      // The peak was garbage, as the reads of a `clear()` leave it, and the tree still has its memory.
+      this.#judgedBytes = treeBytes
+      const reusedBytes = Math.min(treeBytes + leastFree / 2, this.#mostHeldBytes)
+      this.#heldBytes = Math.max(this.#heldBytes, reusedBytes)
     }
     const room = limitBytes - headroom - usedBytes
     const grown = room > 0 ? treeBytes + room / costPerByte : 0

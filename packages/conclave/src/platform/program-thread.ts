@@ -1,7 +1,7 @@
 /** Starts threads that run thread/worker-side/program.ts: for a peer, or for reading a large snapshot. */
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
-import { containerMemory } from './container-memory.ts'
+import { containerMemory } from '@conclave/runtime'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
 import { workerScript, type WorkerScript } from './worker-script.ts'
 

@@ -10,7 +10,7 @@ import {
   type WatchLimit,
   type WriteRequest,
 } from '@conclave/core/internal'
-import { containerMemory } from '../platform/container-memory.ts'
+import { containerMemory } from '@conclave/runtime'
 import { heapLimitText } from '../platform/heap-capacity.ts'
 import { mibText } from '../platform/warning.ts'
 

@@ -102,6 +102,7 @@ export class SharedMap<T = unknown> {
 
   /** Stores a value, and replaces the earlier one and its expiry. */
   async set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
+    this.#table.checkMemory(`set of ${this.#name}`)
     const entry = this.#entryOf(value, writeTtlOf(options))
     const apply = () => ({ entry, result: undefined })
     await this.#write('set', key, apply, entry.payload.length, options)
@@ -111,6 +112,7 @@ export class SharedMap<T = unknown> {
    * Stores a value if the key is absent or has expired, and returns true. Of several callers, exactly one gets true.
    */
   async add(key: string, value: T, options?: MapWriteOptions): Promise<boolean> {
+    this.#table.checkMemory(`add of ${this.#name}`)
     const own = this.#entryOf(value, writeTtlOf(options))
     const apply: Mutation<boolean>['apply'] = (entry, time) =>
       unexpired(entry, time) === undefined ? { entry: own, result: true } : { entry, result: false }

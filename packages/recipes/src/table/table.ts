@@ -54,6 +54,12 @@ export class Table {
     this.sweeper = new Sweeper(reader)
   }
 
+  /** See `WriteQueue.checkMemory`. */
+  checkMemory(what: string): void {
+    const { context, layout } = this.reader
+    context.queue.checkMemory(layout.root, what)
+  }
+
   /** Mutates the entry at `path`, exactly once. */
   change<T>(what: string, path: string, change: Mutation<T>, options?: Call): Promise<T> {
     return withCaller(submit(this.reader, what, path, change, options))

@@ -74,6 +74,7 @@ export class Topic<T = unknown> {
     // Not `async`: that would cost each message another promise.
     try {
       if (call !== undefined) checkCallOptions(call)
+      this.#topics.checkMemory(this.path)
       const bytes = encodeMessage(message, this.path)
       return this.#topics.publish(this.path, this.#retention, bytes, call)
     } catch (error) {

@@ -64,6 +64,11 @@ export class Topics {
     })
   }
 
+  /** See `WriteQueue.checkMemory`. */
+  checkMemory(path: string): void {
+    this.#queue.checkMemory(path, `publish to ${path}`)
+  }
+
   publish(
     path: string,
     retention: Partial<Retention> | undefined,

@@ -7,6 +7,8 @@ import { isBytes, messageOf } from '@conclave/core/internal'
 import { Packr } from 'msgpackr/index-no-eval'
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, copyBuffers: true })
+/** msgpackr's RESET_BUFFER_MODE: the next value overwrites this one. Otherwise each leaves its size in garbage. */
+const reusingMode = 1_024
 const maxDepth = 100
 
 /**
@@ -14,13 +16,17 @@ const maxDepth = 100
  * anything else. `what` names the value in the error.
  */
 export function packValue(value: unknown, what: string): Uint8Array {
-  return new Uint8Array(packView(value, what))
+  return new Uint8Array(pack(value, what, reusingMode))
 }
 
 /** Like `packValue`, but returns a view into a larger buffer instead of a copy. Keep it only briefly. */
 export function packView(value: unknown, what: string): Uint8Array {
+  return pack(value, what, 0)
+}
+
+function pack(value: unknown, what: string, mode: number): Uint8Array {
   try {
-    return packr.pack(plain(value, 0))
+    return packr.pack(plain(value, 0), mode)
   } catch (cause) {
     const message = `${what} cannot be encoded: ${messageOf(cause)}; use objects, arrays, strings, numbers, booleans, dates and bytes`
     throw new CoordinationError('BAD_ARGUMENT', message, { cause })

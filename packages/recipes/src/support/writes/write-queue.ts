@@ -14,6 +14,7 @@ import {
   type TimedCall,
   type PendingCall,
 } from '../calls/call-timeouts.ts'
+import { BacklogRoom } from './backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
 
@@ -67,6 +68,7 @@ export class WriteQueue<
   readonly #sessions: Sessions
   readonly #options: WriteQueueOptions<Writer>
   readonly #lanes = new Map<string, Lane<Item, Result, Writer>>()
+  readonly #room = new BacklogRoom()
   #pruneAt = maxIdleLanes
   #count = 0
   #bytes = 0
@@ -98,8 +100,7 @@ export class WriteQueue<
     const { name, maxCount = Infinity, maxBytes = Infinity } = this.#options
     if (this.#count >= maxCount || this.#bytes + bytes > maxBytes) {
       const limit = this.#count >= maxCount ? `${maxCount} ${name}` : `${maxBytes} bytes`
-      const message = `${what} was refused: ${this.#count} ${name} with ${this.#bytes} bytes wait for the ensemble, and the limit is ${limit}; await some of them`
-      throw new CoordinationError('BUSY', message, { path })
+      throw this.#busyError(path, what, limit)
     }
     const lane = this.lane(path)
     this.#count += 1
@@ -111,6 +112,21 @@ export class WriteQueue<
     })
     if (!call.isSettled) lane.add({ item, call })
     return call.promise
+  }
+
+  /**
+   * Throws `BUSY` if the container has no memory for a longer queue. Call this before a value is encoded, because the
+   * copies of refused values would fill it too.
+   */
+  checkMemory(path: string, what: string): void {
+    const roomBytes = this.#room.measure(this.#bytes)
+    if (this.#bytes > roomBytes)
+      throw this.#busyError(path, what, `${roomBytes} bytes, because the container's memory is low`)
+  }
+
+  #busyError(path: string, what: string, limit: string): CoordinationError {
+    const message = `${what} was refused: ${this.#count} ${this.#options.name} with ${this.#bytes} bytes wait for the ensemble, and the limit is ${limit}; await some of them`
+    return new CoordinationError('BUSY', message, { path })
   }
 
   /** At shutdown, waits for the calls that are already queued. Fails the remaining calls when `over` aborts. */

@@ -1,0 +1,54 @@
+/** How much data fits into the memory of a container. */
+import { describe, expect, test } from 'vitest'
+import { isMemoryLow, MemoryCapacity } from '../../src/platform/memory-capacity.ts'
+
+const mib = 2 ** 20
+
+describe('the capacity of a container of 256 MiB', () => {
+  function capacities(...steps: (readonly [usedMib: number, treeMib: number])[]): number[] {
+    const capacity = new MemoryCapacity()
+    return steps.map(
+      ([used, tree]) =>
+        capacity.measure({ limitBytes: 256 * mib, usedBytes: used * mib }, tree * mib) / mib,
+    )
+  }
+
+  test('ends when a quarter is left', () => {
+    expect(capacities([92, 0], [167, 60], [192, 80])).toEqual([80, 80, 80])
+  })
+
+  test('leaves only one and a half times a small tree, beside a large application', () => {
+    expect(capacities([193, 15], [220, 24]).map(Math.floor)).toEqual([29, 24])
+  })
+
+  test('does not rise with what locks and jobs add beyond it', () => {
+    expect(capacities([192, 80], [220, 84], [230, 90])).toEqual([80, 80, 80])
+  })
+
+  test('stays after deletes, although the process returns no memory', () => {
+    expect(capacities([245, 80], [245, 30], [245, 50])).toEqual([80, 80, 80])
+  })
+
+  test('falls if the application takes the memory that the tree had', () => {
+    expect(capacities([200, 80], [200, 30], [246, 30], [142, 30])).toEqual([80, 80, 35, 70])
+  })
+
+  test('returns after that fall, as far as the tree grows without more memory', () => {
+    const refill = [20, 35, 50, 65].map((tree) => [228, tree] as const)
+
+    expect(capacities([200, 80], [228, 10], ...refill)).toEqual([80, 24, 34, 49, 64, 79])
+    expect(capacities([200, 80], [228, 10], [234, 15], [240, 20])).toEqual([80, 24, 24, 24])
+    expect(capacities([200, 80], [244, 10], [244, 16])).toEqual([80, 16, 16])
+  })
+
+  test('does not follow a map that evicts below it, while garbage adds to the use', () => {
+    expect(capacities([192, 60], [225, 53], [230, 53], [235, 53])).toEqual([60, 60, 60, 60])
+  })
+
+  test('is never below a sixteenth, and a small tree causes no warning', () => {
+    const memory = { limitBytes: 256 * mib, usedBytes: 250 * mib }
+
+    expect(capacities([250, 1])).toEqual([16])
+    expect([1, 10].map((tree) => isMemoryLow(memory, tree * mib))).toEqual([false, true])
+  })
+})

@@ -1,0 +1,35 @@
+/**
+ * Keeps a burst of writes from filling a small container. Each queued write has a copy of its value, and sending it takes
+ * more memory again. So a backlog may grow only while the container has memory for both (ADR 0060).
+ */
+import { containerMemory } from '@conclave/runtime'
+
+/** A backlog of this size is always allowed: an application that fills its own memory keeps its Conclave. */
+const minRoomBytes = 8 * 1024 * 1024
+/** Sending a backlog leaves dead buffers, and V8 lets 32 MB of them lie in each of two threads. */
+const garbageBytes = 64 * 1024 * 1024
+/** Measuring reads files, so it is repeated only when the backlog has changed by this much. */
+const stepBytes = 1024 * 1024
+
+export class BacklogRoom {
+  readonly #findContainer: typeof containerMemory
+  #measured = { atBytes: 0, roomBytes: Infinity }
+
+  constructor(findContainer = containerMemory) {
+    this.#findContainer = findContainer
+  }
+
+  /** Returns the size that a backlog of `bytes` may have. */
+  measure(bytes: number): number {
+    if (bytes <= minRoomBytes) {
+      this.#measured.atBytes = 0
+      return Infinity
+    }
+    if (Math.abs(bytes - this.#measured.atBytes) >= stepBytes) {
+      const { limitBytes = Infinity, usedBytes = 0 } = this.#findContainer()?.() ?? {}
+      const roomBytes = Math.max(limitBytes - usedBytes - garbageBytes, minRoomBytes)
+      this.#measured = { atBytes: bytes, roomBytes }
+    }
+    return this.#measured.roomBytes
+  }
+}

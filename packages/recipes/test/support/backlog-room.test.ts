@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest'
+import { BacklogRoom } from '../../src/support/writes/backlog-room.ts'
+
+const mib = 2 ** 20
+
+test('a backlog may take half of what is free beyond 64 MiB, and is measured once for each MiB', () => {
+  let [bytes, readCount] = [0, 0]
+  const room = new BacklogRoom(() => () => {
+    readCount += 1
+    return { limitBytes: 256 * mib, usedBytes: 128 * mib + bytes }
+  })
+  while (bytes <= room.measure(bytes)) bytes += 1_024
+
+  expect(Math.round(bytes / mib)).toBe(32)
+  expect(readCount).toBe(25)
+})
+
+test('a small backlog has room in a full container, and any backlog without a container', () => {
+  const full = new BacklogRoom(() => () => ({ limitBytes: 256 * mib, usedBytes: 255 * mib }))
+
+  expect([9, 8].map((size) => full.measure(size * mib))).toEqual([8 * mib, Infinity])
+  expect(new BacklogRoom(() => undefined).measure(60 * mib)).toBe(Infinity)
+})
