@@ -21,9 +21,12 @@ const headroomPerByte = 1.5
 /** Growth of this size without a new peak of the use shows that the tree reuses memory. */
 const minReusedBytes = 4 * mib
 
-/** Returns the memory that growth must leave free. V8 lets up to 64 MB of dead buffers lie, and a load can change at any time. */
+/**
+ * Returns the memory that growth must leave free: 80 MiB of 256. A load can change at any time, and then adds up to 64 MB
+ * of dead buffers, and its pending writes.
+ */
 export function headroomOf(limitBytes: number): number {
-  return Math.min(limitBytes / 4, 96 * mib)
+  return Math.min((limitBytes * 5) / 16, 96 * mib)
 }
 
 export function guaranteedBytesOf(limitBytes: number): number {

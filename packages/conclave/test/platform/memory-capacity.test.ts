@@ -13,8 +13,8 @@ describe('the capacity of a container of 256 MiB', () => {
     )
   }
 
-  test('ends when a quarter is left', () => {
-    expect(capacities([92, 0], [167, 60], [192, 80])).toEqual([80, 80, 80])
+  test('ends when 80 MiB are left', () => {
+    expect(capacities([76, 0], [151, 60], [176, 80])).toEqual([80, 80, 80])
   })
 
   test('leaves only one and a half times a small tree, beside a large application', () => {
@@ -30,7 +30,7 @@ describe('the capacity of a container of 256 MiB', () => {
   })
 
   test('falls if the application takes the memory that the tree had', () => {
-    expect(capacities([200, 80], [200, 30], [246, 30], [142, 30])).toEqual([80, 80, 35, 70])
+    expect(capacities([200, 80], [200, 30], [246, 30], [126, 30])).toEqual([80, 80, 35, 70])
   })
 
   test('returns after that fall, as far as the tree grows without more memory', () => {
