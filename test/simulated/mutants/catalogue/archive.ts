@@ -173,7 +173,7 @@ const rows: readonly Row[] = [
     'uploads',
     ' && !this.isIncomplete(chain)',
     '',
-    'whose snapshot was deleted',
+    'replaces a chain whose',
   ],
 ]
 
