@@ -108,7 +108,7 @@ export function backupText(info: BackupInfo): string {
   return tableOf([
     [
       'taken',
-      `${takenAt.toISOString()}, by ${peerId === 0 ? 'an import or export' : `peer ${String(peerId)}`}`,
+      `${takenAt.toISOString()}, by ${peerId === 0 ? 'an import' : `peer ${String(peerId)}`}`,
     ],
     ['zxid', zxidText(zxid)],
     ['znodes', `${String(znodeCount)}, of ${String(sessionCount)} sessions`],
