@@ -7,7 +7,7 @@ import { ignoring } from '../support/error-codes.ts'
 import { decodeEntry, type Entry, type Layout } from './layout.ts'
 import type { Size } from './size.ts'
 
-const maxChunkSize = 256
+export const maxChunkSize = 256
 const minChunkSize = 8
 const chunkBytes = 1024 * 1024
 

@@ -18,7 +18,7 @@ import {
 import { noSize, sumOf, type Size } from './size.ts'
 
 /** A batch ends once it reaches this size. Even if its last entry overshoots, it fits into ZooKeeper's 1 MiB frame. */
-const maxBatchBytes = 256 * 1024
+export const maxBatchBytes = 256 * 1024
 
 /** The leader's time, as a mutation sees it. */
 export interface Time {

@@ -2,9 +2,10 @@
 import type { Call, Session } from '@conclave/core'
 import { isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
-import type { BatchWriter, Lane } from '../support/writes/write-queue.ts'
+import type { BatchWriter, Lane, QueuedWrite } from '../support/writes/write-queue.ts'
 import { Batch, type MutationsByPath } from './batch.ts'
-import type { Mutation, PendingMutation } from './write-set.ts'
+import { maxChunkSize } from './cursor.ts'
+import { maxBatchBytes, type Mutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
 /**
@@ -50,17 +51,8 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
       this.#answerCount = 0
       return reader.context.clock.sleep(1, signal)
     }
-    const pending: MutationsByPath = new Map()
-    for (const { item, call } of lane.waiting) {
-      const ofKey = pending.get(item.path)
-      // A batch reads the old values of all its keys at once, even to delete them.
-      if (ofKey === undefined && pending.size === reader.chunkSize) break
-      pending.set(
-        item.path,
-        (ofKey ?? new Set<PendingMutation>()).add({ change: item.change, call }),
-      )
-      this.#answerCount += 1
-    }
+    const pending = nextBatchOf(lane.waiting, reader.chunkSize)
+    for (const ofKey of pending.values()) this.#answerCount += ofKey.size
     const batch = new Batch(reader, pending, lane)
     try {
       await batch.run(session, signal)
@@ -74,4 +66,30 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
     }
     if (batch.hasWaited) this.#answerCount = 0
   }
+}
+
+/**
+ * Takes the calls for the first `maxKeys` keys: a batch reads the old values of all its keys at once, even to delete them.
+ * If their new values fill a batch, it also takes later calls for the same keys, so that only the last value is written.
+ */
+function nextBatchOf(
+  waiting: readonly QueuedWrite<QueuedMutation, unknown>[],
+  maxKeys: number,
+): MutationsByPath {
+  const pending: MutationsByPath = new Map()
+  const skipped = new Set<string>()
+  let bytes = 0
+  for (const { item, call } of waiting) {
+    const { path, change } = item
+    const ofKey = pending.get(path)
+    if (ofKey !== undefined) {
+      ofKey.add({ change, call })
+    } else if (pending.size < maxKeys) {
+      pending.set(path, new Set([{ change, call }]))
+      bytes += change.adds?.bytes ?? 0
+    } else if (bytes < maxBatchBytes || maxKeys + skipped.add(path).size > maxChunkSize) {
+      break
+    }
+  }
+  return pending
 }

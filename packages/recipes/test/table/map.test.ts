@@ -110,6 +110,22 @@ test('more large values than fit into a frame are written in several parts', asy
   expect((await entriesOf(map)).size).toBe(10)
 })
 
+test('a burst that rewrites some large values writes only the last value of each', async () => {
+  await using group = await ensemble()
+  const [app] = await appsOf(group)
+  const map = app!.map<Uint8Array>('m')
+  const write = (at: number) => map.set(`k${at % 20}`, new Uint8Array(100_000).fill(at))
+  for (let at = 0; at < 20; at += 1) await write(at)
+  const session = await app!.session()
+  const before = await session.sync()
+
+  await Promise.all(Array.from({ length: 200 }, (_, at) => write(at)))
+
+  // Three of these values fill a transaction.
+  expect((await session.sync()) - before).toBeLessThan(10)
+  expect((await map.get('k7'))?.[0]).toBe(187)
+})
+
 test('processes that update one key without pause lose nothing, and none waits long', async () => {
   await using group = await ensemble()
   const maps = (await appsOf(group)).map((app) => app.map<number>('m'))
