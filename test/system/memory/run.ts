@@ -7,6 +7,7 @@
  * - `refusing`: the same with 512 MiB, and maps that do not evict. Writes are refused, and work again after deletes.
  * - `rewriting`: a few MB of data on disks of 64 MiB, for a fifth of the time.
  * - `single`: one full peer of 256 MiB survives a burst of writes. After a restart and a `clear()`, it fills up again.
+ *   Beside a large application, a burst that 0.5.0 took is not refused.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -20,6 +21,7 @@ import { installedProgram, installedProject } from '../../support/processes/inst
 import { nowMs, sleep } from '../../support/processes/waiting.ts'
 import { answerHelp } from '../../support/usage.ts'
 import type { Counts } from './replica.ts'
+import type { Outcomes } from './single.ts'
 
 interface Pod {
   readonly container: Container
@@ -215,16 +217,27 @@ const programs: Record<string, readonly [Deployment, (service: Deployment) => Pr
 }
 
 async function runSingle(): Promise<boolean> {
-  const volumes = { '/data': newVolume(scratch) }
-  const fill = async (): Promise<number> => {
-    const args = ['node', '--no-warnings', 'single.mjs']
+  const outcomesOf = async (volume: string, ...mode: string[]): Promise<Outcomes> => {
+    const args = ['node', '--no-warnings', 'single.mjs', ...mode]
+    const volumes = { '/data': volume }
     const container = new Container({ project, args, volumes, memoryBytes: 256 * mib })
     const code = await container.ended
-    console.log(`single: exit code ${code}, ${container.text.trim()}`)
-    return code === 0 ? (JSON.parse(container.text) as { keyCount: number }).keyCount : 0
+    console.log(`single ${mode.join(' ')}: exit code ${code}, ${container.text.trim()}`)
+    return code === 0 ? (JSON.parse(container.text) as Outcomes) : { count: 0, burst: [] }
   }
-  const [first, second] = [await fill(), await fill()]
-  return first > 600 && second > 0.75 * first
+  const volume = newVolume(scratch)
+  const [first, second] = [await outcomesOf(volume, 'map'), await outcomesOf(volume, 'map')]
+  const full = [first, second, await outcomesOf(newVolume(scratch), 'topic')]
+  const beside = [
+    await outcomesOf(newVolume(scratch), 'map', 'beside'),
+    await outcomesOf(newVolume(scratch), 'topic', 'beside'),
+  ]
+  return (
+    first.count > 600 &&
+    second.count > 0.75 * first.count &&
+    full.every(({ burst }) => burst.includes('BUSY')) &&
+    beside.every(({ burst }) => burst.join() === 'ok')
+  )
 }
 
 async function run(name: string): Promise<boolean> {

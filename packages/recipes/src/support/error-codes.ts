@@ -23,6 +23,11 @@ export function isOutcomeUnknown(error: unknown): boolean {
   return isCoordinationError(error) && error.outcome === 'unknown'
 }
 
+/** Returns true if the leader has refused the write because the replicas' memory is full. */
+export function isMemoryFull(error: unknown): boolean {
+  return isCoordinationError(error) && error.limit === 'memory'
+}
+
 const endings = ['SESSION_EXPIRED', 'SESSION_CLOSED', 'PEER_CLOSED', 'PEER_FAILED']
 
 /** Returns true if the error says that the session is over. */

@@ -4,10 +4,10 @@
  * different keys do not block each other. A batch that loses a race takes a ticket (turns.ts), and later batches of all
  * processes wait for it.
  */
-import type { CoordinationError, Session } from '@conclave/core'
+import type { Session } from '@conclave/core'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
-import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { codeOf, isMemoryFull, isOutcomeUnknown } from '../support/error-codes.ts'
 import { isConflict } from '../support/writes/retry.ts'
 import type { Lane } from '../support/writes/write-queue.ts'
 import { Turn } from '../support/writes/turns.ts'
@@ -34,7 +34,7 @@ const keyOverheadBytes = 330
 /** The changes of each key, by the path of its entry, in the order of their calls. */
 export type MutationsByPath = Map<string, Set<PendingMutation>>
 
-type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered'>
+type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered' | 'onMemoryFull'>
 
 export class Batch {
   /** The mutations that are not settled yet. After `run`, these are the keys that did not fit into the batch. */
@@ -243,8 +243,9 @@ export class Batch {
       return true
     } catch (error) {
       if (isOutcomeUnknown(error) || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
-      if ((error as Partial<CoordinationError>).limit === 'memory') {
+      if (isMemoryFull(error)) {
         this.#lane.onAnswered()
+        this.#lane.onMemoryFull()
         this.#onQuorumReply()
         this.#onMemoryFull(error, keys, canEvict)
         this.#wasRefused = true

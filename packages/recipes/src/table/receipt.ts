@@ -4,7 +4,7 @@
  * Only one of the two writes can succeed, and the batch number in the receipt shows which.
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
-import { codeOf, ignoring } from '../support/error-codes.ts'
+import { codeOf, ignoring, isMemoryFull } from '../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
 import { formatBounds, parseBounds } from './expiry-bounds.ts'
 import { formatSize, parseSize, sumOf } from './size.ts'
@@ -19,7 +19,7 @@ export interface Receipt extends ReadResult {
 export async function createReceipt(dependencies: Dependencies, writers: string): Promise<string> {
   const path = `${writers}/${dependencies.entropy.id().slice(0, 16)}`
   await ensureZnode(dependencies, path).catch(async (error: unknown) => {
-    if ((error as Partial<CoordinationError>).limit !== 'memory') throw error
+    if (!isMemoryFull(error)) throw error
     // A missing parent means that the table is new, and so has nothing to delete.
     await createInFullMemory(dependencies, path).catch((cause: unknown) => {
       throw codeOf(cause) === 'NO_NODE' ? error : cause

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { BacklogRoom } from '../../src/support/writes/backlog-room.ts'
 
 const mib = 2 ** 20
+const fullContainer = () => () => ({ limitBytes: 256 * mib, usedBytes: 255 * mib })
 
 test('a backlog may take half of what is free beyond 64 MiB, and is measured once for each MiB', () => {
   let [bytes, readCount] = [0, 0]
@@ -9,6 +10,7 @@ test('a backlog may take half of what is free beyond 64 MiB, and is measured onc
     readCount += 1
     return { limitBytes: 256 * mib, usedBytes: 128 * mib + bytes }
   })
+  room.wasMemoryFull = true
   while (bytes <= room.measure(bytes)) bytes += 1_024
 
   expect(Math.round(bytes / mib)).toBe(32)
@@ -16,8 +18,13 @@ test('a backlog may take half of what is free beyond 64 MiB, and is measured onc
 })
 
 test('a small backlog has room in a full container, and any backlog without a container', () => {
-  const full = new BacklogRoom(() => () => ({ limitBytes: 256 * mib, usedBytes: 255 * mib }))
+  const [full, unlimited] = [new BacklogRoom(fullContainer), new BacklogRoom(() => undefined)]
+  full.wasMemoryFull = unlimited.wasMemoryFull = true
 
   expect([9, 8].map((size) => full.measure(size * mib))).toEqual([8 * mib, Infinity])
-  expect(new BacklogRoom(() => undefined).measure(60 * mib)).toBe(Infinity)
+  expect(unlimited.measure(60 * mib)).toBe(Infinity)
+})
+
+test('an application that fills its own memory keeps the backlog of 0.5.0', () => {
+  expect(new BacklogRoom(fullContainer).measure(60 * mib)).toBe(Infinity)
 })

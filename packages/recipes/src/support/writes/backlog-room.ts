@@ -1,6 +1,7 @@
 /**
  * Keeps a burst of writes from filling a small container. Each queued write has a copy of its value, and sending it takes
- * more memory again. So a backlog may grow only while the container has memory for both (ADR 0060).
+ * more memory again. So once the data has filled the replicas' memory, a backlog may grow only while the container has
+ * memory for both. Before that, the estimate would refuse bursts that fit (ADR 0060).
  */
 import { containerMemory } from '@conclave/runtime'
 
@@ -12,6 +13,8 @@ const garbageBytes = 64 * 1024 * 1024
 const stepBytes = 1024 * 1024
 
 export class BacklogRoom {
+  /** True from the first write that the leader has refused for lack of memory. Deletes do not shrink a process. */
+  wasMemoryFull = false
   readonly #findContainer: typeof containerMemory
   #measured = { atBytes: 0, roomBytes: Infinity }
 
@@ -21,7 +24,7 @@ export class BacklogRoom {
 
   /** Returns the size that a backlog of `bytes` may have. */
   measure(bytes: number): number {
-    if (bytes <= minRoomBytes) {
+    if (bytes <= minRoomBytes || !this.wasMemoryFull) {
       this.#measured.atBytes = 0
       return Infinity
     }

@@ -7,7 +7,7 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { orAborted, whenAborted } from '../abort-signals.ts'
-import { isEnding, isOutcomeUnknown } from '../error-codes.ts'
+import { isEnding, isMemoryFull, isOutcomeUnknown } from '../error-codes.ts'
 import {
   CallTimeouts,
   type CallTimeoutOptions,
@@ -149,7 +149,13 @@ export class WriteQueue<
       this.#pruneAt = this.#lanes.size + maxIdleLanes
     }
     const writer = this.#options.writerOf(path)
-    const lane = new Lane<Item, Result, Writer>(path, writer, this.#sessions, this.timeouts)
+    const lane = new Lane<Item, Result, Writer>(
+      path,
+      writer,
+      this.#sessions,
+      this.timeouts,
+      this.#room,
+    )
     this.#lanes.set(path, lane)
     return lane
   }
@@ -167,6 +173,7 @@ export class Lane<
   isBusy = false
   readonly #sessions: Sessions
   readonly #timeouts: CallTimeouts
+  readonly #room: BacklogRoom
   #writes: QueuedWrite<Item, Result>[] = []
   /** How many of `#writes` are settled. */
   #settledCount = 0
@@ -175,11 +182,18 @@ export class Lane<
   /** The batch that is in flight, or whose outcome is unknown. */
   #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
 
-  constructor(path: string, writer: Writer, sessions: Sessions, timeouts: CallTimeouts) {
+  constructor(
+    path: string,
+    writer: Writer,
+    sessions: Sessions,
+    timeouts: CallTimeouts,
+    room: BacklogRoom,
+  ) {
     this.path = path
     this.writer = writer
     this.#sessions = sessions
     this.#timeouts = timeouts
+    this.#room = room
   }
 
   /** The calls that are not settled, oldest first. Read it again after each wait. */
@@ -201,6 +215,11 @@ export class Lane<
   onAnswered(): void {
     for (const call of this.#sent?.calls ?? []) call.isSent = false
     this.#sent = undefined
+  }
+
+  /** Records a refusal for lack of memory. A writer needs to call this only if it handles that error on its own. */
+  onMemoryFull(): void {
+    this.#room.wasMemoryFull = true
   }
 
   add(write: QueuedWrite<Item, Result>): void {
@@ -248,6 +267,7 @@ export class Lane<
       if (this.#sent !== undefined) this.#timeouts.onAnswer()
     } catch (error) {
       if (lost === undefined) {
+        if (isMemoryFull(error)) this.onMemoryFull()
         if (!isOutcomeUnknown(error)) this.onAnswered()
         throw error
       }
