@@ -143,6 +143,26 @@ describe('a configuration', () => {
     expect(leader.machine.applied).not.toContain('x')
   })
 
+  test('Z18: the new members do not wait for the vote of a removed member with a longer history', () => {
+    const ensemble = founded(4)
+    const newMembers = [1, 4]
+    ensemble.crash(2)
+    for (const id of newMembers) ensemble.peer(id).slowDisk = true
+    const removed = ensemble.configure(newMembers)
+    ensemble.settle()
+    for (const id of newMembers) ensemble.network.hold(removed.id, id)
+    ensemble.propose('x')
+    ensemble.sync(1).sync(4).settle()
+    expect(removed.state.configurations.before, 'the leader knows of the commit').toBeNull()
+    expect(ensemble.peer(1).state.configurations.before, 'the new members do not').not.toBeNull()
+
+    ensemble.crash(1, 3, 4)
+    for (const id of newMembers) ensemble.peer(id).slowDisk = false
+    ensemble.heal().start(1, 3, 4).ready()
+
+    expect(ensemble.leader().state.voters).toEqual(newMembers)
+  })
+
   test('a synced peer that it adds counts at once', () => {
     const ensemble = founded(5)
     ensemble.configure([1, 2, 3, 4, 5])

@@ -141,7 +141,7 @@ export const memberMutants: readonly Mutant[] = [
     ],
     found: failing(
       'packages/core/test/zab/reconfiguration.test.ts',
-      'Z18: a removed member that knows that it is committed',
+      'Z18: the new members do not wait for the vote of a removed member',
     ),
   },
   {
@@ -155,7 +155,9 @@ export const memberMutants: readonly Mutant[] = [
         from: 'const isElected = isEligible && quorum',
         to: 'const isElected = quorum',
       },
+      { file: `${core}/zab/election.ts`, from: ' && !this.#wouldRefuse(vote)', to: '' },
     ],
+    mask: 'a peer does not vote for a candidate with an older history than its own',
     found: failing('packages/core/test/zab/election.test.ts', 'does not follow a candidate with'),
   },
   {
