@@ -99,7 +99,7 @@ export class DiskWatch {
     if (freeBytes >= neededBytes) return
     this.#warning.emit(
       nowMs,
-      `the disk of ${this.#options.dir} has ${mibText(freeBytes)} free, and this peer needs ${mibText(neededBytes)} for compactions and for one more copy of its data. It stops when the disk is full: give it more space. Deleted data frees its space only during later writes`,
+      `the disk of ${this.#options.dir} has ${mibText(freeBytes)} free, and this peer needs ${mibText(neededBytes)} for compactions and for one more copy of its data. It stops when the disk is full: give it more space`,
     )
   }
 }

@@ -10,6 +10,7 @@
  * log once, in order.
  */
 import { assert } from '../assert.ts'
+import { footprintOf } from '../budgets.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import { noSession, sessionIdAt, type RequestId, type SessionId } from '../ids.ts'
 import { SessionTable } from '../session/session-table.ts'
@@ -130,7 +131,8 @@ export class Replica {
       sessionCount: this.sessions.size,
       configuration: this.#configuration,
     }
-    return new FrozenCheckpoint(summary, this.tree.dirty, this.sessions.dirty)
+    const liveBytes = footprintOf(this.tree.size, this.tree.bytes)
+    return new FrozenCheckpoint(summary, liveBytes, this.tree.dirty, this.sessions.dirty)
   }
 
   #applyTxn(txn: Txn, zxid: Zxid, observer: ApplyObserver): void {

@@ -12,14 +12,16 @@ type Frozen = Pick<DirtySet<never>, 'freeze' | 'take'>
 
 export class FrozenCheckpoint implements Checkpoint {
   readonly summary: SnapshotSummary
+  readonly liveBytes: number
   readonly #znodes: Frozen
   readonly #sessions: Frozen
 
   /** Freezes both sets. Fails if one of them still has records of the previous checkpoint. */
-  constructor(summary: SnapshotSummary, znodes: Frozen, sessions: Frozen) {
+  constructor(summary: SnapshotSummary, liveBytes: number, znodes: Frozen, sessions: Frozen) {
     znodes.freeze()
     sessions.freeze()
     this.summary = summary
+    this.liveBytes = liveBytes
     this.#znodes = znodes
     this.#sessions = sessions
   }

@@ -13,6 +13,7 @@ import { assert, isError, messageOf } from '@conclave/core/internal'
 import type { Level } from 'level'
 import { syncDirectory } from '../files/files.ts'
 import { LevelBatches, type NativeBatch } from './level-batches.ts'
+import { LevelCompactor } from './level-compactor.ts'
 import { LevelFolder, type LentFolder } from './level-folder.ts'
 import { dropUnfinishedEdit } from './level-manifest.ts'
 import { assertTables } from './level-table.ts'
@@ -76,6 +77,7 @@ export class Database {
   readonly #folder: LevelFolder
   readonly #tableSizes: TableSizes
   readonly #batches: LevelBatches
+  readonly #compactor: LevelCompactor
   readonly #borrowers = new Set<Borrower>()
 
   /** Internal: use `open`, `openLock` or `openLent`. */
@@ -85,6 +87,7 @@ export class Database {
     this.#folder = folder
     this.#batches = new LevelBatches(level)
     this.#tableSizes = new TableSizes(directory, folder.path)
+    this.#compactor = new LevelCompactor(level, this.#tableSizes)
   }
 
   /**
@@ -159,6 +162,11 @@ export class Database {
     return this.#tableSizes.totalBytes
   }
 
+  /** See `LevelCompactor.maybeCompact`. Call `assertTablesWhole` first. */
+  maybeCompact(liveBytes: number): void {
+    this.#compactor.maybeCompact(liveBytes)
+  }
+
   batch(): DatabaseBatch {
     let batch: NativeBatch | undefined = this.#batches.take()
     let bytes = 0
@@ -223,6 +231,7 @@ export class Database {
 
   /** Closes the database and all its views, also in other threads. Idempotent. */
   async close(): Promise<void> {
+    await this.#compactor.close()
     // Close the other threads first: LevelDB identifies a database by its path, which contains a descriptor number that
     // can be reused once the folder is closed.
     await Promise.all([...this.#borrowers].map((borrower) => borrower.close()))

@@ -169,7 +169,8 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   async #write(checkpoint: Checkpoint): Promise<void> {
-    const batch = this.#database.batch()
+    const database = this.#database
+    const batch = database.batch()
     try {
       let records: number = sliceRecords.first
       while (fillSlice(batch, checkpoint, records)) {
@@ -179,11 +180,12 @@ export class LevelSnapshot<T> implements Snapshot<T> {
       }
       putChange(batch, summaryChange(checkpoint.summary))
       // A write can trigger a compaction, which reads the tables.
-      await this.#database.assertTablesWhole()
+      await database.assertTablesWhole()
       this.#options.place?.assertInPlace()
       await batch.write(true)
       // Check again: if the directory moved during the write, a restart would not find this checkpoint.
       this.#options.place?.assertInPlace()
+      database.maybeCompact(checkpoint.liveBytes ?? Infinity)
     } catch (error) {
       await batch.discard()
       // If the directory was moved, report that, and not the missing file.

@@ -31,6 +31,8 @@ export class TableSizes {
 
   /** Rejects with a `CorruptionError` if a table is shorter than at the last call. */
   async assertNoneShorter(): Promise<void> {
+    // Calls can overlap. One that begins later may see a table larger, and end sooner.
+    const earlier = this.#sizes
     const names = await pooledFiles.list(this.#path)
     const tables = names.filter((name) => name.endsWith('.ldb'))
     // Stat concurrently: sequential calls would each wait for a turn of a busy event loop.
@@ -38,7 +40,7 @@ export class TableSizes {
       await Promise.all(tables.map(async (name) => [name, await this.#sizeOf(name)] as const)),
     )
     for (const [name, size] of sizes) {
-      const before = this.#sizes.get(name) ?? 0
+      const before = earlier.get(name) ?? 0
       if (size >= before) continue
       throw new CorruptionError(
         `${join(this.#directory, name)} was cut short: it has ${size} of at least ${before} bytes`,
