@@ -65,9 +65,9 @@ async function run(id: string, { file, test }: InTests): Promise<TestedMutant> {
   return { failed, passed }
 }
 
-/** Returns a pattern for exactly this text, anywhere in a name. */
+/** Returns a pattern for exactly this text, anywhere in a name. `map` does not match `evicting-map`. */
 function patternOf(text: string): RegExp {
-  return new RegExp(text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'))
+  return new RegExp(`(?<!\\w-)${text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')}`)
 }
 
 process.on('disconnect', () => process.exit(0))

@@ -88,10 +88,9 @@ const options: TrialOptions = {
   directory,
   fresh: values.fixed ? null : { first, seeds, kills, ms: seconds * 1_000 },
 }
-const wanted =
-  positionals.length === 0
-    ? [...allMutants, ...controls()]
-    : allMutants.filter(({ id }) => positionals.includes(id))
+const wanted = [...allMutants, ...controls()].filter(
+  ({ id }) => positionals.length === 0 || positionals.includes(id),
+)
 const part = partOf(values.part)
 const trials: Trial[] = []
 const faults: string[] = []
