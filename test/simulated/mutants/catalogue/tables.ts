@@ -65,7 +65,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X337',
     'expired keys are never swept',
-    ['table/sweeper.ts', 'entry.expiresMs <= earliestMs', 'entry.expiresMs < 0'],
+    ['table/sweeper.ts', 'paths.slice(at, at + chunkSize)', 'paths.slice(at, at)'],
     inMaps,
   ),
   mutant(
