@@ -10,7 +10,7 @@
  */
 import { dirname } from 'node:path'
 import { assert, isError, messageOf } from '@conclave/core/internal'
-import type { Level } from 'level'
+import type { Iterator, Level } from 'level'
 import { syncDirectory } from '../files/files.ts'
 import { LevelBatches, type NativeBatch } from './level-batches.ts'
 import { LevelCompactor } from './level-compactor.ts'
@@ -22,6 +22,7 @@ import { loadLevel } from '../files/native-addon.ts'
 import { CorruptionError } from './snapshot.ts'
 
 export type DatabaseEntry = readonly [key: Uint8Array, value: Uint8Array]
+export type Entries = AsyncGenerator<readonly DatabaseEntry[], void>
 
 /** The database is already open, in another process or in this one. */
 export class DatabaseLockedError extends Error {
@@ -34,7 +35,6 @@ export class NoLocksError extends Error {
 }
 
 type ByteLevel = Level<Uint8Array, Uint8Array>
-type LevelSnapshotHandle = ReturnType<ByteLevel['snapshot']>
 
 /** Maximum number of bytes that one call of an iterator loads, except for one large value. */
 const readAheadBytes = 256 * 1024
@@ -55,14 +55,6 @@ export interface DatabaseBatch {
   /** Writes the batch. With `isDurable`, also syncs the data and the directory. */
   write(isDurable: boolean): Promise<void>
   discard(): Promise<void>
-}
-
-/** The database at one moment. */
-export interface DatabaseView {
-  get(key: Uint8Array): Promise<Uint8Array | undefined>
-  /** Yields the entries from a key on, in key order, up to `batchSize` at a time. */
-  entries(from: Uint8Array, batchSize: number): AsyncGenerator<readonly DatabaseEntry[], void>
-  close(): Promise<void>
 }
 
 /** A worker thread that shares this open database: see `lendTo`. */
@@ -190,7 +182,7 @@ export class Database {
       },
       write: async (isDurable) => {
         try {
-          await this.#batches.write(open(), isDurable)
+          await this.#compactor.inTurn(() => this.#batches.write(open(), isDurable))
         } catch (error) {
           if (isError(error)) error.message = this.#folder.withRealPath(error.message)
           throw error
@@ -214,22 +206,31 @@ export class Database {
     }
   }
 
-  /** Returns the database as it is now; later changes do not affect it. Must be closed. */
-  view(): DatabaseView {
-    const level = this.#level
-    const folder = this.#folder
-    const snapshot = level.snapshot()
-    return {
-      get: (key) =>
-        getFrom(level, key, snapshot).catch((error: unknown) => {
-          throw readingError(folder, error)
-        }),
-      entries: (from, batchSize) => entriesOf(level, folder, from, batchSize, snapshot),
-      close: () => snapshot.close(),
+  /**
+   * Yields the entries from a key on, in key order, up to `batchSize` at a time. Changes after the first call of `next`
+   * do not affect them. Read to the end, or call `return`.
+   */
+  async *entries(from: Uint8Array, batchSize: number): Entries {
+    const iterator = pinningIterator(this.#level, from)
+    try {
+      let next = iterator.nextv(batchSize)
+      while (true) {
+        const entries = await next
+        if (entries.length === 0) return
+        // LevelDB reads the next entries while the caller uses these. An error is thrown when they are
+        // needed.
+        next = iterator.nextv(batchSize)
+        next.catch(() => undefined)
+        yield entries
+      }
+    } catch (error) {
+      throw readingError(this.#folder, error)
+    } finally {
+      await iterator.close()
     }
   }
 
-  /** Closes the database and all its views, also in other threads. Idempotent. */
+  /** Closes the database and all its iterators, also in other threads. Idempotent. */
   async close(): Promise<void> {
     await this.#compactor.close()
     // Close the other threads first: LevelDB identifies a database by its path, which contains a descriptor number that
@@ -273,39 +274,23 @@ async function openLevel(
   }
 }
 
-/** Calls `get` with the correct type: it returns `undefined` for a missing key, contrary to its declaration. */
-async function getFrom(
+/**
+ * Returns an iterator that keeps its tables, and holds none of LevelDB's own snapshots. For those, a compaction keeps
+ * several versions of a key, and may divide them between two tables. LevelDB 1.20 later compacts such tables separately,
+ * which brings old versions back (ADR 0063).
+ */
+function pinningIterator(
   level: ByteLevel,
-  key: Uint8Array,
-  snapshot: LevelSnapshotHandle,
-): Promise<Uint8Array | undefined> {
-  const value: Uint8Array | undefined = await level.get(key, { snapshot })
-  return value
-}
-
-async function* entriesOf(
-  level: ByteLevel,
-  folder: LevelFolder,
   from: Uint8Array,
-  batchSize: number,
-  snapshot: LevelSnapshotHandle,
-): AsyncGenerator<readonly DatabaseEntry[], void> {
-  const iterator = level.iterator({ gte: from, snapshot, highWaterMarkBytes: readAheadBytes })
+): Iterator<ByteLevel, Uint8Array, Uint8Array> {
+  // Without this option, `level` takes a snapshot itself. LevelDB uses it only to create the iterator, but `level` would
+  // refuse each read once it is closed.
+  const snapshot = level.snapshot()
+  snapshot.ref = snapshot.unref = () => undefined
   try {
-    let next = iterator.nextv(batchSize)
-    while (true) {
-      const entries = await next
-      if (entries.length === 0) return
-      // LevelDB reads the next entries while the caller uses these. An error is thrown when they are
-      // needed.
-      next = iterator.nextv(batchSize)
-      next.catch(() => undefined)
-      yield entries
-    }
-  } catch (error) {
-    throw readingError(folder, error)
+    return level.iterator({ gte: from, snapshot, highWaterMarkBytes: readAheadBytes })
   } finally {
-    await iterator.close()
+    void snapshot.close()
   }
 }
 

@@ -13,16 +13,25 @@ interface Compacting {
 
 /** More than LevelDB's first two levels hold, so that a small tree is never compacted here. */
 const slackBytes = 16 * 1024 * 1024
-/** The size of the tables that are compacted in one call. That call cannot be cancelled, and checkpoints can wait for it. */
+/** The size of the tables that are compacted in one call. That call cannot be cancelled, and a checkpoint waits for it. */
 const rangeBytes = 16 * 1024 * 1024
+
+const firstKey = Uint8Array.of(0)
+const afterLastKey = Uint8Array.of(0xff)
+
+interface Table {
+  readonly bytes: number
+  readonly first: Buffer
+}
 
 export class LevelCompactor {
   readonly #level: Compacting
   readonly #tables: TableSizes
   #liveBytes = Infinity
-  /** What the last compaction has left beyond the estimate, such as long ACLs, or tables that a reader still used. */
+  /** What the last compaction has left beyond the estimate, such as long ACLs. */
   #remainderBytes = 0
   #running: Promise<void> | undefined
+  #lastTurn: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
   constructor(level: Level<Uint8Array, Uint8Array>, tables: TableSizes) {
@@ -39,40 +48,64 @@ export class LevelCompactor {
       .finally(() => (this.#running = undefined))
   }
 
-  /** Waits for the range that is being compacted, and leaves out the others. */
+  /**
+   * Runs writes and the ranges of a compaction one at a time, in the order of the calls. LevelDB 1.20 crashes the process
+   * if the disk refuses a write during a manual compaction.
+   */
+  inTurn(work: () => Promise<void>): Promise<void> {
+    const turn = this.#lastTurn.then(work)
+    this.#lastTurn = turn.catch(() => undefined)
+    return turn
+  }
+
+  /** Waits for the writes and for the range that is being compacted, and leaves out the other ranges. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#running
+    await Promise.all([this.#running, this.#lastTurn])
+  }
+
+  get #maxBytes(): number {
+    return 2 * this.#liveBytes + slackBytes + this.#remainderBytes
   }
 
   get #isDue(): boolean {
-    const maxBytes = 2 * this.#liveBytes + slackBytes + this.#remainderBytes
-    return !this.#isClosed && this.#tables.totalBytes > maxBytes
+    return !this.#isClosed && this.#tables.totalBytes > this.#maxBytes
   }
 
   async #compactWhileDue(): Promise<void> {
     while (this.#isDue) {
       const liveBytes = this.#liveBytes
-      let start: Uint8Array = Uint8Array.of(0)
-      for (const end of rangeEndsOf(this.#level.getProperty('leveldb.sstables'))) {
-        await this.#level.compactRange(start, end)
+      const tables = this.#currentTables()
+      // The other files are tables that a reader has kept. Once it is closed, any compaction deletes them.
+      if (bytesOf(tables) <= this.#maxBytes) return this.#compact(afterLastKey, afterLastKey)
+      let start: Uint8Array = firstKey
+      for (const end of rangeEndsOf(tables)) {
+        await this.#compact(start, end)
         if (this.#isClosed) return
         await this.#tables.assertNoneShorter()
         start = end
       }
-      this.#remainderBytes = Math.max(this.#tables.totalBytes - liveBytes, 0)
+      this.#remainderBytes = Math.max(bytesOf(this.#currentTables()) - liveBytes, 0)
     }
+  }
+
+  #compact(start: Uint8Array, end: Uint8Array): Promise<void> {
+    return this.inTurn(async () => {
+      if (!this.#isClosed) await this.#level.compactRange(start, end)
+    })
+  }
+
+  #currentTables(): Table[] {
+    return tablesIn(this.#level.getProperty('leveldb.sstables'))
   }
 }
 
-/**
- * Divides all keys into ranges of about `rangeBytes`, and returns their ends. `listing` has a line for each table, which
- * begins ` NUMBER:BYTES['FIRST KEY' @ `. A misread key would only move a boundary.
- */
-export function rangeEndsOf(listing: string): Uint8Array[] {
-  const tables = [...listing.matchAll(/^ \d+:(\d+)\['(.*?)' @ /gm)]
-    .map(([, bytes, key = '']) => ({ bytes: Number(bytes), first: unescaped(key) }))
-    .sort((one, other) => Buffer.compare(one.first, other.first))
+function bytesOf(tables: readonly Table[]): number {
+  return tables.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** Divides all keys into ranges of about `rangeBytes`, and returns their ends. */
+export function rangeEndsOf(tables: readonly Table[]): Uint8Array[] {
   const ends: Uint8Array[] = []
   let sum = 0
   for (const { bytes, first } of tables) {
@@ -82,7 +115,17 @@ export function rangeEndsOf(listing: string): Uint8Array[] {
     }
     sum += bytes
   }
-  return [...ends, Uint8Array.of(0xff)]
+  return [...ends, afterLastKey]
+}
+
+/**
+ * Returns the tables in the order of their first keys. `listing` has a line for each, which begins
+ * ` NUMBER:BYTES['FIRST KEY' @ `. A misread key would only move the boundary of a range.
+ */
+export function tablesIn(listing: string): Table[] {
+  return [...listing.matchAll(/^ \d+:(\d+)\['(.*?)' @ /gm)]
+    .map(([, bytes, key = '']) => ({ bytes: Number(bytes), first: unescaped(key) }))
+    .sort((one, other) => Buffer.compare(one.first, other.first))
 }
 
 function unescaped(key: string): Buffer {

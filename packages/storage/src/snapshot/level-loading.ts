@@ -78,20 +78,14 @@ export function znodeIn(database: Database, path: string): ZnodeRecord | undefin
  * summary. Each checkpoint writes that summary at `firstTransferredKey`.
  */
 async function hasCheckpoint(database: Database): Promise<boolean> {
-  const view = database.view()
-  try {
-    const format = await view.get(formatKey)
-    if (format === undefined) throw corruptionIn(database, 'it has no format entry')
-    assertFormat(database, checkedEntry(database, formatKey, format))
-    if ((await view.get(firstTransferredKey)) !== undefined) return true
-    const records = view.entries(firstTransferredKey, 1)
-    const { done } = await records.next()
-    await records.return()
-    if (done !== true) throw corruptionIn(database, 'it has records but no summary')
-    return false
-  } finally {
-    await view.close()
+  const format = database.getSync(formatKey)
+  if (format === undefined) throw corruptionIn(database, 'it has no format entry')
+  assertFormat(database, checkedEntry(database, formatKey, format))
+  for await (const entries of database.entries(firstTransferredKey, 1)) {
+    if (entries.some(([key]) => Buffer.compare(key, firstTransferredKey) === 0)) return true
+    throw corruptionIn(database, 'it has records but no summary')
   }
+  return false
 }
 
 function assertFormat(database: Database, entry: KeyspaceEntry): void {

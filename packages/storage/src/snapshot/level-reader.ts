@@ -1,6 +1,6 @@
 /** Implements `SnapshotReader`: reads a point-in-time view of the LevelDB snapshot in chunks, while writes continue. */
 import { assert, type SnapshotSummary } from '@conclave/core/internal'
-import type { Database, DatabaseEntry, DatabaseView } from './database.ts'
+import type { Database, DatabaseEntry, Entries } from './database.ts'
 import { checkEntry, firstTransferredKey } from './keyspace.ts'
 import { checkedEntry, orCorruption } from './corruption.ts'
 import type { SnapshotReader } from './snapshot.ts'
@@ -13,33 +13,37 @@ const batchSize = 1_000
 export class LevelReader implements SnapshotReader {
   readonly summary: SnapshotSummary
   readonly #database: Database
-  readonly #view: DatabaseView
-  readonly #entries: AsyncGenerator<readonly DatabaseEntry[], void>
+  readonly #entries: Entries
+  /** The entries that `open` has read to get the summary. */
+  #first: readonly DatabaseEntry[] | undefined
   readonly #packer = new ChunkPacker()
   #isEnd = false
   #isReading = false
 
   /** Internal: use `open`. */
-  constructor(database: Database, view: DatabaseView, summary: SnapshotSummary) {
-    this.summary = summary
+  constructor(database: Database, entries: Entries, first: readonly DatabaseEntry[]) {
+    const [key, value] = first[0] ?? []
+    assert(
+      key !== undefined && value !== undefined,
+      'a snapshot is sent only after its first checkpoint',
+    )
+    const entry = checkedEntry(database, key, value)
+    assert(entry.type === 'summary', 'the summary is sent first')
+    this.summary = entry.summary
     this.#database = database
-    this.#view = view
-    this.#entries = view.entries(firstTransferredKey, batchSize)
+    this.#entries = entries
+    this.#first = first
   }
 
   /**
    * Opens a reader. Rejects before the first checkpoint: the log is still complete then, so no peer needs a snapshot.
    */
   static async open(database: Database): Promise<LevelReader> {
-    const view = database.view()
+    const entries = database.entries(firstTransferredKey, batchSize)
     try {
-      const value = await view.get(firstTransferredKey)
-      assert(value !== undefined, 'a snapshot is sent only after its first checkpoint')
-      const entry = checkedEntry(database, firstTransferredKey, value)
-      assert(entry.type === 'summary', 'the summary is sent first')
-      return new LevelReader(database, view, entry.summary)
+      return new LevelReader(database, entries, (await entries.next()).value ?? [])
     } catch (error) {
-      await view.close()
+      await entries.return()
       throw error
     }
   }
@@ -56,8 +60,9 @@ export class LevelReader implements SnapshotReader {
   }
 
   async #readAhead(): Promise<void> {
-    const { value: entries, done } = await this.#entries.next()
-    if (done === true) {
+    const entries = this.#first ?? (await this.#entries.next()).value
+    this.#first = undefined
+    if (entries === undefined) {
       this.#isEnd = true
       return
     }
@@ -69,6 +74,5 @@ export class LevelReader implements SnapshotReader {
 
   async close(): Promise<void> {
     await this.#entries.return()
-    await this.#view.close()
   }
 }

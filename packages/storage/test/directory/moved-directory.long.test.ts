@@ -161,7 +161,7 @@ test.runIf(process.platform === 'linux')(
 
     expect(contentOf(folder)).toEqual(before)
     const again = await Database.open(`${folder}.old`, false)
-    expect(await again.view().get(Buffer.of(4))).toHaveLength(5_000_000)
+    expect(again.getSync(Buffer.of(4))).toHaveLength(5_000_000)
     await again.close()
   },
 )

@@ -31,7 +31,7 @@ test('a batch has nothing of the written or discarded batches before it', async 
   await second.write(false)
 
   const keys: string[] = []
-  for await (const entries of database.view().entries(bytes('a'), 10)) {
+  for await (const entries of database.entries(bytes('a'), 10)) {
     keys.push(...entries.map(([key]) => Buffer.from(key).toString()))
   }
   await database.close()

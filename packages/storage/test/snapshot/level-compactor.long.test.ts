@@ -1,10 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
-import { rangeEndsOf } from '../../src/snapshot/level-compactor.ts'
+import { Level } from 'level'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Database } from '../../src/snapshot/database.ts'
+import { LevelBatches } from '../../src/snapshot/level-batches.ts'
+import { rangeEndsOf, tablesIn } from '../../src/snapshot/level-compactor.ts'
 import { znode } from '../suite/replica.ts'
-import { open, written } from './written-snapshot.ts'
+import { allOf, open, written } from './written-snapshot.ts'
 
 const mib = 2 ** 20
 const data = new Uint8Array(randomBytes(mib / 4))
@@ -55,6 +58,47 @@ test('deleting everything frees the disk without another write', async () => {
   await snapshot.close()
 })
 
+test('the tables that a reader has kept leave the disk after it, and are not copied for it', async () => {
+  const { snapshot, change, tableMib } = await openQueue()
+  for (let count = 0; count < 50; count += 1) await change(4, 0)
+  const reader = await snapshot.openReader()
+
+  await change(0, 200)
+  // Each write waits for a range.
+  for (let count = 0; count < 20; count += 1) await change(0, 0)
+
+  expect(tableMib()).toBeLessThan(60)
+  expect((await allOf(reader)).length).toBeGreaterThan(50 * mib)
+  await change(0, 0)
+  await expect.poll(tableMib).toBeLessThan(1)
+  await snapshot.close()
+})
+
+test('a write waits for the range that is being compacted', async () => {
+  const { directory, snapshot, change } = await openQueue()
+  for (let count = 0; count < 20; count += 1) await change(4, 0)
+  await snapshot.close()
+  const database = await Database.open(join(directory, '1'), false)
+  onTestFinished(() => void vi.restoreAllMocks())
+  const write = vi.spyOn(LevelBatches.prototype, 'write')
+  let endRange!: () => void
+  vi.spyOn(
+    Level.prototype as unknown as { compactRange(): Promise<void> },
+    'compactRange',
+  ).mockReturnValueOnce(new Promise((resolve) => (endRange = resolve)))
+  await database.assertTablesWhole()
+  database.maybeCompact(0)
+
+  const writing = database.batch().write(false)
+  await database.assertTablesWhole()
+
+  expect(write).not.toHaveBeenCalled()
+  endRange()
+  await writing
+  expect(write).toHaveBeenCalledOnce()
+  await database.close()
+})
+
 test('a snapshot that closes during a compaction opens whole', async () => {
   const { directory, replica, snapshot, change } = await openQueue()
   for (let count = 0; count < 50; count += 1) await change(4, 0)
@@ -72,7 +116,7 @@ test('the ranges follow the first keys of the tables of all levels', () => {
     ` 7:${mebibytes * mib}['${first}' @ 5 : 1 .. '\\x03/z' @ 6 : 0]\n`
   const listing = `--- level 0 ---\n${line(1, '\\x03/b\\xc3\\xa9')}--- level 1 ---\n${line(16, '\\x01')}${line(16, '\\x03/c')}`
 
-  const ends = rangeEndsOf(listing).map((end) => Buffer.from(end).toString('hex'))
+  const ends = rangeEndsOf(tablesIn(listing)).map((end) => Buffer.from(end).toString('hex'))
 
   expect(ends).toEqual(['032f62c3a9', 'ff'])
 })

@@ -87,6 +87,20 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     ),
   },
   {
+    id: 'X918',
+    bug: "a reader holds one of LevelDB's snapshots, so deleted records come back",
+    origin: 'LevelDB, as measured',
+    expects: ['D2'],
+    edits: [
+      {
+        file: `${storage}/src/snapshot/database.ts`,
+        from: 'gte: from, snapshot,',
+        to: 'gte: from,',
+      },
+    ],
+    found: failing(`${storage}/test/snapshot/level-reader.long.test.ts`, 'they stay deleted'),
+  },
+  {
     id: 'M19',
     bug: 'an ack counts although its link has broken',
     origin: 'like raft #1802',
