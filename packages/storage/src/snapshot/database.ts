@@ -159,6 +159,11 @@ export class Database {
     this.#compactor.maybeCompact(liveBytes)
   }
 
+  /** Lets a close that first waits for a write wait for no further compaction. */
+  stopCompacting(): void {
+    this.#compactor.stop()
+  }
+
   batch(): DatabaseBatch {
     let batch: NativeBatch | undefined = this.#batches.take()
     let bytes = 0
@@ -208,7 +213,7 @@ export class Database {
 
   /**
    * Yields the entries from a key on, in key order, up to `batchSize` at a time. Changes after the first call of `next`
-   * do not affect them. Read to the end, or call `return`.
+   * do not affect them. An unreadable block is skipped, and reported at the end. Read to the end, or call `return`.
    */
   async *entries(from: Uint8Array, batchSize: number): Entries {
     const iterator = pinningIterator(this.#level, from)

@@ -32,7 +32,7 @@ export class LevelCompactor {
   #remainderBytes = 0
   #running: Promise<void> | undefined
   #lastTurn: Promise<unknown> = Promise.resolve()
-  #isClosed = false
+  #isStopped = false
 
   constructor(level: Level<Uint8Array, Uint8Array>, tables: TableSizes) {
     this.#level = level as unknown as Compacting
@@ -58,30 +58,31 @@ export class LevelCompactor {
     return turn
   }
 
-  /** Waits for the writes and for the range that is being compacted, and leaves out the other ranges. */
+  /** Begins no further range. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** Waits for the writes, and for the range that is being compacted. */
   async close(): Promise<void> {
-    this.#isClosed = true
+    this.stop()
     await Promise.all([this.#running, this.#lastTurn])
   }
 
-  get #maxBytes(): number {
-    return 2 * this.#liveBytes + slackBytes + this.#remainderBytes
-  }
-
-  get #isDue(): boolean {
-    return !this.#isClosed && this.#tables.totalBytes > this.#maxBytes
+  #isDueAt(tableBytes: number): boolean {
+    return !this.#isStopped && tableBytes > 2 * this.#liveBytes + slackBytes + this.#remainderBytes
   }
 
   async #compactWhileDue(): Promise<void> {
-    while (this.#isDue) {
+    if (!this.#isDueAt(this.#tables.totalBytes)) return
+    // The files include tables that only a reader has kept. Once it is closed, any compaction deletes them.
+    await this.#compact(afterLastKey, afterLastKey)
+    while (this.#isDueAt(bytesOf(this.#currentTables()))) {
       const liveBytes = this.#liveBytes
-      const tables = this.#currentTables()
-      // The other files are tables that a reader has kept. Once it is closed, any compaction deletes them.
-      if (bytesOf(tables) <= this.#maxBytes) return this.#compact(afterLastKey, afterLastKey)
       let start: Uint8Array = firstKey
-      for (const end of rangeEndsOf(tables)) {
+      for (const end of rangeEndsOf(this.#currentTables())) {
         await this.#compact(start, end)
-        if (this.#isClosed) return
+        if (this.#isStopped) return
         await this.#tables.assertNoneShorter()
         start = end
       }
@@ -91,7 +92,7 @@ export class LevelCompactor {
 
   #compact(start: Uint8Array, end: Uint8Array): Promise<void> {
     return this.inTurn(async () => {
-      if (!this.#isClosed) await this.#level.compactRange(start, end)
+      if (!this.#isStopped) await this.#level.compactRange(start, end)
     })
   }
 

@@ -81,7 +81,9 @@ async function hasCheckpoint(database: Database): Promise<boolean> {
   const format = database.getSync(formatKey)
   if (format === undefined) throw corruptionIn(database, 'it has no format entry')
   assertFormat(database, checkedEntry(database, formatKey, format))
+  if (database.getSync(firstTransferredKey) !== undefined) return true
   for await (const entries of database.entries(firstTransferredKey, 1)) {
+    // The first checkpoint may just have been written.
     if (entries.some(([key]) => Buffer.compare(key, firstTransferredKey) === 0)) return true
     throw corruptionIn(database, 'it has records but no summary')
   }

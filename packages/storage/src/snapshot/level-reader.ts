@@ -39,6 +39,8 @@ export class LevelReader implements SnapshotReader {
    * Opens a reader. Rejects before the first checkpoint: the log is still complete then, so no peer needs a snapshot.
    */
   static async open(database: Database): Promise<LevelReader> {
+    // This throws if the summary is unreadable. The iterator would skip it.
+    database.getSync(firstTransferredKey)
     const entries = database.entries(firstTransferredKey, batchSize)
     try {
       return new LevelReader(database, entries, (await entries.next()).value ?? [])

@@ -274,6 +274,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   async #close(): Promise<void> {
+    this.#database.stopCompacting()
     try {
       await this.#writing
     } catch {

@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import { znode } from '../suite/replica.ts'
-import { allOf, open, written } from './written-snapshot.ts'
+import { allOf, fileIn, open, written } from './written-snapshot.ts'
 
 const count = 4_000
 /** A key that fills a block, so that a table can end after any tombstone. */
@@ -28,5 +31,15 @@ test('D2: a reader keeps the records that are deleted meanwhile, and they stay d
 
   expect(meanwhile.equals(before)).toBe(true)
   expect((await snapshot.load())?.summary).toStrictEqual(replica.summary)
+  await snapshot.close()
+})
+
+test('a summary that has become unreadable is corruption, although later blocks are readable', async () => {
+  const { directory } = await written(5_000)
+  const snapshot = await open(directory)
+
+  writeFileSync(fileIn(join(directory, '1'), '.ldb'), Buffer.alloc(8_192, 0xff), { flag: 'r+' })
+
+  await expect(snapshot.openReader()).rejects.toThrow(CorruptionError)
   await snapshot.close()
 })
