@@ -11,6 +11,8 @@
 const tripCount = 3
 
 export class CircuitBreaker {
+  /** The number of trial runs since the breaker has tripped. */
+  trialCount = 0
   /** The schedules that have failed since the last success, at most `tripCount`. */
   readonly #failed = new Set<string>()
   #failedMs = -Infinity
@@ -24,6 +26,7 @@ export class CircuitBreaker {
 
   onSuccess(): void {
     this.#failed.clear()
+    this.trialCount = 0
   }
 
   onFailure(path: string, nowMs: number): void {
@@ -34,6 +37,7 @@ export class CircuitBreaker {
   /** Records the start of a trial run. A tripped breaker opens again, so that no second trial starts meanwhile. */
   onTrial(path: string, startedMs: number): void {
     this.#trial = { path, startedMs }
+    if (this.#failed.size >= tripCount) this.trialCount += 1
   }
 
   /** Ends the trial, if `path` was its schedule. If another process took that run, the next trial can start at once. */

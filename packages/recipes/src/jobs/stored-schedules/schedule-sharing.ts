@@ -86,7 +86,7 @@ export class ScheduleSharing {
     if (openMs >= offerTrialMs) return allLanes
     const { takers } = board
     if (takers.length === 0) return ownLanes
-    if (openMs < retryTrialMs) return ['first']
+    if (openMs < this.#retryTrialMs) return ['first']
     return takers.every(({ isStalled }) => isStalled) ? ownLanes : ['first', 'retry', 'yielded']
   }
 
@@ -98,7 +98,7 @@ export class ScheduleSharing {
     const { worker, queue, board, watches, onWithdrawn } = this.#parts
     const { openedMs } = worker.breaker
     const stalledAtMs = (fullSinceMs ?? Infinity) + stalledMs
-    const wakeTimes = [openedMs + retryTrialMs, openedMs + offerTrialMs]
+    const wakeTimes = [openedMs + this.#retryTrialMs, openedMs + offerTrialMs]
     if (board.isWritable) {
       const isFailing = !board.isAlone && openedMs + offerTrialMs > nowMs
       const isStalled = stalledAtMs <= nowMs
@@ -123,6 +123,16 @@ export class ScheduleSharing {
       wakeTimes.push(firstMs, stalledAtMs)
     }
     return Math.min(...wakeTimes.filter((ms) => ms > nowMs))
+  }
+
+  /**
+   * An idle taker leaves an offer only if its clock is behind, or if it has died. So beside one, the trials back off.
+   * Otherwise each would come before that taker sees the retry as due.
+   */
+  get #retryTrialMs(): number {
+    const { worker, board } = this.#parts
+    if (board.takers.every((one) => one.hasBacklog || one.isStalled)) return retryTrialMs
+    return Math.min(retryTrialMs * 2 ** worker.breaker.trialCount, offerTrialMs)
   }
 
   /**

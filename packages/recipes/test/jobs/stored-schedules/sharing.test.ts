@@ -117,6 +117,21 @@ describe('the retry of a stored schedule', () => {
     expect(idle.runs.length - failedCount).toBeGreaterThan(25)
   })
 
+  test('reaches an idle process whose clock is behind by more than its head start', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const options = { retry: { ...retry, attempts: 100 } }
+    const clock = { ...group.clock, now: () => group.clock.now() - 5_000 }
+    const done: string[] = []
+    const { app } = await memberOf(group, { clock })
+    app.schedules('r', ({ key }) => done.push(key), options)
+    const [broken] = await workersOf(group, [fail], options)
+    await setDue(group, broken, 12)
+    await group.advance(15_000)
+
+    expect(broken.errors.length).toBeGreaterThan(2)
+    expect(done).toHaveLength(12)
+  })
+
   test('costs a broken process one last attempt in 2 s while the other is stalled', async () => {
     await using group = await ensemble({ peers: 1 })
     const [broken] = await workersOf(group, [fail, serve], { retry, concurrency: 1 })
