@@ -2,7 +2,7 @@
 import { assert, type SnapshotSummary } from '@conclave/core/internal'
 import type { Database, DatabaseEntry, Entries } from './database.ts'
 import { checkEntry, firstTransferredKey } from './keyspace.ts'
-import { checkedEntry, orCorruption } from './corruption.ts'
+import { checkedEntry, corruptionIn, orCorruption } from './corruption.ts'
 import type { SnapshotReader } from './snapshot.ts'
 import { ChunkPacker } from './snapshot-transfer.ts'
 
@@ -28,7 +28,7 @@ export class LevelReader implements SnapshotReader {
       'a snapshot is sent only after its first checkpoint',
     )
     const entry = checkedEntry(database, key, value)
-    assert(entry.type === 'summary', 'the summary is sent first')
+    if (entry.type !== 'summary') throw corruptionIn(database, 'it has records but no summary')
     this.summary = entry.summary
     this.#database = database
     this.#entries = entries
@@ -39,7 +39,7 @@ export class LevelReader implements SnapshotReader {
    * Opens a reader. Rejects before the first checkpoint: the log is still complete then, so no peer needs a snapshot.
    */
   static async open(database: Database): Promise<LevelReader> {
-    // This throws if the summary is unreadable. The iterator would skip it.
+    // This throws if reading the summary fails. The iterator would skip it.
     database.getSync(firstTransferredKey)
     const entries = database.entries(firstTransferredKey, batchSize)
     try {

@@ -34,12 +34,15 @@ test('D2: a reader keeps the records that are deleted meanwhile, and they stay d
   await snapshot.close()
 })
 
-test('a summary that has become unreadable is corruption, although later blocks are readable', async () => {
-  const { directory } = await written(5_000)
-  const snapshot = await open(directory)
+test.each([0, 0xff])(
+  'a summary that is overwritten with %i is corruption, although later blocks are readable',
+  async (fill) => {
+    const { directory } = await written(5_000)
+    const snapshot = await open(directory)
 
-  writeFileSync(fileIn(join(directory, '1'), '.ldb'), Buffer.alloc(8_192, 0xff), { flag: 'r+' })
+    writeFileSync(fileIn(join(directory, '1'), '.ldb'), Buffer.alloc(8_192, fill), { flag: 'r+' })
 
-  await expect(snapshot.openReader()).rejects.toThrow(CorruptionError)
-  await snapshot.close()
-})
+    await expect(snapshot.openReader()).rejects.toThrow(CorruptionError)
+    await snapshot.close()
+  },
+)
