@@ -27,6 +27,8 @@ export interface Posting {
   readonly isFailing: boolean
   /** True if it has had no free slot for a while. Only set while another member is failing, and never by 0.5.0. */
   readonly isStalled?: boolean
+  /** True if due offers of other members wait for one of its slots. Set under the same conditions. */
+  readonly hasOfferBacklog?: boolean
   /** Paths of schedules, stored relative to `plans/`. The revision changes with the schedule and its record. */
   readonly offers: readonly (readonly [path: string, revision: number])[]
 }

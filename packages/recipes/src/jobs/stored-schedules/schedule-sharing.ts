@@ -113,14 +113,16 @@ export class ScheduleSharing {
       }
       for (const path of before.keys()) if (!this.#offered.has(path)) onWithdrawn(path)
       const offers = [...this.#offered]
-      // Only a failing member reads `isStalled`, so long runs cause no writes otherwise.
+      const offerMs = queue.next(['foreign'], nowMs)?.startMs ?? Infinity
+      // Only a failing member reads `isStalled` and `hasOfferBacklog`, so long runs cause no writes otherwise.
       board.publish({
         hasBacklog,
         isFailing,
         isStalled: isStalled && board.hasFailingMember,
+        hasOfferBacklog: fullSinceMs !== undefined && offerMs <= nowMs && board.hasFailingMember,
         offers,
       })
-      wakeTimes.push(firstMs, stalledAtMs)
+      wakeTimes.push(firstMs, offerMs, stalledAtMs)
     }
     return Math.min(...wakeTimes.filter((ms) => ms > nowMs))
   }
@@ -131,7 +133,8 @@ export class ScheduleSharing {
    */
   get #retryTrialMs(): number {
     const { worker, board } = this.#parts
-    if (board.takers.every((one) => one.hasBacklog || one.isStalled)) return retryTrialMs
+    if (board.takers.every((one) => one.hasBacklog || one.hasOfferBacklog || one.isStalled))
+      return retryTrialMs
     return Math.min(retryTrialMs * 2 ** worker.breaker.trialCount, offerTrialMs)
   }
 

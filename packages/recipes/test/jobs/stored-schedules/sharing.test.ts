@@ -117,6 +117,24 @@ describe('the retry of a stored schedule', () => {
     expect(idle.runs.length - failedCount).toBeGreaterThan(25)
   })
 
+  test('follows a long outage within 2 s if the other process is busy with its offers', async () => {
+    await using group = await ensemble({ peers: 1 })
+    let isDown = true
+    // The first attempts in the other process take no time, so it never has a backlog of its own.
+    const slowRetry = ({ attempt }: PlanRun): unknown => attempt > 1 && group.clock.sleep(1_500)
+    const [idle] = await workersOf(group, [() => isDown && fail(), slowRetry], {
+      retry: { ...retry, attempts: 5 },
+      concurrency: 1,
+    })
+    await setDue(group, idle, 80)
+    await group.advance(16_000)
+    const failedCount = idle.runs.length
+    isDown = false
+    await group.advance(2_500)
+
+    expect(idle.runs.length - failedCount).toBeGreaterThan(15)
+  })
+
   test('reaches an idle process whose clock is behind by more than its head start', async () => {
     await using group = await ensemble({ peers: 1 })
     const options = { retry: { ...retry, attempts: 100 } }
