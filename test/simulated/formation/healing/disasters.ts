@@ -345,8 +345,10 @@ export class Run {
       const count = world.oracle.writeCount
       // The survivor may be lost too, while another pod joins it. The dead nodes then block the rest again (F16).
       const isLost = (): boolean => !world.replicas.includes(pod.replica)
-      // With a bucket, it first tests that, and writes the head.
-      const withinMs = service.bucket ? 15_000 + 20 * service.bucket.maxDelayMs : 10_000
+      // With a bucket, it first tests that, and writes the head. Each lost request costs a timeout of 5 s.
+      const { bucket } = service
+      const lossMs = bucket && bucket.lossRate > 0 ? 3 * 5_000 : 0
+      const withinMs = bucket ? 15_000 + 20 * bucket.maxDelayMs + lossMs : 10_000
       await world.until('a write', () => world.oracle.writeCount > count || isLost(), withinMs)
       break
     }
