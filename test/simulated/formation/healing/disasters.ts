@@ -347,9 +347,11 @@ export class Run {
       const isLost = (): boolean => !world.replicas.includes(pod.replica)
       // With a bucket, it first tests that, and writes the head. Each lost request costs a timeout of 5 s.
       const { bucket } = service
-      const lossMs = bucket && bucket.lossRate > 0 ? 3 * 5_000 : 0
-      const withinMs = bucket ? 15_000 + 20 * bucket.maxDelayMs + lossMs : 10_000
-      await world.until('a write', () => world.oracle.writeCount > count || isLost(), withinMs)
+      const faultCount = bucket?.faultCount ?? 0
+      const isDone = (): boolean => world.oracle.writeCount > count || isLost()
+      await world.reaches(isDone, bucket ? 15_000 + 20 * bucket.maxDelayMs : 10_000)
+      const lostCount = bucket?.lossRate ? Math.min(3, bucket.faultCount - faultCount) : 0
+      await world.until('a write', isDone, lostCount * 5_000)
       break
     }
     for (const pod of dead) service.lose(pod)
