@@ -12,8 +12,14 @@ export const releases = [
   '75241d0f',
   '108b8216',
   'e714c01c',
+  'c1f951e4',
 ] as const
 export type Release = (typeof releases)[number]
+
+/** Returns this release and all later ones, oldest first. */
+export function releasesSince(first: Release): Release[] {
+  return releases.slice(releases.indexOf(first))
+}
 
 const root = fileURLToPath(new URL('../../', import.meta.url))
 

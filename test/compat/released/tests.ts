@@ -5,14 +5,14 @@ import { join, relative } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import type { JsonTestResults } from 'vitest/reporters'
 import { run, type Project } from '../../package/install/project.ts'
-import { releaseFolder, type Release } from '../../support/releases.ts'
+import { releaseFolder, releasesSince, type Release } from '../../support/releases.ts'
 import { root } from '../../support/source-files.ts'
 import { overruled } from './overruled.ts'
 import { publicTests } from './public-tests.ts'
 import { allEntriesOf, entriesOf } from './released-sources.ts'
 
 /** Newest first. */
-const tested: readonly Release[] = ['e714c01c', '108b8216', '75241d0f', '3cd0727']
+const tested = releasesSince('3cd0727').reverse()
 /**
  * These check the documents or the sources of their repository. `npm run test:install` runs Keyv's suite, and examples.ts
  * runs the last folder.
