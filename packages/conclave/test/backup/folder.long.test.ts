@@ -121,6 +121,39 @@ test('an older copy of a directory gives way to the backup', async () => {
   expect((await shop.restored())[0]).toEqual(['a', 'b', 'c'])
 })
 
+describe('a standalone peer with a corrupt log', () => {
+  async function corrupted(shop: Shop): Promise<string> {
+    const dir = await temporaryFolder()
+    await shop.create('/a', dir)
+    for (const name of await readdir(join(dir, 'log')))
+      await writeFile(join(dir, 'log', name), Buffer.alloc(4_096, 0xff))
+    return dir
+  }
+
+  test('restores its backup, says so, and keeps the files', async () => {
+    const shop = await newShop()
+    const dir = await corrupted(shop)
+
+    expect(await shop.restored(dir)).toEqual([
+      ['a'],
+      expect.stringMatching(/corrupt store.* after 2/),
+    ])
+    const kept = (await readdir(dir)).find((name) => name.startsWith('damaged-'))!
+    expect(await readdir(join(dir, kept))).toEqual(['log', 'reason.txt', 'snapshot'])
+  })
+
+  test.each(['nothing', 'another service'])('waits if its prefix has %s', async (content) => {
+    const other = await newShop()
+    if (content !== 'nothing') await other.create('/other')
+    const peer = await other.open(await corrupted(await newShop()))
+
+    await vi.waitFor(
+      () => expect(peer.status().waitsFor).toContain('cannot replace the corrupt store'),
+      60_000,
+    )
+  })
+})
+
 describe('damage', () => {
   test.each(['the same ensemble', 'a successor'])(
     'a chain of %s does not replace a directory that has more, which continues with another prefix',

@@ -56,6 +56,8 @@ export class ArchiveLink {
   reasonFor(obstacle: Obstacle): string | null {
     const reason = this.#archiver.startReason
     if (obstacle.type === 'bootstrap-pending') return reason
+    if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')
+      return reason && `${describe(obstacle)}; ${reason}`
     if (obstacle.type !== 'recovery-pending') return null
     if (obstacle.inMs === 0 && reason !== null) return reason
     const isRestore = obstacle.how === 'bootstrap' && this.#archiver.hasSeenChain

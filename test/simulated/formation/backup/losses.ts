@@ -3,6 +3,7 @@
  * of the bucket. In the end, one ensemble must serve, with every write that the backup ever had.
  */
 import { Run } from '../healing/disasters.ts'
+import { factsOf } from '../healing/referee.ts'
 import { Service, type Pod } from '../healing/service.ts'
 import type { World } from '../world.ts'
 import { Auditor } from './auditor.ts'
@@ -29,6 +30,7 @@ export async function losses(world: World): Promise<'restored'> {
     crashAtStart,
     crashAtStart,
     splitFromBucket,
+    corruptAll,
   ].map((one) => () => one(service, run))
   for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
     spoil(service, bucket)
@@ -38,7 +40,9 @@ export async function losses(world: World): Promise<'restored'> {
     await world.reaches(isClaimed, world.pick([0, 3_000, 12_000, 45_000]))
   }
   Object.assign(bucket, { maxDelayMs: 20, uploadMs: 0, lossRate: 0, outageOf: () => undefined })
-  await run.calmDown()
+  // B8: only a corrupt store that the bucket cannot replace needs an operator.
+  const owners = bucket.head?.chain ? bucket.head.lineage : []
+  await run.calmDown((pod) => owners.includes(factsOf(pod).ensembleId))
   const isServing = (): boolean =>
     world.isSettled() && world.statuses[0]?.ensembleId === bucket.head?.lineage.at(-1)
   await world.until('one ensemble, which owns the head', isServing, servesWithinMs)
@@ -81,6 +85,20 @@ async function crashAll(service: Service, run: Run): Promise<void> {
   const { world } = service
   await world.advance(world.random.integer(0, 10_000))
   for (const pod of service.running) service.lose(pod)
+  await run.replace()
+}
+
+/** All pods crash. Some return with corrupt stores, and the others are lost. */
+async function corruptAll(service: Service, run: Run): Promise<void> {
+  const { world } = service
+  const pods = world.shuffled(service.running)
+  for (const pod of pods) service.crash(pod)
+  for (const pod of pods.splice(world.pick([1, 2, 5]))) service.lose(pod)
+  for (const pod of pods) {
+    pod.disk.isCorrupt = true
+    await service.start(pod)
+  }
+  world.covered.push('only corrupt stores')
   await run.replace()
 }
 

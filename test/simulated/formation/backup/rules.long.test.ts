@@ -1,5 +1,6 @@
 /** One scenario for each rule of the option `backup`. The auditor checks B1 to B6 in all of them. */
 import { rewoundHead } from '@conclave/core/internal'
+import { Archive } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { Service, type Pod } from '../healing/service.ts'
@@ -15,49 +16,16 @@ import {
 import { runSeed } from '../random-runs.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
-import { Auditor } from './auditor.ts'
 import { Bucket } from './bucket.ts'
-
-type Backed = Service & { readonly bucket: Bucket; readonly auditor: Auditor }
-
-async function backedUp(policy?: Policy): Promise<Backed> {
-  const world = newWorld()
-  world.writeMs = 2_000
-  const bucket = new Bucket(world)
-  const service = new Service(world, policy, bucket)
-  const auditor = new Auditor(service, bucket)
-  await service.addMany(3)
-  await world.settle()
-  await world.until('a chain', () => auditor.saved.length > 0)
-  return Object.assign(service, { bucket, auditor })
-}
-
-async function stopAll(service: Service): Promise<readonly Pod[]> {
-  const pods = service.running
-  await Promise.all(pods.map((pod) => service.close(pod)))
-  for (const pod of pods) service.unlist(pod)
-  return pods
-}
-
-function loseAll(service: Service): void {
-  for (const pod of service.running) service.lose(pod)
-}
-
-/** Starts three pods that neither find nor reach the running ones. */
-async function addStrangers(service: Service): Promise<readonly Pod[]> {
-  const { running, world } = service
-  service.dns.apart = running
-  const added = await service.addMany(3)
-  world.cutOff(
-    running.map(({ replica }) => replica),
-    added.map(({ replica }) => replica),
-  )
-  return added
-}
-
-const backupIn = ({ world }: Service) => world.leader!.peer.status().backup!
-const allHave = ({ running }: Service, path: string): boolean =>
-  running.every((pod) => has(pod, path))
+import {
+  addStrangers,
+  allHave,
+  backedUp,
+  backupIn,
+  loseAll,
+  stopAll,
+  type Backed,
+} from './steps.ts'
 
 describe('the loss of all replicas', () => {
   test('B1: an orderly stop loses nothing, and uses up few epochs', async () => {
@@ -313,6 +281,52 @@ describe('B7: pods that crash at every start, and stay listed,', () => {
   })
 })
 
+describe('B8: corrupt stores', () => {
+  async function corrupt(service: Service, pods: readonly Pod[]): Promise<void> {
+    for (const pod of pods) service.crash(pod)
+    for (const pod of pods) {
+      pod.disk.isCorrupt = true
+      await service.start(pod)
+    }
+  }
+
+  test.each([1, 3])('are replaced by the chain if only %i of them are left', async (count) => {
+    const service = await backedUp()
+    for (const pod of service.running.slice(count)) service.lose(pod)
+    await corrupt(service, service.running)
+    await service.addMany(3 - count)
+    await service.world.advance(20_000)
+    allWaitFor(service, 'the backup is restored in')
+    await service.world.settle()
+
+    expect(allHave(service, service.auditor.saved[0]!.path)).toBe(true)
+  })
+
+  test('leave the recovery to an intact store', async () => {
+    const service = await backedUp()
+    await create(three(service)[0], '/not-uploaded')
+    await corrupt(service, service.running.slice(1))
+    await service.timeToWrite(60_000)
+    await service.world.settle()
+
+    expect(allHave(service, '/not-uploaded')).toBe(true)
+  })
+
+  test.each([
+    ['without a chain', { chain: null }],
+    ['of other ensembles', { lineage: [7] }],
+  ])('wait beside a head %s', async (_, change) => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    await corrupt(service, service.running)
+    await bucket.place.put(headKey, encodeHead({ ...bucket.head!, ...change }))
+    await world.advance(45_000)
+
+    allWaitFor(service, 'cannot replace the corrupt store')
+    expect(reopeningsIn(service)).toEqual([])
+  })
+})
+
 describe('a second ensemble', () => {
   test('B3: does not begin while the first reaches the bucket', async () => {
     const service = await backedUp()
@@ -429,6 +443,28 @@ describe('a running ensemble', () => {
     await world.until('the restore', () => world.isSettled())
 
     expect(allHave(service, service.auditor.saved.at(-1)!.path)).toBe(true)
+  })
+
+  test('repeats the upload of a snapshot that could not be read, and keeps its chain meanwhile', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const { snapshot } = world.leader!.inside.started.store
+    const openReader = snapshot.openReader.bind(snapshot)
+    snapshot.openReader = async () =>
+      Object.assign(await openReader(), { read: () => Promise.reject(new Error('a wrong digest')) })
+    const chain = bucket.head!.chain!
+    // A backlog that is larger than the data is uploaded as a snapshot.
+    const session = await world.leader!.peer.session()
+    await session.create('/large')
+    for (let count = 0; count < 6; count += 1) await session.set('/large', new Uint8Array(900_000))
+    const archive = new Archive(bucket.place, () => 0)
+    await world.until('a failure', () => /a wrong digest/.test(backupIn(service).failure ?? ''))
+    await archive.prune(Infinity)
+    expect(await archive.isComplete(bucket.head!.chain!)).toBe(true)
+    snapshot.openReader = openReader
+    await world.until('a new chain', () => bucket.head?.chain?.id !== chain.id)
+
+    expect(await archive.isComplete(bucket.head!.chain!)).toBe(true)
   })
 
   test('that has lost the option after a full stop serves a follower that has it again', async () => {

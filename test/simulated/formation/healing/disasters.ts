@@ -120,13 +120,13 @@ export class Run {
   }
 
   /** Ends all faults, and waits until DNS lists only pods that run. */
-  async calmDown(): Promise<void> {
+  async calmDown(isBackedUp: (pod: Pod) => boolean = () => false): Promise<void> {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
     if (world.pick([true, false])) await this.bringBack()
     // Corrupt stores without any intact one wait for an operator, who replaces their pods.
     if (!service.running.some(hasIntactData)) {
-      for (const pod of service.running)
+      for (const pod of service.running.filter((one) => !isBackedUp(one)))
         if (factsOf(pod).hasData || pod.disk.hasSetCorruptAside) service.lose(pod)
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)

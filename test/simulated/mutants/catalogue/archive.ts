@@ -175,6 +175,38 @@ const rows: readonly Row[] = [
     '',
     'replaces a chain whose',
   ],
+  [
+    'B8',
+    'corrupt stores wait beside their chain',
+    '../recovery/hold',
+    'this.#restorerAmong(replicas)',
+    'undefined',
+    'are replaced by the chain',
+  ],
+  [
+    'B8',
+    'the chain replaces a corrupt store beside an intact one',
+    '../recovery/hold',
+    'if (!replicas.every(isEmpty)) return undefined',
+    '',
+    'leave the recovery to an intact store',
+  ],
+  [
+    'B8',
+    'corrupt stores start empty',
+    'own-data',
+    'head.chain !== null && head.lineage',
+    'head.lineage',
+    'wait beside a head',
+  ],
+  [
+    'B8',
+    'any chain passes for that of a corrupt store',
+    'own-data',
+    ' && head.lineage.includes(ensembleId)',
+    '',
+    'wait beside a head',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

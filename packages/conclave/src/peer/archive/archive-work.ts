@@ -163,7 +163,7 @@ export class ArchiveWork {
     supersedes,
     ownLast,
   }: Effect<'prepare-restore'>): Promise<void> {
-    const { archive, location, newMember, prepareStore } = this.#parts
+    const { archive, location, core, newMember, prepareStore } = this.#parts
     const loaded = await loadCurrent(archive, head)
     const { replica, damage } = loaded
     if (damage !== null && replica.end.last < ownLast) {
@@ -172,7 +172,7 @@ export class ArchiveWork {
         `${damage}, and what is left is older than this replica's data. To keep that, give the replicas another prefix. To take what is left, start this one on an empty directory`,
       )
     }
-    const loss = lossOf(head, loaded, location.label)
+    const loss = lossOf(head, loaded, location.label, core.inspect().status.damaged)
     const bytes = backupOfReplica(replica, loaded.upToMs)
     const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterDamage)
     const lineage = { cause: 'restored from the backup', supersedes }
@@ -196,15 +196,21 @@ export class ArchiveWork {
   }
 }
 
+/** `corruption` says why the own store was quarantined, if it was. */
 function lossOf(
   { chain, isClosed, generation }: Head,
   { replica, upToMs, damage }: LoadedChain,
   label: string,
+  corruption: string | null,
 ): string | null {
-  const restored = `this replica has restored the backup at ${label}`
+  const quarantined =
+    corruption === null
+      ? ''
+      : `has quarantined its corrupt store (${corruption}), keeps those files in damaged-<time> in its directory, and `
+  const restored = `this replica ${quarantined}has restored the backup at ${label}`
   if (replica.tree.get(markerPath) === undefined) return `${restored}, which an operator has reset`
   const isRewound = chain?.generation !== generation
-  if (isClosed && damage === null && !isRewound) return null
+  if (isClosed && damage === null && !isRewound && corruption === null) return null
   const time = new Date(damage === null ? (chain?.upToMs ?? upToMs) : upToMs).toISOString()
   const since = `after ${time} (zxid ${formatZxid(replica.end.last)})`
   const what =
@@ -212,6 +218,8 @@ function lossOf(
       ? `Writes ${since} are lost, because ${damage}`
       : isRewound
         ? `An operator has discarded the writes ${since}`
-        : `The previous ensemble did not close, so its writes ${since} may be lost, even acknowledged ones`
+        : isClosed
+          ? `The previous ensemble has closed in order, so only writes that were made without the option backup ${since} are lost`
+          : `The previous ensemble did not close, so its writes ${since} may be lost, even acknowledged ones`
   return `${restored}. ${what}`
 }

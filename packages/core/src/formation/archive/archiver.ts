@@ -17,7 +17,14 @@ import type { CoreStatus } from '../../step/effects.ts'
 import { defaultCloseMs } from '../support/timing.ts'
 import { Claim, type Claimant } from './claim.ts'
 import { HeadAccess } from './head-access.ts'
-import { closedMarkerOf, isForeign, isPristine, loggedData, type OwnData } from './own-data.ts'
+import {
+  closedMarkerOf,
+  isForeign,
+  isPristine,
+  loggedData,
+  replacesCorrupt,
+  type OwnData,
+} from './own-data.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
 import { calmMs, firstLookMs, headHoldMs, pollMs, rewarnMs, warnAfterMs } from './timing.ts'
@@ -125,6 +132,11 @@ export class Archiver {
     return this.#parts.access.reading?.head?.lineage ?? []
   }
 
+  /** Returns true if the head, as a peer without a leader has read it, can replace a corrupt store of this ensemble. */
+  replacesCorrupt(ensembleId: EnsembleId): boolean {
+    return replacesCorrupt(this.#parts.access.reading?.head ?? null, ensembleId)
+  }
+
   /** Why a bootstrap or a recovery would have to wait for the archive now. */
   get startReason(): string | null {
     return this.#startBlocker && describeBlocker(this.#startBlocker, this.#parts.options.label)
@@ -148,6 +160,8 @@ export class Archiver {
 
   /** A peer that is synced with a paused ensemble is not ready. */
   amend(status: CoreStatus): CoreStatus {
+    if (this.#isCorruptAndAlone && this.startReason !== null)
+      return { ...status, reason: `${status.reason}; ${this.startReason}` }
     if (!status.ready || !this.isPaused) return status
     const blocker =
       this.#tenure === null
@@ -191,6 +205,8 @@ export class Archiver {
   step(): void {
     const { state, zab, options } = this.#parts
     this.#stepTenure()
+    if (this.#isCorruptAndAlone && this.#ending === 'none')
+      this.clear({ ensembleId: 0, mayStartEmpty: false, isClosing: false })
     const [closeBy, { progress }] = [this.#closeBy, this]
     if (closeBy === null) return
     // If the head does not close, the disks keep the data, so the ending is not worth a long wait.
@@ -209,6 +225,12 @@ export class Archiver {
     const why = this.#failure ?? 'the upload has taken longer than close() may wait'
     const message = `this replica closes, but its last writes are not backed up: ${why}`
     this.#parts.state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+  }
+
+  /** True for a standalone peer whose store is quarantined. It never leads, and has no formation that would restore (B8). */
+  get #isCorruptAndAlone(): boolean {
+    const { state, options } = this.#parts
+    return state.damaged !== null && options.replacesData && state.options.formation === undefined
   }
 
   #stepTenure(): void {
@@ -251,7 +273,8 @@ export class Archiver {
     const { data } = claimant
     const head = access.reading?.head ?? null
     // The head of another service is left alone, and does not keep this one from recovering.
-    if (head !== null && !data.isPristine && isForeign(head, data, options.name)) return {}
+    const hasData = !data.isPristine && !data.isCorrupt
+    if (head !== null && hasData && isForeign(head, data, options.name)) return {}
     if (intent.isClosing) {
       // The last copy cannot wait for a claim. Its ensemble will, with a closed marker.
       if (state.nowMs - access.changedMs < headHoldMs) return null
@@ -269,7 +292,9 @@ export class Archiver {
     const { state, replica } = this.#parts
     const before = this.#logged
     const isKnown =
-      before?.last === state.history.end.last && before.ensembleId === state.ensembleId
+      before?.last === state.history.end.last &&
+      before.ensembleId === state.ensembleId &&
+      before.isCorrupt === (state.damaged !== null)
     const data = isKnown ? before : loggedData(state, replica())
     this.#logged = data
     return {

@@ -6,7 +6,7 @@
  * removes it with its next renewal.
  *
  * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and only after
- * its sessions have expired; B5 nobody starts empty beside a chain.
+ * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
@@ -23,6 +23,7 @@ import {
   isChainNewer,
   isForeign,
   joinLineages,
+  replacesCorrupt,
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
@@ -99,6 +100,7 @@ export class Claim {
       return failure === undefined ? { type: 'reading' } : { type: 'failing', failure }
     const { head } = reading
     if (head === null && reading.hasChains) return { type: 'head-missing' }
+    if (data.isCorrupt && !replacesCorrupt(head, data.ensembleId)) return { type: 'no-replacement' }
     if (head !== null && isForeign(head, data, options.name))
       return { type: 'foreign', name: head.name }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }

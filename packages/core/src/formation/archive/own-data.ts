@@ -25,6 +25,8 @@ export interface OwnData {
   readonly marker: ArchiveMarker | null
   /** True if no session has ever left a trace. */
   readonly isPristine: boolean
+  /** True if the store was quarantined. Only the id of its ensemble is known then. */
+  readonly isCorrupt?: boolean
   readonly last: Zxid
 }
 
@@ -57,7 +59,8 @@ export function loggedData(state: ZabState, replica: Replica): OwnData {
     }
   }
   const applied = appliedData(state, replica, decodeMarker(data))
-  return { ...applied, isPristine: applied.isPristine && !hasWrites }
+  const isCorrupt = state.damaged !== null && state.ensembleId !== 0
+  return { ...applied, isPristine: applied.isPristine && !hasWrites, isCorrupt }
 }
 
 export function ownerOf({ lineage }: Head): EnsembleId {
@@ -66,10 +69,16 @@ export function ownerOf({ lineage }: Head): EnsembleId {
 
 /** Returns true if the head is that of another service. Without data, only the `name` can tell. */
 export function isForeign(head: Head, data: OwnData, name: string | null): boolean {
+  if (data.isCorrupt) return !head.lineage.includes(data.ensembleId)
   if (data.isPristine) return head.name !== name
   if (data.marker !== null) return data.marker.service !== head.service
   // The ensemble has just got the option, and may have created the head.
   return head.lineage.length > 0 && !head.lineage.some((id) => data.lineage.includes(id))
+}
+
+/** Returns true if the head names a chain, and the ensemble of a corrupt store has been one of its owners (B8). */
+export function replacesCorrupt(head: Head | null, ensembleId: EnsembleId): boolean {
+  return head !== null && head.chain !== null && head.lineage.includes(ensembleId)
 }
 
 /** Returns true if `conclave recover` or a restore from a file has begun the ensemble, and it has written no marker yet. */
@@ -95,6 +104,7 @@ export function closedMarkerOf(
 
 /** Returns true if the head's chain must replace the data. */
 export function isChainNewer(head: Head, data: OwnData): boolean {
+  if (data.isCorrupt) return head.chain !== null
   if (head.chain === null || isFromOperator(data)) return false
   const { generation, closedAt } = closedMarkerOf(data, head)
   if (data.isPristine || isOvertaken(head, data)) return true
@@ -132,7 +142,7 @@ export function comparableLastOf(data: OwnData, head: Head): number {
   const { generation, closedAt } = closedMarkerOf(data, head)
   const isRewound = head.chain?.generation !== head.generation
   const isSameHistory = !isRewound && [head.generation, outdatedGeneration].includes(generation)
-  return isSameHistory && !data.isPristine ? closedAt : 0
+  return isSameHistory && !data.isPristine && !data.isCorrupt ? closedAt : 0
 }
 
 /** Returns the lowest epoch whose fencing tokens are above all those of the head's owner (B4). */

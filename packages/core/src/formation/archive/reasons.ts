@@ -6,6 +6,7 @@ export type ArchiveBlocker =
   | {
       readonly type: 'head-missing' | 'in-use' | 'claimed' | 'data-is-older' | 'nothing-to-restore'
     }
+  | { readonly type: 'no-replacement' }
   | { readonly type: 'foreign'; readonly name: string | null }
 
 /** `label` is the URL of the archive. */
@@ -32,6 +33,8 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
     case 'nothing-to-restore':
       return `${backup} is empty, and bootstrap is false`
+    case 'no-replacement':
+      return `${backup} cannot replace the corrupt store, because it has no data of that ensemble: check the prefix. To continue with whatever it has, start on an empty directory`
     case 'foreign': {
       const name =
         blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`

@@ -45,13 +45,18 @@ export class HeldTime {
     })
   }
 
-  /** Forgets the time if a replica with data answers, a lookup fails, or an unknown listed address does not answer. */
-  review(): void {
+  /**
+   * Forgets the time if a replica with data answers, a lookup fails, or an unknown listed address does not answer. With an
+   * archive, a corrupt store is no data (B8).
+   */
+  review(hasArchive: boolean): void {
     if (this.#record === undefined) return
     const { addresses } = this.#record
     const { introduced, listed, lookupProblem } = this.#discovered
     const { nowMs } = this.#state
-    const hasData = introduced.some((one) => one.hasData && nowMs - one.atMs <= freshProbeMs)
+    const hasData = introduced
+      .filter((one) => !hasArchive || one.isDamaged !== true)
+      .some((one) => one.hasData && nowMs - one.atMs <= freshProbeMs)
     const mayHaveData = listed.some(
       (address) => this.#hasFailed(address) && !addresses.includes(formatAddress(address)),
     )

@@ -13,8 +13,11 @@
  * Invariant B7: if all are empty and the archive has a chain, an address at which nothing listens counts as a replica.
  * Old pods that crash at every start would otherwise block the rollout of their repair. The claim of the head then
  * confirms that nobody serves, and turns the bootstrap into a restore.
+ *
+ * Invariant B8: if all stores with data are corrupt, and the archive has a chain of their service, they count as no data.
  */
 import { memberWith, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { FormationOptions } from '../../step/recovered-state.ts'
@@ -40,7 +43,9 @@ export interface HoldParts {
   readonly voterCount: number
   readonly options: FormationOptions
   /** Only with the option `backup`. */
-  readonly archiver: { readonly hasSeenChain: boolean } | undefined
+  readonly archiver:
+    | { readonly hasSeenChain: boolean; replacesCorrupt(ensembleId: EnsembleId): boolean }
+    | undefined
 }
 
 /** An automatic recovery that all replicas agree on. */
@@ -104,7 +109,7 @@ export class Hold {
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
-    this.#held.review()
+    this.#held.review(archiver !== undefined)
     const { lookupProblem, lookupCount } = discovered
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
@@ -116,12 +121,21 @@ export class Hold {
       (one) => !isEmpty(one) || !restarting.some((address) => sameAddress(address, one.address)),
     )
     const replicas = [own, ...others]
-    const someHaveData = replicas.some(({ hasData }) => hasData)
+    const restorer = this.#restorerAmong(replicas)
+    const someHaveData = restorer === undefined && replicas.some(({ hasData }) => hasData)
     const excused = archiver?.hasSeenChain === true ? restarting : []
     const missed = problems.find(({ address }) => !excused.includes(address))
     if (!someHaveData && missed !== undefined) return this.#resetFor(missed.problem)
     const restartingCount = restarting.length
-    const plan = planRecovery({ own, replicas, restartingCount, listed, quorum, voterCount })
+    const plan = planRecovery({
+      own,
+      replicas,
+      restartingCount,
+      listed,
+      quorum,
+      voterCount,
+      restorer,
+    })
     if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
       return this.#resetFor(delay ?? plan)
     }
@@ -138,7 +152,7 @@ export class Hold {
     if (dissenting[0] !== undefined)
       return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
-    const isRenewal = !someHaveData && replicas.some(({ hasSeenData }) => hasSeenData)
+    const isRenewal = !someHaveData && replicas.some((one) => one.hasSeenData || one.hasData)
     if (isRenewal && problems.length === 0)
       this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
@@ -154,6 +168,14 @@ export class Hold {
     if (inMs === 0 && plan.actor === own && !hasFreshLookup) discovered.lookUp(nowMs, 0)
     const isConfirmed = hasFreshLookup && others.every(({ healing }) => healing?.hasAgreed === true)
     return { ...plan, inMs, listed, isConfirmed }
+  }
+
+  /** Returns the replica that replaces its corrupt store by the archive, unless an intact store is among them. */
+  #restorerAmong(replicas: readonly Announcement[]): Announcement | undefined {
+    if (!replicas.every(isEmpty)) return undefined
+    return replicas
+      .filter((one) => one.hasData && this.#parts.archiver?.replacesCorrupt(one.ensembleId))
+      .sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))[0]
   }
 
   #reset(): void {

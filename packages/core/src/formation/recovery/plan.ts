@@ -32,6 +32,8 @@ export interface RecoveryCandidates {
   /** The quorum according to this peer's log. */
   readonly quorum: Quorum
   readonly voterCount: number
+  /** The replica that restores the archive, if only corrupt stores are left and the archive can replace them (B8). */
+  readonly restorer: Announcement | undefined
 }
 
 /** Plans a recovery if any replica has data, otherwise a bootstrap. Returns the reason if neither is allowed. */
@@ -44,6 +46,7 @@ export function planRecovery(candidates: RecoveryCandidates): RecoveryPlan | Rec
   if (withVolumes !== undefined)
     return { type: 'replica-has-volumes', address: withVolumes.address }
   if (listed.length === 0) return { type: 'none-listed' }
+  if (candidates.restorer !== undefined) return planBootstrap(candidates)
   const withData = replicas.filter(({ hasData }) => hasData)
   return withData.length > 0 ? planFromData(candidates, withData) : planBootstrap(candidates)
 }
@@ -85,17 +88,19 @@ function planFromData(
 
 /**
  * Chooses the first listed replica, once `founderCount` replicas (the `bootstrap` option) are present and none is closing.
+ * An archive with a chain turns that bootstrap into a restore.
  */
 function planBootstrap({
   own,
   replicas,
   restartingCount,
   listed,
+  restorer,
 }: RecoveryCandidates): RecoveryPlan | RecoveryBlocker {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
   if (leaving !== undefined) return { type: 'replica-closing', address: leaving.address }
   const { founderCount } = own
-  const [actor] = listed
+  const actor = restorer ?? listed[0]
   if (founderCount === 0) return { type: 'bootstrap-off', problem: null }
   const found = listed.length + restartingCount
   if (actor === undefined || found < founderCount) {
