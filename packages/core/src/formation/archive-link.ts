@@ -1,6 +1,6 @@
 /** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
 import type { ZabState } from '../zab/state.ts'
-import type { Archiver } from './archive/archiver.ts'
+import type { Applicant } from './archive/applicant.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
@@ -10,13 +10,13 @@ import { leaderlessMs } from './support/timing.ts'
 export class ArchiveLink {
   /** With `bootstrap=false`, the replicas still gather as for a bootstrap, but only to restore. */
   readonly founderCount: number
-  readonly #archiver: Archiver
+  readonly #applicant: Applicant
   readonly #state: ZabState
   readonly #mayStartEmpty: boolean
 
-  constructor(archiver: Archiver, state: ZabState, founderCount: number, voterCount: number) {
+  constructor(applicant: Applicant, state: ZabState, founderCount: number, voterCount: number) {
     this.founderCount = founderCount || voterCount
-    this.#archiver = archiver
+    this.#applicant = applicant
     this.#state = state
     this.#mayStartEmpty = founderCount > 0
   }
@@ -24,20 +24,24 @@ export class ArchiveLink {
   /** Lets a peer without a leader watch the head. An ordinary election causes no request. */
   watch(hasData: boolean, leaderlessSinceMs: number): void {
     if (!hasData || this.#state.nowMs - leaderlessSinceMs >= leaderlessMs)
-      this.#archiver.watch(this.#mayStartEmpty)
+      this.#applicant.watch(this.#mayStartEmpty)
   }
 
   /** Returns the action as the archive allows it, or `null` if it must wait. */
   clear(action: RecoveryAction, isClosing: boolean): RecoveryAction | null {
     if (action.type !== 'bootstrap' && action.type !== 'recover') return action
     const { ensembleId } = action.type === 'bootstrap' ? action.configuration : action
-    const seed = this.#archiver.clear({ ensembleId, mayStartEmpty: this.#mayStartEmpty, isClosing })
+    const seed = this.#applicant.clear({
+      ensembleId,
+      mayStartEmpty: this.#mayStartEmpty,
+      isClosing,
+    })
     if (seed === null) return null
     if (action.type === 'recover')
       return { ...action, ...seed, epoch: Math.max(action.epoch, seed.epoch ?? 0) }
     if (seed.ensembleId === undefined) return action
     // An owner that has uploaded nothing may still run. It no longer serves, so its replicas must join this ensemble (F17).
-    const claimed = { ensembleId: seed.ensembleId, supersedes: this.#archiver.owners }
+    const claimed = { ensembleId: seed.ensembleId, supersedes: this.#applicant.owners }
     return { ...action, configuration: { ...action.configuration, ...claimed } }
   }
 
@@ -54,13 +58,13 @@ export class ArchiveLink {
 
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   reasonFor(obstacle: Obstacle): string | null {
-    const reason = this.#archiver.startReason
+    const reason = this.#applicant.reason
     if (obstacle.type === 'bootstrap-pending') return reason
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')
       return reason && `${describe(obstacle)}; ${reason}`
     if (obstacle.type !== 'recovery-pending') return null
     if (obstacle.inMs === 0 && reason !== null) return reason
-    const isRestore = obstacle.how === 'bootstrap' && this.#archiver.hasSeenChain
+    const isRestore = obstacle.how === 'bootstrap' && this.#applicant.hasSeenChain
     const countdown = isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle)
     return reason === null ? countdown : `${countdown}; ${reason}`
   }

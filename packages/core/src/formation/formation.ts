@@ -129,12 +129,13 @@ export class Formation {
     this.#phase = this.#hasData
       ? { type: 'joining' }
       : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
+    const applicant = parts.archiver?.applicant
     this.#autoRecovery =
       options.volumes === false
-        ? new AutoRecovery({ ...parts, options, discovered, voterCount })
+        ? new AutoRecovery({ ...parts, applicant, options, discovered, voterCount })
         : null
-    this.#archive = parts.archiver
-      ? new ArchiveLink(parts.archiver, state, options.founderCount, voterCount)
+    this.#archive = applicant
+      ? new ArchiveLink(applicant, state, options.founderCount, voterCount)
       : null
     this.#addressToCheck = this.#chosen.member?.address
   }
@@ -363,7 +364,7 @@ export class Formation {
     const wanted = search.choose(
       this.announcement,
       nowMs,
-      this.#parts.archiver?.hasSeenClosedHead === true,
+      this.#parts.archiver?.applicant.hasSeenClosedHead === true,
     )
     const choice = this.#archive?.clearChoice(wanted) ?? wanted
     if (choice.type === 'bootstrap') this.#chosen.switchTo(choice.configuration)

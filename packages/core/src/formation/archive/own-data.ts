@@ -86,6 +86,17 @@ export function isFromOperator({ marker, ensembleId }: OwnData): boolean {
   return marker !== null && marker.ensembleId !== ensembleId
 }
 
+/** Returns true if `conclave recover` has begun the ensemble from the data of the head's owner. */
+export function isHeir(head: Head, data: OwnData): boolean {
+  const isRecovered = isFromOperator(data) || (data.marker === null && !data.isPristine)
+  return isRecovered && data.lineage.slice(0, -1).includes(ownerOf(head))
+}
+
+/** Returns true if the ensemble has written the marker itself, in the head's generation. */
+export function hasOwnMarker(head: Head, { marker, ensembleId }: OwnData): boolean {
+  return marker?.ensembleId === ensembleId && marker.generation === head.generation
+}
+
 /**
  * Returns the closed marker that states how new the data is. The zxids after a closed marker do not count: a recovery
  * or an election raises them without adding a write.

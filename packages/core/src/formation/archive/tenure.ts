@@ -1,6 +1,7 @@
 /**
  * What one leader does with the archive during its epoch. As the head's *owner*, it renews the head, uploads its log, and
- * closes the head when it is the last to leave. Otherwise it stops serving, and claims the head.
+ * closes the head when it is the last to leave. Otherwise it stops serving, and claims the head. tenure-states.ts
+ * chooses the state, and this file acts in it.
  *
  * The leader serves only while the marker in the tree is open. It opens the marker after it has written an open head,
  * and closes the head after the chain has the closed marker.
@@ -8,24 +9,27 @@
  * Invariants: B1 no acknowledged write is missing from a closed head; B4 the head never goes back, and fencing tokens
  * rise; B6 an ensemble that has read the head of its successor does not serve.
  */
-import { markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
 import type { Head } from '../../step/archive.ts'
 import type { Zab } from '../../zab/zab.ts'
-import { epochOf } from '../../zxid.ts'
+import { epochOf, type Zxid } from '../../zxid.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { Claim, ClaimParts } from './claim.ts'
+import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
 import {
   appliedData,
   closedMarkerOf,
   firstEpochAfter,
+  hasOwnMarker,
   isForeign,
   isFromOperator,
+  isHeir,
   joinLineages,
   outdatedGeneration,
   ownerOf,
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
+import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
 import { foreignPollMs, headHoldMs, pollMs, renewMs, retryMs } from './timing.ts'
 import type { UploadParts, Uploads } from './uploads.ts'
 
@@ -33,16 +37,15 @@ export interface TenureParts extends ClaimParts, UploadParts {
   readonly zab: Zab
   readonly claim: Claim
   readonly uploads: Uploads
-  /** Returns the applied marker. */
-  readonly marker: () => ArchiveMarker | null
-  /** Proposes a new marker. */
-  readonly mark: (marker: ArchiveMarker) => void
+  readonly marker: MarkerAccess
   /** False if a restore cannot replace the store, even an empty one. */
   readonly mayRestore: boolean
 }
 
 /** What a leader does before it leaves: nothing, upload at once, or also close the head. */
 export type Ending = 'none' | 'flush' | 'close'
+
+type OwnerState = Extract<TenureState, 'opening' | 'owning' | 'closing' | 'closed'>
 
 export class Tenure {
   readonly epoch: number
@@ -56,13 +59,10 @@ export class Tenure {
   #saved: { readonly last: number; readonly upToMs: number } | null = null
   /** The end of the history that this leader began with. No chain can be beyond it until this leader uploads. */
   #inheritedLast: number
-  #ending: Ending = 'none'
-  /** The last zxid when the ending began. */
-  #flushUpTo = 0
-  /** True from reading the head of another owner until this leader has written its own. */
-  #isDisplaced = false
-  /** The marker that is proposed, and the zxid of the one before. */
-  #marking: { readonly marker: ArchiveMarker; readonly after: number } | null = null
+  /** The ending, and the last zxid when it began. */
+  #ending: { readonly type: Ending; readonly upTo: number } = { type: 'none', upTo: 0 }
+  /** As the last state has left it. A new leader serves before it has reached the archive. */
+  #service: 'stopped' | 'by-marker' = 'by-marker'
   /** An open head proves the ownership only if this leader has sent it at or after this time. */
   #confirmAfterMs: number
 
@@ -74,11 +74,12 @@ export class Tenure {
     this.#inheritedLast = inherited?.last ?? Infinity
     parts.access.forget()
     parts.uploads.forget()
+    parts.marker.forget()
   }
 
   /** True if the leader must not serve, although the applied marker may still be open. */
   get isPausing(): boolean {
-    return this.#isDisplaced || (this.#marking !== null && this.#marking.marker.closedAt !== null)
+    return this.#service === 'stopped' || isClosedMarker(this.#parts.marker.proposed)
   }
 
   /** How long ago the archive last had all writes. */
@@ -91,68 +92,56 @@ export class Tenure {
 
   /** `isPaused` is true if the leader does not serve now. */
   step(ending: Ending, isPaused: boolean): void {
-    const { state, access, options, replica, marker } = this.#parts
+    const { state, replica, marker, wallMs } = this.#parts
+    if (ending !== this.#ending.type) this.#beginEnding(ending)
+    if (this.#saved !== null && this.ageMs === 0) this.#saved = { ...this.#saved, upToMs: wallMs() }
+    const data = appliedData(state, replica(), marker.applied)
+    const { to, service } = planTransition(this.#factsOf(data, isPaused))
+    if (service !== 'as-before') this.#service = service
+    this.#act(to, data, isPaused)
+  }
+
+  #beginEnding(type: Ending): void {
+    const { state, replica } = this.#parts
     // Test the archive before closing the marker: a successor could not serve while the archive is away.
-    if (ending === 'close' && this.#ending !== 'close') this.#confirmAfterMs = state.nowMs
-    if (ending !== this.#ending) {
-      this.hasEnded = false
-      this.#flushUpTo = ending === 'none' ? 0 : replica().lastApplied
-    }
-    this.#ending = ending
-    if (this.#saved !== null && this.ageMs === 0)
-      this.#saved = { ...this.#saved, upToMs: this.#parts.wallMs() }
-    if (this.#marking !== null && this.#markerZxid > this.#marking.after) this.#marking = null
-    const { reading, failure } = access
-    if (reading === undefined) {
-      if (failure !== undefined) this.blocker = { type: 'failing', failure }
-      // A leader that has never served has nothing to upload.
-      this.hasEnded ||= failure !== undefined && isPaused && access.writtenMs < this.sinceMs
-      return access.read(this.#isDisplaced, isPaused || ending !== 'none' ? pollMs : retryMs)
-    }
-    const data = appliedData(state, replica(), marker())
+    if (type === 'close') this.#confirmAfterMs = state.nowMs
+    this.#ending = { type, upTo: type === 'none' ? 0 : replica().lastApplied }
+    this.hasEnded = false
+  }
+
+  #factsOf(data: OwnData, isPaused: boolean): TenureFacts {
+    const { access, options } = this.#parts
+    const { reading } = access
+    if (reading === undefined) return { head: 'unread' }
     const { head } = reading
     if (head === null) {
-      return reading.hasChains
-        ? this.#replaceHead(data)
-        : this.#takeOver(this.#parts.claim.newHead(data), data, 0)
+      const isInUse = !data.isPristine && !isClosedMarker(data.marker)
+      return { head: reading.hasChains ? 'deleted' : 'unused', isInUse }
     }
-    if (isForeign(head, data, options.name)) {
-      this.blocker = { type: 'foreign', name: head.name }
-      this.hasEnded = true
-      return access.read(false, isPaused ? pollMs : foreignPollMs)
+    if (isForeign(head, data, options.name)) return { head: 'foreign' }
+    if (ownerOf(head) !== data.ensembleId || head.epoch > this.epoch)
+      return { head: 'other-owner', isHeir: isHeir(head, data) }
+    const hasRival = head.claimant !== 0 && head.claimant !== data.ensembleId
+    return {
+      head: 'own',
+      isOlderCopy: this.#isOlderCopy(head, data),
+      mustYield: hasRival && data.marker?.closedAt !== null && isPaused,
+      isConfirmed:
+        this.#hasWritten(head) && !head.isClosed && access.writtenMs >= this.#confirmAfterMs,
+      isClosing: this.#isClosing,
+      isChainFinal: this.#isChainFinal(head, data),
     }
-    const isOwner = ownerOf(head) === data.ensembleId && head.epoch <= this.epoch
-    // A claimant may count on a closed marker: it has not outwaited the hold.
-    const yields =
-      head.claimant !== 0 &&
-      head.claimant !== data.ensembleId &&
-      data.marker?.closedAt !== null &&
-      isPaused
-    if (isOwner && this.#isOlderCopy(head, data)) {
-      const marker = { ...closedMarkerOf(data, head), generation: outdatedGeneration }
-      if (data.marker?.generation !== outdatedGeneration) this.#mark(marker)
-      return this.#claim(head, { ...data, marker })
-    }
-    if (isOwner && !yields) return this.#own(head, data)
-    // `conclave recover` has declared the owner lost.
-    const isHeir =
-      (isFromOperator(data) || (data.marker === null && !data.isPristine)) &&
-      data.lineage.slice(0, -1).includes(ownerOf(head))
-    if (isHeir) this.#takeOver(head, data, firstEpochAfter(head))
-    else this.#claim(head, data)
   }
 
-  get #markerZxid(): number {
-    return this.#parts.replica().tree.get(markerPath)?.mzxid ?? 0
+  get #isClosing(): boolean {
+    return this.#ending.type === 'close' && this.#parts.options.closes
   }
 
-  #mark(marker: ArchiveMarker): void {
-    if (this.#marking !== null) return
-    this.#marking = { marker, after: this.#markerZxid }
-    this.#parts.mark(marker)
+  /** Returns true if the head is from this leader. No earlier leader can change the chain after that. */
+  #hasWritten(head: Head): boolean {
+    return head.epoch === this.epoch && head.claimant === 0
   }
 
-  /** Returns true if the chain has writes of this very ensemble that its disks lack. */
   #isOlderCopy({ chain }: Head, { marker }: OwnData): boolean {
     return (
       chain !== null &&
@@ -160,10 +149,59 @@ export class Tenure {
     )
   }
 
-  /** Replaces a head that somebody has deleted. Only a leader that has used it, and serves, knows that no other data is newer. */
-  #replaceHead(data: OwnData): void {
+  #isChainFinal(head: Head, data: OwnData): boolean {
+    const { uploads, marker } = this.#parts
+    const chain = uploads.chainFor(head)
+    const isMarked =
+      hasOwnMarker(head, data) && isClosedMarker(data.marker) && marker.proposed === null
+    const isUploaded = (chain?.end.last ?? 0) >= marker.zxid && !uploads.isIncomplete(chain)
+    return this.#hasWritten(head) && isMarked && isUploaded
+  }
+
+  #act(state: TenureState, data: OwnData, isPaused: boolean): void {
+    const { access, claim } = this.#parts
+    const found = access.reading?.head ?? null
+    const head = (): Head => found ?? claim.newHead(data)
+    switch (state) {
+      case 'reading':
+        return this.#read(isPaused)
+      case 'foreign':
+        return this.#leaveAlone(head(), isPaused)
+      case 'repairing':
+        return this.#repair(data)
+      case 'outdated':
+        return this.#giveUpData(head(), data)
+      case 'taking-over':
+        return this.#takeOver(head(), data, found === null ? 0 : firstEpochAfter(found))
+      case 'claiming':
+        return this.#claim(found, data)
+      case 'opening':
+      case 'owning':
+      case 'closing':
+      case 'closed':
+        return this.#own(state, head(), data)
+    }
+  }
+
+  #read(isPaused: boolean): void {
+    const { access } = this.#parts
+    const { failure } = access
+    if (failure !== undefined) this.blocker = { type: 'failing', failure }
+    // A leader that has never served has nothing to upload.
+    this.hasEnded ||= failure !== undefined && isPaused && access.writtenMs < this.sinceMs
+    const isUrgent = isPaused || this.#ending.type !== 'none'
+    access.read(this.#service === 'stopped', isUrgent ? pollMs : retryMs)
+  }
+
+  #leaveAlone({ name }: Head, isPaused: boolean): void {
+    this.blocker = { type: 'foreign', name }
+    this.hasEnded = true
+    this.#parts.access.read(false, isPaused ? pollMs : foreignPollMs)
+  }
+
+  /** Replaces a head that somebody has deleted, if this ensemble has used it. */
+  #repair(data: OwnData): void {
     const { access, claim, uploads } = this.#parts
-    if (data.isPristine || isClosedMarker(data.marker)) return this.#claim(null, data)
     // Parts of the chain may be deleted too.
     if (this.blocker?.type !== 'head-missing') uploads.forget()
     this.blocker = { type: 'head-missing' }
@@ -172,23 +210,30 @@ export class Tenure {
     // The snapshot comes first, because a head without a chain would let other replicas start empty (B5).
     const head = claim.newHead(data)
     this.#inheritedLast = Infinity
-    uploads.step(head, this.#ending !== 'none')
+    uploads.step(head, this.#ending.type !== 'none')
     const chain = uploads.chainFor(head)
     if (chain !== null) this.#takeOver({ ...head, chain, uploader: data.ensembleId }, data, 0)
   }
 
-  /** Stops serving, also under later leaders, and tries to win the head. */
+  /** Marks the data as older than every chain, and claims the head in order to restore. */
+  #giveUpData(head: Head, data: OwnData): void {
+    const marker = { ...closedMarkerOf(data, head), generation: outdatedGeneration }
+    if (data.marker?.generation !== outdatedGeneration) this.#parts.marker.propose(marker)
+    this.#claim(head, { ...data, marker })
+  }
+
+  /** Closes the marker, so that later leaders do not serve either, and tries to win the head. */
   #claim(head: Head | null, data: OwnData): void {
-    const { claim, uploads, options, mayRestore } = this.#parts
-    this.#isDisplaced = true
+    const { claim, uploads, marker, options, mayRestore } = this.#parts
     this.#saved = null
     uploads.forget()
     const isPaused = data.isPristine || (isClosedMarker(data.marker) && !isFromOperator(data))
-    if (head !== null && !isPaused) this.#mark(closedMarkerOf(data, head))
+    if (head !== null && !isPaused) marker.propose(closedMarkerOf(data, head))
     const result = claim.step({
       data,
       ensembleId: data.ensembleId,
-      mayRestore: this.#ending === 'none' && (data.isPristine ? mayRestore : options.replacesData),
+      mayRestore:
+        this.#ending.type === 'none' && (data.isPristine ? mayRestore : options.replacesData),
       mayStartEmpty: true,
     })
     this.hasEnded = 'type' in result && result.type !== 'opening'
@@ -212,50 +257,53 @@ export class Tenure {
     zab.endEpoch()
   }
 
-  #own(head: Head, data: OwnData): void {
-    const { state, access, uploads, options } = this.#parts
+  /** Keeps the marker, the chain and the head up to date. */
+  #own(state: OwnerState, head: Head, data: OwnData): void {
+    const { access, uploads } = this.#parts
     this.#inheritedLast = Infinity
-    const isClosing = this.#ending === 'close' && options.closes
-    const isOwnHead = head.epoch === this.epoch && head.claimant === 0
-    const isConfirmed = isOwnHead && !head.isClosed && access.writtenMs >= this.#confirmAfterMs
-    const { service, generation } = head
-    const { marker, ensembleId } = data
-    const isOwnMarker = marker?.ensembleId === ensembleId && marker.generation === generation
-    const isMarked = isOwnMarker && (marker.closedAt !== null) === isClosing
-    if (isConfirmed) this.#isDisplaced = false
-    if (isConfirmed && !isMarked) {
-      this.#mark({ service, generation, ensembleId, closedAt: isClosing ? data.last : null })
-    }
-    const chain = uploads.chainFor(head)
-    const isClosed =
-      isClosing &&
-      isMarked &&
-      this.#marking === null &&
-      (chain?.end.last ?? 0) >= this.#markerZxid &&
-      !uploads.isIncomplete(chain) &&
-      isOwnHead
-    // The first upload follows this leader's first write, after which no earlier leader can change the chain.
-    if (isOwnMarker && isOwnHead && !isClosed)
-      uploads.step(head, isClosing || (chain?.end.last ?? 0) < this.#flushUpTo)
-    const uploader = chain === head.chain ? head.uploader : ensembleId
-    const next = { ...this.#renewed(head), chain, uploader, isClosed }
-    const isDue = !isClosed && (!isConfirmed || state.nowMs >= access.writtenMs + renewMs)
-    const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
-    if (isDue || outlastsHold || chain !== head.chain || isClosed !== head.isClosed) {
-      // This write may take effect even if it fails, so only a later one can confirm an open head.
-      if (isClosed) this.#confirmAfterMs = state.nowMs + 1
-      access.write(next)
-    }
-    const failure = access.failure ?? uploads.failure
+    if (state === 'owning') this.#maybeMark(head, data, null)
+    if (state === 'closing') this.#maybeMark(head, data, data.last)
+    if (state !== 'closed') this.#maybeUpload(head, data)
+    this.#maybeRenew(state, head, data)
     const usable = uploads.isIncomplete(head.chain) ? null : head.chain
     this.#saved = usable && {
       last: usable.end.last,
       upToMs: Math.max(this.#saved?.upToMs ?? 0, usable.upToMs),
     }
-    this.hasEnded = isClosing
-      ? head.isClosed && isClosed
-      : (usable?.end.last ?? 0) >= this.#flushUpTo
+    this.hasEnded = this.#isClosing
+      ? state === 'closed' && head.isClosed
+      : (usable?.end.last ?? 0) >= this.#ending.upTo
+    const failure = access.failure ?? uploads.failure
     this.blocker = failure === undefined ? null : { type: 'failing', failure }
+  }
+
+  #maybeMark(head: Head, data: OwnData, closedAt: Zxid | null): void {
+    if (hasOwnMarker(head, data) && isClosedMarker(data.marker) === (closedAt !== null)) return
+    const { service, generation } = head
+    this.#parts.marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt })
+  }
+
+  #maybeUpload(head: Head, data: OwnData): void {
+    const { uploads } = this.#parts
+    if (!hasOwnMarker(head, data) || !this.#hasWritten(head)) return
+    const isFlushing = (uploads.chainFor(head)?.end.last ?? 0) < this.#ending.upTo
+    uploads.step(head, this.#isClosing || isFlushing)
+  }
+
+  #maybeRenew(state: OwnerState, head: Head, { ensembleId }: OwnData): void {
+    const { access, uploads } = this.#parts
+    const { nowMs } = this.#parts.state
+    const chain = uploads.chainFor(head)
+    const uploader = chain === head.chain ? head.uploader : ensembleId
+    const next = { ...this.#renewed(head), chain, uploader, isClosed: state === 'closed' }
+    const isDue = next.isClosed
+      ? !head.isClosed
+      : state === 'opening' || nowMs >= access.writtenMs + renewMs
+    const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
+    if (!isDue && !outlastsHold && chain === head.chain) return
+    // This write may take effect even if it fails, so only a later one can confirm an open head.
+    if (next.isClosed) this.#confirmAfterMs = nowMs + 1
+    access.write(next)
   }
 
   /** Returns the head with this leader's epoch and sessions, and without a claim. */
@@ -266,8 +314,4 @@ export class Tenure {
       sessionMs = Math.max(sessionMs, timeoutMs)
     return { ...head, name: options.name, epoch: this.epoch, claimant: 0, sessionMs }
   }
-}
-
-function isClosedMarker(marker: ArchiveMarker | null): boolean {
-  return marker !== null && marker.closedAt !== null
 }

@@ -43,7 +43,7 @@ export interface HoldParts {
   readonly voterCount: number
   readonly options: FormationOptions
   /** Only with the option `backup`. */
-  readonly archiver:
+  readonly applicant:
     | { readonly hasSeenChain: boolean; replacesCorrupt(ensembleId: EnsembleId): boolean }
     | undefined
 }
@@ -104,12 +104,12 @@ export class Hold {
    * - The timer runs on, but the recovery is blocked, while only empty replicas are missing or disagree.
    */
   step(own: Announcement): PendingRecovery | RecoveryBlocker {
-    const { state, discovered, voterCount, archiver } = this.#parts
+    const { state, discovered, voterCount, applicant } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
-    this.#held.review(archiver !== undefined)
+    this.#held.review(applicant !== undefined)
     const { lookupProblem, lookupCount } = discovered
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
@@ -123,7 +123,7 @@ export class Hold {
     const replicas = [own, ...others]
     const restorer = this.#restorerAmong(replicas)
     const someHaveData = restorer === undefined && replicas.some(({ hasData }) => hasData)
-    const excused = archiver?.hasSeenChain === true ? restarting : []
+    const excused = applicant?.hasSeenChain === true ? restarting : []
     const missed = problems.find(({ address }) => !excused.includes(address))
     if (!someHaveData && missed !== undefined) return this.#resetFor(missed.problem)
     const restartingCount = restarting.length
@@ -174,7 +174,7 @@ export class Hold {
   #restorerAmong(replicas: readonly Announcement[]): Announcement | undefined {
     if (!replicas.every(isEmpty)) return undefined
     return replicas
-      .filter((one) => one.hasData && this.#parts.archiver?.replacesCorrupt(one.ensembleId))
+      .filter((one) => one.hasData && this.#parts.applicant?.replacesCorrupt(one.ensembleId))
       .sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))[0]
   }
 

@@ -1,0 +1,103 @@
+/**
+ * What a peer without a leader does with the archive: it watches the head, and claims it before a bootstrap or an
+ * automatic recovery. tenure.ts has the leader's side.
+ */
+import type { EnsembleId } from '../../ids.ts'
+import type { Seed } from '../../step/archive.ts'
+import type { Claimant } from './claim.ts'
+import { closedMarkerOf, isForeign, loggedData, replacesCorrupt, type OwnData } from './own-data.ts'
+import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
+import type { TenureParts } from './tenure.ts'
+import { headHoldMs, pollMs } from './timing.ts'
+
+/** A bootstrap or an automatic recovery that formation is ready for. */
+export interface Intent {
+  readonly ensembleId: EnsembleId
+  readonly mayStartEmpty: boolean
+  readonly isClosing: boolean
+}
+
+export class Applicant {
+  readonly #parts: TenureParts
+  #logged: OwnData | null = null
+  #blocker: ArchiveBlocker | null = null
+
+  constructor(parts: TenureParts) {
+    this.#parts = parts
+  }
+
+  /** True if the peer has read a closed head. */
+  get hasSeenClosedHead(): boolean {
+    return this.#parts.access.reading?.head?.isClosed === true
+  }
+
+  /** True if the peer has read a head that names data. A bootstrap then becomes a restore. */
+  get hasSeenChain(): boolean {
+    return Boolean(this.#parts.access.reading?.head?.chain)
+  }
+
+  /** The ensembles that have owned the head. */
+  get owners(): readonly EnsembleId[] {
+    return this.#parts.access.reading?.head?.lineage ?? []
+  }
+
+  /** Returns true if the head can replace a corrupt store of this ensemble. */
+  replacesCorrupt(ensembleId: EnsembleId): boolean {
+    return replacesCorrupt(this.#parts.access.reading?.head ?? null, ensembleId)
+  }
+
+  /** Why a bootstrap or a recovery would have to wait for the archive now. */
+  get reason(): string | null {
+    return this.#blocker && describeBlocker(this.#blocker, this.#parts.options.label)
+  }
+
+  /** Reads the head now and then, so that this hold runs beside that of formation. */
+  watch(mayStartEmpty: boolean): void {
+    const { access, claim } = this.#parts
+    const claimant = this.#claimantOf({ ensembleId: 0, mayStartEmpty, isClosing: false })
+    this.#blocker = claim.blockerOf(claimant) ?? claim.restoreBlocker
+    access.read(true, pollMs)
+  }
+
+  /**
+   * Asks whether formation may bootstrap or recover. Returns `null` while it must wait, or if a restore takes its place.
+   * Otherwise returns what the new ensemble must begin with.
+   */
+  clear(intent: Intent): Partial<Seed> | null {
+    const { state, access, claim, options } = this.#parts
+    const claimant = this.#claimantOf(intent)
+    const { data } = claimant
+    const head = access.reading?.head ?? null
+    // The head of another service is left alone, and does not keep this one from recovering.
+    const hasData = !data.isPristine && !data.isCorrupt
+    if (head !== null && hasData && isForeign(head, data, options.name)) return {}
+    if (intent.isClosing) {
+      // The last copy cannot wait for a claim. Its ensemble will, with a closed marker.
+      if (state.nowMs - access.changedMs < headHoldMs) return null
+      const known = head ?? (data.marker && { ...data.marker, lineage: [] })
+      return known === null
+        ? {}
+        : { marker: { ...closedMarkerOf(data, known), ensembleId: intent.ensembleId } }
+    }
+    const result = claim.step(claimant)
+    this.#blocker = 'type' in result ? result : null
+    return 'type' in result ? null : result
+  }
+
+  #claimantOf({ ensembleId, mayStartEmpty }: Intent): Claimant {
+    const { state, replica } = this.#parts
+    const before = this.#logged
+    const isKnown =
+      before?.last === state.history.end.last &&
+      before.ensembleId === state.ensembleId &&
+      before.isCorrupt === (state.damaged !== null)
+    const data = isKnown ? before : loggedData(state, replica())
+    this.#logged = data
+    return {
+      data,
+      ensembleId,
+      mayRestore: true,
+      mayStartEmpty: mayStartEmpty || data.lineage.length > 0,
+    }
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The states of a leader towards the archive, and the transitions between them. tenure.ts has what it does in each.
+ *
+ *   reading ──► claiming ──► owning ──► closing ──► closed
+ *
+ * That is the way of a restored ensemble. The next leader of an owner has `opening` in place of `claiming`, and the first
+ * one on an unused prefix `taking-over`. But another peer or an operator can change the head at any time,
+ * so each transition starts from every state.
+ */
+
+/** What a leader knows at the start of a step. */
+export interface TenureFacts {
+  /** `unused` is an archive with neither a head nor a chain, and `foreign` the head of another service. */
+  readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner'
+  /** The data has been used, and its marker is not closed. So no other data of the service is newer. */
+  readonly isInUse?: boolean
+  /** `conclave recover` has declared the owner lost. */
+  readonly isHeir?: boolean
+  /** The chain has writes of this very ensemble that its disks lack. */
+  readonly isOlderCopy?: boolean
+  /** Another replica has claimed the head without the hold, and counts on this ensemble's closed marker. */
+  readonly mustYield?: boolean
+  /** This leader's own write proves that the head is open, and has its epoch. */
+  readonly isConfirmed?: boolean
+  /** This leader is the last to leave. */
+  readonly isClosing?: boolean
+  /** The marker is closed, and the chain reaches it. */
+  readonly isChainFinal?: boolean
+}
+
+interface Transition {
+  readonly to: string
+  /** Whether the leader serves. With `by-marker` it does while the marker is open; `closing` closes that. */
+  readonly service: 'stopped' | 'by-marker' | 'as-before'
+  readonly when: (facts: TenureFacts) => boolean | undefined
+}
+
+/** The first row that applies gives the next state. */
+const transitions = [
+  { to: 'reading', service: 'as-before', when: (facts) => facts.head === 'unread' },
+  { to: 'foreign', service: 'as-before', when: (facts) => facts.head === 'foreign' },
+  {
+    to: 'repairing',
+    service: 'as-before',
+    when: (facts) => facts.head === 'deleted' && facts.isInUse,
+  },
+  { to: 'outdated', service: 'stopped', when: (facts) => facts.isOlderCopy },
+  {
+    to: 'taking-over',
+    service: 'as-before',
+    when: (facts) => facts.head === 'unused' || facts.isHeir,
+  },
+  { to: 'claiming', service: 'stopped', when: (facts) => facts.head !== 'own' || facts.mustYield },
+  { to: 'closed', service: 'as-before', when: (facts) => facts.isClosing && facts.isChainFinal },
+  { to: 'opening', service: 'as-before', when: (facts) => !facts.isConfirmed },
+  { to: 'closing', service: 'by-marker', when: (facts) => facts.isClosing },
+] as const satisfies readonly Transition[]
+
+const otherwise = { to: 'owning', service: 'by-marker' } as const
+
+export type TenureState = (typeof transitions)[number]['to'] | typeof otherwise.to
+
+export function planTransition(facts: TenureFacts): {
+  readonly to: TenureState
+  readonly service: Transition['service']
+} {
+  return transitions.find(({ when }) => when(facts)) ?? otherwise
+}
