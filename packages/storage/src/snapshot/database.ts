@@ -17,6 +17,7 @@ import { LevelCompactor } from './level-compactor.ts'
 import { LevelFolder, type LentFolder } from './level-folder.ts'
 import { dropUnfinishedEdit } from './level-manifest.ts'
 import { assertTables } from './level-table.ts'
+import { markChecked, rewriteSplitKeys } from './split-keys.ts'
 import { TableSizes } from './table-sizes.ts'
 import { loadLevel } from '../files/native-addon.ts'
 import { CorruptionError } from './snapshot.ts'
@@ -90,9 +91,13 @@ export class Database {
     if (!isNew) {
       await dropUnfinishedEdit(directory)
       await assertTables(directory)
+      await rewriteSplitKeys(directory)
     }
     const folder = LevelFolder.open(directory, isNew)
-    return Database.#open(directory, folder, { createIfMissing: isNew, multithreading: true })
+    const options = { createIfMissing: isNew, multithreading: true }
+    const database = await Database.#open(directory, folder, options)
+    await markChecked(folder.path)
+    return database
   }
 
   /** Opens a database that another thread has lent. Close it before that thread does. */
@@ -189,8 +194,8 @@ export class Database {
         try {
           await this.#compactor.inTurn(() => this.#batches.write(open(), isDurable))
         } catch (error) {
-          if (isError(error)) error.message = this.#folder.withRealPath(error.message)
-          throw error
+          // LevelDB refuses writes once a compaction has met a corrupt table.
+          throw classified(this.#folder, error)
         } finally {
           await release()
         }
@@ -207,7 +212,7 @@ export class Database {
     try {
       return this.#level.getSync(key, uncached)
     } catch (error) {
-      throw readingError(this.#folder, error)
+      throw classified(this.#folder, error)
     }
   }
 
@@ -229,7 +234,7 @@ export class Database {
         yield entries
       }
     } catch (error) {
-      throw readingError(this.#folder, error)
+      throw classified(this.#folder, error)
     } finally {
       await iterator.close()
     }
@@ -303,7 +308,7 @@ function pinningIterator(
  * Turns an error that means corruption into a `CorruptionError`. Others, such as a disk that
  * refuses to read, stay as they are.
  */
-function readingError(folder: LevelFolder, error: unknown): unknown {
+function classified(folder: LevelFolder, error: unknown): unknown {
   if (!isError(error)) return error
   error.message = folder.withRealPath(error.message)
   const isCorruption = 'code' in error && error.code === 'LEVEL_CORRUPTION'

@@ -11,14 +11,16 @@ import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isError } from '@conclave/core/internal'
 import { isMissing, pooledFiles } from '../files/files.ts'
-import { logRecords, Reader } from './level-bytes.ts'
+import { internalKeyIn, logRecords, Reader, type InternalKey } from './level-bytes.ts'
 
 /** The database after some of the edits. */
 export interface Version {
-  /** The numbers of its tables. */
-  readonly tables: ReadonlySet<number>
+  /** Its tables, by their numbers. */
+  readonly tables: ReadonlyMap<number, { readonly level: number; readonly first: InternalKey }>
   /** The oldest log that is not in the tables yet; 0 if none was named. */
   readonly log: number
+  /** No entry of a table has a higher sequence number. */
+  readonly lastSequence: number
 }
 
 interface Manifest {
@@ -65,7 +67,7 @@ export async function dropUnfinishedEdit(directory: string): Promise<void> {
 
 /** True if all tables of a version exist, and its log, which only a later version may delete. */
 function hasAllFiles({ tables, log }: Version, names: ReadonlySet<string>): boolean {
-  return names.has(logName(log)) && [...tables].every((one) => names.has(tableName(one)))
+  return names.has(logName(log)) && [...tables.keys()].every((one) => names.has(tableName(one)))
 }
 
 /** Returns the name of a table's file. */
@@ -73,7 +75,8 @@ export function tableName(number: number): string {
   return fileName(number, 'ldb')
 }
 
-function logName(number: number): string {
+/** Returns the name of a journal's file. */
+export function logName(number: number): string {
   return fileName(number, 'log')
 }
 
@@ -81,7 +84,7 @@ function fileName(number: number, ending: string): string {
   return `${String(number).padStart(6, '0')}.${ending}`
 }
 
-const noVersion: Version = { tables: new Set(), log: 0 }
+const noVersion: Version = { tables: new Map(), log: 0, lastSequence: 0 }
 
 /** Reads MANIFEST. Returns `null` if that is not possible. */
 async function readManifest(directory: string): Promise<Manifest | null> {
@@ -116,19 +119,21 @@ function parse(path: string, bytes: Buffer): Manifest {
 const editTags = {
   comparator: 1,
   log: 2,
+  lastSequence: 4,
   compactPointer: 5,
   deletedFile: 6,
   newFile: 7,
 } as const
 
-/** Applies one edit. Skips the fields that are not needed here: levels, file sizes and keys. */
+/** Applies one edit. Skips the fields that are not needed here. */
 function withEdit(before: Version, reader: Reader): Version {
-  const tables = new Set(before.tables)
-  let { log } = before
+  const tables = new Map(before.tables)
+  let { log, lastSequence } = before
   while (!reader.isAtEnd) {
     const tag = reader.varint()
     if (tag === editTags.comparator) reader.skip(reader.varint())
     else if (tag === editTags.log) log = reader.varint()
+    else if (tag === editTags.lastSequence) lastSequence = reader.varint()
     else if (tag === editTags.compactPointer) {
       reader.varint()
       reader.skip(reader.varint())
@@ -136,13 +141,12 @@ function withEdit(before: Version, reader: Reader): Version {
       reader.varint()
       tables.delete(reader.varint())
     } else if (tag === editTags.newFile) {
+      // Its level, number and size, then its first and its last key.
+      const [level, number] = [reader.varint(), reader.varint()]
       reader.varint()
-      tables.add(reader.varint())
-      reader.varint()
-      // Its first and its last key.
-      reader.skip(reader.varint())
+      tables.set(number, { level, first: internalKeyIn(reader.take(reader.varint())) })
       reader.skip(reader.varint())
     } else reader.varint()
   }
-  return { tables, log }
+  return { tables, log, lastSequence }
 }

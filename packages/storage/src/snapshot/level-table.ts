@@ -1,5 +1,5 @@
 /**
- * Verifies the checksums of a LevelDB's tables before it is opened. LevelDB does not verify them itself, and one
+ * Reads the tables of a closed LevelDB, and verifies their checksums. LevelDB does not verify them itself, and one
  * corrupt byte can abort the process (`Assertion 'internal_key.size() >= 8' failed`).
  *
  * A table is a sequence of blocks, each followed by its type and a CRC-32C. The footer points to two index blocks,
@@ -12,7 +12,7 @@ import { setImmediate } from 'node:timers/promises'
 import { isError } from '@conclave/core/internal'
 import { isMissing } from '../files/files.ts'
 import { crc32c } from '../codec/crc.ts'
-import { masked, Reader } from './level-bytes.ts'
+import { internalKeyIn, masked, Reader } from './level-bytes.ts'
 import { tableName, versionOf } from './level-manifest.ts'
 import { CorruptionError } from './snapshot.ts'
 
@@ -22,6 +22,14 @@ interface BlockHandle {
   readonly size: number
 }
 
+/** One version of a key. */
+export interface TableEntry {
+  readonly key: Buffer
+  readonly sequence: number
+  /** `null` for a tombstone. */
+  readonly value: Buffer | null
+}
+
 /** Type and CRC after each block. */
 const trailerBytes = 5
 const footerBytes = 48
@@ -29,13 +37,30 @@ const footerMagic = 0xdb4775248b80fb57n
 
 /** Throws a `CorruptionError` if a table of the database is not as it was written. */
 export async function assertTables(directory: string): Promise<void> {
-  for (const number of (await versionOf(directory)).tables) {
-    await assertTable(join(directory, tableName(number)))
+  for (const number of (await versionOf(directory)).tables.keys()) {
+    const blocks = blocksOf(join(directory, tableName(number)))
+    while ((await blocks.next()).done !== true);
   }
 }
 
-/** Checks all blocks of a table. A missing table is left to LevelDB, which reports it. */
-async function assertTable(path: string): Promise<void> {
+/** Yields the entries of a table in their order, in batches that are not empty. */
+export async function* entriesOf(path: string): AsyncGenerator<TableEntry[], void> {
+  for await (const blocks of blocksOf(path)) {
+    const entries: TableEntry[] = []
+    for (const block of blocks) {
+      let whole = Buffer.alloc(0)
+      forEachEntry(block, (value, sharedBytes, rest) => {
+        whole = Buffer.concat([whole.subarray(0, sharedBytes), rest])
+        const { key, sequence, isTombstone } = internalKeyIn(whole)
+        entries.push({ key, sequence, value: isTombstone ? null : value })
+      })
+    }
+    yield entries
+  }
+}
+
+/** Checks all blocks of a table, and yields those with data. A missing table is left to LevelDB, which reports it. */
+async function* blocksOf(path: string): AsyncGenerator<Buffer[], void> {
   const file = await openTable(path)
   if (file === null) return
   try {
@@ -45,7 +70,8 @@ async function assertTable(path: string): Promise<void> {
     const reader = new Reader(footer)
     const meta = await readIndexBlock(file, readHandle(reader))
     for (const run of meta) await readBlocks(file, run)
-    for (const run of await readIndexBlock(file, readHandle(reader))) await readBlocks(file, run)
+    for (const run of await readIndexBlock(file, readHandle(reader)))
+      yield await readBlocks(file, run)
   } catch (error) {
     // Rethrow I/O errors. All others, including a read beyond the end of a buffer, mean corruption.
     if (isError(error) && 'code' in error && error.name !== 'RangeError') throw error
@@ -67,7 +93,9 @@ async function openTable(path: string): Promise<FileHandle | null> {
 /** Reads an index block. Returns its block handles, grouped into contiguous runs. */
 async function readIndexBlock(file: FileHandle, handle: BlockHandle): Promise<BlockHandle[][]> {
   const [block = Buffer.alloc(0)] = await readBlocks(file, [handle])
-  return runsOf(handlesIn(block))
+  const handles: BlockHandle[] = []
+  forEachEntry(block, (value) => handles.push(readHandle(new Reader(value))))
+  return runsOf(handles)
 }
 
 async function readExactly(file: FileHandle, { offset, size }: BlockHandle): Promise<Buffer> {
@@ -113,20 +141,23 @@ async function readBlocks(file: FileHandle, run: readonly BlockHandle[]): Promis
   })
 }
 
-/** Returns the block handles in an index block. Its entries end where its restart points begin. */
-function handlesIn(block: Buffer): BlockHandle[] {
+/**
+ * Visits the entries of a block, which end where its restart points begin. A key is `sharedBytes` of the previous key,
+ * and then `rest`.
+ */
+function forEachEntry(
+  block: Buffer,
+  visit: (value: Buffer, sharedBytes: number, rest: Buffer) => void,
+): void {
   const restarts = block.readUInt32LE(block.length - 4)
   const reader = new Reader(block.subarray(0, block.length - 4 * (restarts + 1)))
-  const handles: BlockHandle[] = []
   while (!reader.isAtEnd) {
-    // An entry is three lengths (shared key prefix, rest of the key, value), then the key's rest and the value.
-    reader.varint()
-    const keyBytes = reader.varint()
+    const sharedBytes = reader.varint()
+    const restBytes = reader.varint()
     const valueBytes = reader.varint()
-    reader.skip(keyBytes)
-    handles.push(readHandle(new Reader(reader.take(valueBytes))))
+    const rest = reader.take(restBytes)
+    visit(reader.take(valueBytes), sharedBytes, rest)
   }
-  return handles
 }
 
 function readHandle(reader: Reader): BlockHandle {

@@ -33,7 +33,8 @@ beforeEach(async () => {
   }
 })
 
-const tablesOf = async (): Promise<ReadonlySet<number>> => (await versionOf(database)).tables
+const tablesOf = async (): Promise<ReadonlySet<number>> =>
+  new Set((await versionOf(database)).tables.keys())
 
 const manifest = (): string =>
   join(database, readFileSync(join(database, 'CURRENT'), 'latin1').trim())
