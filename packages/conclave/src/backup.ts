@@ -35,3 +35,4 @@ export { orderRecovery, recover, type RecoverOptions } from './admin/backup/reco
 export type { Recovered } from './peer/recovery.ts'
 export { importZooKeeper, type ImportOptions } from './admin/import/import-zookeeper.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'
+export { salvageDirectory, type Salvaged } from './admin/backup/salvage.ts'

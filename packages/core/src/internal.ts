@@ -170,7 +170,7 @@ export { dropSpareSlabs } from './tree/data-pool.ts'
 export { HeldValues } from './tree/held-values.ts'
 export { lendData } from './tree/lent-data.ts'
 export { Offloading } from './tree/offloading.ts'
-export { digestOf } from './tree/digest.ts'
+export { digestOf, RecordTally } from './tree/digest.ts'
 export {
   ancestorsOf,
   childPath,

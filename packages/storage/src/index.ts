@@ -26,6 +26,7 @@ export {
   takeStoreBack,
 } from './backup/replaced-store.ts'
 export { backupStopped } from './backup/stopped-backup.ts'
+export { salvageStore } from './salvage/salvage.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
 export { assertOwner, isInUse, readIdentity, type RestartNote } from './directory/directory.ts'
 export { isDead, isElsewhere, ownProcess, ownProcessInNamespace } from './directory/former-owner.ts'
@@ -37,6 +38,7 @@ export {
   type Files,
   type LogFile,
 } from './files/files.ts'
+export { freeBytesOf } from './files/free-space.ts'
 export type { Log, LogListener, RecoveredLog } from './wal/log.ts'
 export { prepareLogThread } from './wal/log-thread.ts'
 export { MemoryLog } from './memory/memory-log.ts'

@@ -5,6 +5,7 @@
 export { logSuite, type LogSubject } from './suite/log-suite.ts'
 export { snapshotSuite, type SnapshotSubject } from './suite/snapshot-suite.ts'
 export { History, Told } from './suite/history.ts'
-export { digestOf, MapReplica, MapSink, session, znode } from './suite/replica.ts'
+export { MapReplica, MapSink, session, znode } from './suite/replica.ts'
 export type { TestTools } from './suite/tools.ts'
 export { createLevelSnapshot, LevelSnapshot } from '../src/snapshot/level-snapshot.ts'
+export { countSplitKeys, plantRecords, plantSplitKey } from './snapshot/planted-faults.ts'

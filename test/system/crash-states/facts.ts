@@ -44,3 +44,6 @@ export type Found =
     }
   | { readonly type: 'refused'; readonly code: string; readonly message: string }
   | { readonly type: 'broken'; readonly message: string }
+
+/** The chapter in which a life changes the files itself. Its states are not checked. */
+export const setupChapter = 'setup'

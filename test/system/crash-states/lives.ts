@@ -5,6 +5,8 @@
 import { existsSync, mkdtempSync, rmdir } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { countSplitKeys, plantSplitKey } from '@conclave/storage/suite'
+import { setupChapter } from './facts.ts'
 import { StoreLife, type LifeOptions } from './store-life.ts'
 
 /**
@@ -179,4 +181,32 @@ const small: readonly Process[] = [
   },
 ]
 
-export const lives: Readonly<Record<string, readonly Process[]>> = { usual, large, small }
+/** The rewrite of a split key, and the rebuild of the snapshot. The log is purged, so it cannot make up for either. */
+const repaired: readonly Process[] = [
+  async (options) => {
+    const life = await StoreLife.open(options)
+    life.chapter(setupChapter)
+    await life.join(1)
+    await life.append({ type: 'configuration', configuration: founding })
+    for (let count = 0; count < 4; count += 1) await life.pages(2, 300)
+    await life.checkpoint(5)
+    life.purge()
+    await life.close()
+    life.chapter(setupChapter)
+    const database = join(options.dir, 'snapshot', '1')
+    await plantSplitKey(database)
+    if ((await countSplitKeys(database)) !== 1) throw new Error('no key is split')
+  },
+  async (options) => {
+    const life = await StoreLife.open(options)
+    await life.pages(1)
+    life.chapter('rebuild')
+    await life.rebuild()
+    life.chapter('checkpoint')
+    await life.pages(1)
+    await life.checkpoint(2)
+    await life.close()
+  },
+]
+
+export const lives: Readonly<Record<string, readonly Process[]>> = { usual, large, small, repaired }

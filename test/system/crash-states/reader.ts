@@ -3,11 +3,12 @@
  * answers with what it found. readers.ts starts it, so that a directory that hangs or kills its
  * reader is reported.
  */
+import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CoordinationError } from '@conclave/core/internal'
 import { blockingFiles } from '@conclave/storage'
-import { Told } from '@conclave/storage/suite'
+import { countSplitKeys, Told } from '@conclave/storage/suite'
 import type { Found } from './facts.ts'
 import { logFactOf, openMapStore, readBack } from './store-life.ts'
 
@@ -38,6 +39,7 @@ async function open(dir: string): Promise<Found> {
       }
     } finally {
       await store.close()
+      assert.equal(await countSplitKeys(join(dir, 'snapshot', '1')), 0, 'a key is still split')
     }
   } catch (error) {
     if (error instanceof CoordinationError) {

@@ -1,6 +1,7 @@
 /**
  * All different states of a recording: each image once, with every moment at which it can occur.
  */
+import { setupChapter } from './facts.ts'
 import { expectationAfter, nothingTold, type Expectation } from './oracle.ts'
 import { crashImages, type Model } from './models.ts'
 import type { Content, Image, Operation, Recording } from './operations.ts'
@@ -54,6 +55,7 @@ export function* visitsOf(
         facts += 1
       }
     }
+    if (expected.chapter === setupChapter) continue
     if (!isIn(sample, moment) && !isTelling(before)) continue
     for (const model of models) {
       for (const made of crashImages(model, volumes, operations[moment])) {

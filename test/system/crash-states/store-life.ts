@@ -6,6 +6,7 @@
 import {
   noPage,
   samePageEnd,
+  type Checkpoint,
   type Configuration,
   type LogRecord,
   type PageEnd,
@@ -207,11 +208,16 @@ export class StoreLife {
     replica.putSession(session(1 + (this.end.last % 7)))
     replica.end = this.end
     replica.configuration = this.#log.configuration
-    await this.#write()
+    await this.#write(replica.freeze())
   }
 
-  async #write(): Promise<void> {
-    const checkpoint = this.#replica.freeze()
+  /** Replaces the snapshot with a full checkpoint. */
+  rebuild(): Promise<void> {
+    this.#replica.end = this.end
+    return this.#write(this.#replica.freezeAll())
+  }
+
+  async #write(checkpoint: Checkpoint): Promise<void> {
     this.#tell({ type: 'checkpoint', summary: checkpoint.summary })
     await this.store.snapshot.write(checkpoint)
     this.#tell({ type: 'checkpointed' })

@@ -5,6 +5,7 @@ import { backup, check, importCommand, inspect } from './backups/backup.ts'
 import { dump, load } from './backups/dump.ts'
 import { backups } from './backups/history.ts'
 import { recover, restore } from './backups/restore.ts'
+import { salvage } from './backups/salvage.ts'
 import { completionOver } from './completion.ts'
 import { doctor } from './doctor/doctor.ts'
 import { handover } from './ensemble/handover.ts'
@@ -42,7 +43,18 @@ const groups: readonly CommandGroup[] = [
   },
   {
     title: 'Backups',
-    commands: [backup, backups, restore, recover, inspect, check, dump, load, importCommand],
+    commands: [
+      backup,
+      backups,
+      restore,
+      recover,
+      inspect,
+      check,
+      salvage,
+      dump,
+      load,
+      importCommand,
+    ],
   },
 ]
 

@@ -2,15 +2,9 @@
  * Takes backups of a running peer. A backup is the snapshot on disk, after a checkpoint has brought it up to date. So
  * it needs little memory, however slowly it is read, and the peer continues to write its next checkpoints meanwhile.
  */
-import {
-  CoordinationError,
-  messageOf,
-  type PeerCore,
-  type Replica,
-  type Zxid,
-} from '@conclave/core/internal'
+import { CoordinationError, messageOf, type PeerCore, type Zxid } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { packBackup, type Snapshot, type SnapshotReader } from '@conclave/storage'
+import { CorruptionError, packBackup, type SnapshotReader } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import type { Driver } from './driver/driver.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
@@ -20,15 +14,13 @@ interface BackedUpPeer {
   readonly id: number
   readonly core: PeerCore
   readonly driver: Driver
-  readonly snapshot: Snapshot<Replica>
   /** Returns the error for calls of a peer that is closed or has failed. */
   readonly over: () => CoordinationError | undefined
 }
 
 /** A backup that waits for a checkpoint. */
 interface CheckpointWait {
-  readonly core: PeerCore
-  readonly zxid: Zxid
+  readonly isOver: () => boolean
   readonly settle: (error?: CoordinationError) => void
 }
 
@@ -52,7 +44,7 @@ export class Backups {
     await this.#checkpoint(peer, call, what)
     let reader: SnapshotReader | undefined
     try {
-      reader = await peer.snapshot.openReader()
+      reader = await peer.driver.snapshot.openReader()
       const { ensembleId } = peer.core.inspect()
       for await (const bytes of packBackup(reader, { ensembleId, peerId: peer.id, takenMs })) {
         assertWanted(call, what)
@@ -66,11 +58,12 @@ export class Backups {
     }
   }
 
-  /** Resolves when the snapshot on disk contains everything that is applied now. */
+  /** Resolves when the snapshot on disk contains everything that is applied now, or has become unusable. */
   async #checkpoint({ core, driver }: BackedUpPeer, call: Call, what: string): Promise<void> {
     // Wait for at least zxid 1: a new ensemble has no snapshot until it has applied its first txn.
     const zxid = Math.max(1, core.replica.lastApplied) as Zxid
-    if (core.snapshotUpTo >= zxid) return
+    const isOver = (): boolean => core.snapshotUpTo >= zxid || driver.snapshot.failure !== undefined
+    if (isOver()) return
     driver.request({ type: 'checkpoint-requested' })
     await new Promise<void>((resolve, reject) => {
       const settle = (error?: CoordinationError): void => {
@@ -79,7 +72,7 @@ export class Backups {
         if (error === undefined) resolve()
         else reject(error)
       }
-      const wait = { core, zxid, settle }
+      const wait = { isOver, settle }
       const release = onCancelled(call, this.#clock, (cancellation) => {
         const so = 'the snapshot was not up to date yet'
         settle(cancellationError(cancellation, what, { outcome: 'not-applied', so }))
@@ -90,7 +83,7 @@ export class Backups {
 
   /** Called after each batch of events that the peer processes. Resumes the backups whose checkpoint is written. */
   onStepped(): void {
-    for (const { core, zxid, settle } of this.#waits) if (core.snapshotUpTo >= zxid) settle()
+    for (const { isOver, settle } of this.#waits) if (isOver()) settle()
   }
 
   /** Ends the backups that wait for a checkpoint. */
@@ -111,9 +104,13 @@ export function assertWanted(call: Call, what: string): void {
 
 function readingError(what: string, error: unknown): unknown {
   if (error instanceof CoordinationError) return error
+  const remedy =
+    error instanceof CorruptionError
+      ? 'The peer now rebuilds it from memory: discard these bytes, and call again'
+      : 'Back up another peer, or call again if this one has just received a new snapshot'
   return new CoordinationError(
     'STORAGE_FAILED',
-    `${what} cannot read the snapshot: ${messageOf(error)}. Back up another peer, or call again if this one has just received a new snapshot`,
+    `${what} cannot read the snapshot: ${messageOf(error)}. ${remedy}`,
     { cause: error },
   )
 }

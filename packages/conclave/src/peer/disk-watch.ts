@@ -2,9 +2,8 @@
  * Fits the log to the free space of its disk, and warns before the disk is full. With the default limits, the log alone
  * takes about 150 MiB however small the data is. A limit that the application has given stays as it is.
  */
-import { statfs } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
 import { footprintOf, type Limits, type LogRetention } from '@conclave/core/internal'
+import { freeBytesOf } from '@conclave/storage'
 import { mibText, RepeatedWarning } from '../platform/warning.ts'
 import type { PeerOptions } from '../options/options.ts'
 import type { Warn } from './driver/formation-work.ts'
@@ -15,21 +14,6 @@ const mib = 1024 * 1024
 const pollMs = { busy: 1_000, idle: 10_000 }
 /** LevelDB needs about this much for a compaction. */
 const minFreeBytes = 16 * mib
-
-/** Returns the free space for a directory, which need not exist yet; `Infinity` if the system does not say. */
-export async function freeBytesOf(directory: string): Promise<number> {
-  // Deno asks for a permission.
-  if ('Deno' in globalThis) return Infinity
-  const path = resolve(directory)
-  try {
-    const { bavail, blocks, bsize } = await statfs(path)
-    // Some network and virtual file systems report no size.
-    return blocks === 0 ? Infinity : bavail * bsize
-  } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT' && dirname(path) !== path
-    return isMissing ? freeBytesOf(dirname(path)) : Infinity
-  }
-}
 
 /**
  * Returns the size of the log's segments, which are deleted only as a whole, and read as a whole at a start. It is the

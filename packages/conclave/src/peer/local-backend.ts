@@ -17,7 +17,6 @@ import {
 } from '@conclave/core/internal'
 import type { Call, Zxid } from '@conclave/core'
 import type { LinkRefusal, Transport } from '@conclave/net'
-import type { Snapshot } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import { MemberAddresses } from './addresses.ts'
 import { Backups } from './backups.ts'
@@ -48,7 +47,6 @@ export interface PeerParts {
   readonly driver: Driver
   readonly core: PeerCore
   readonly transport: Transport | null
-  readonly snapshot: Snapshot<Replica>
   /** Closes the store and releases the data directory. */
   readonly closeStore: () => Promise<void>
 }

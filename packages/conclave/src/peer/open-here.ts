@@ -2,7 +2,7 @@
 import type { RequestListener } from 'node:http'
 import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
-import { openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
+import { freeBytesOf, openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
 import { containerMemory, systemClock } from '@conclave/runtime'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
@@ -11,12 +11,13 @@ import { warn } from '../platform/warning.ts'
 import { openArchive } from './archive/open-archive.ts'
 import type { Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
+import { snapshotWarning } from './driver/snapshot-repair.ts'
 import { listenCandidates } from '../options/network-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { linkLimitsOf } from '../options/raised-limits.ts'
 import { lookUp } from './look-up.ts'
 import type { Peer } from './peer.ts'
-import { DiskWatch, freeBytesOf, segmentBytesFor } from './disk-watch.ts'
+import { DiskWatch, segmentBytesFor } from './disk-watch.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import { watchSharers } from './sharer-sessions.ts'
 import { openSocketFiles } from './socket-files.ts'
@@ -75,6 +76,8 @@ export async function openHere(
         newDirectoryId,
         codec: pageCodec,
         limits: { segmentBytes },
+        maxReplayedBytes: (container?.().limitBytes ?? Infinity) / 3,
+        onReplay: (message) => emitWarning(snapshotWarning, message),
         ...replicas,
         listener,
         clock: systemClock,

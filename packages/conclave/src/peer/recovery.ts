@@ -158,11 +158,15 @@ export function noData(dir: string): CoordinationError {
 }
 
 /** Returns a `CorruptionError` as `STORAGE_FAILED`, and any other error as it is. */
-export function corruptionError(path: string, error: unknown): unknown {
+export function corruptionError(
+  path: string,
+  error: unknown,
+  lastResort = 'If there is none, run `conclave salvage`',
+): unknown {
   if (!(error instanceof CorruptionError)) return error
   return new CoordinationError(
     'STORAGE_FAILED',
-    `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup`,
+    `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup. ${lastResort}`,
     { path, cause: error },
   )
 }

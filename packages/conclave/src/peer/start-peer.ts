@@ -18,6 +18,7 @@ import {
   type FormationOptions,
   type Member,
   type MemberAddress,
+  type Page,
   type PageEnd,
   type Reopening,
 } from '@conclave/core/internal'
@@ -116,10 +117,12 @@ export async function startPeer<S extends Store<Replica>>(
       { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
       recovered,
     )
+    // The core has taken these pages, which can be the whole log. The store would keep them for as long as it is open.
+    ;(recovered.history as Page[]).length = 0
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
     const announce = formation && (() => core.announce())
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
-    backend.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
+    backend.start({ driver, core, transport, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
     const form = formationWork({
       transport,
@@ -128,8 +131,9 @@ export async function startPeer<S extends Store<Replica>>(
       warn: dependencies.warn,
       reopen: dependencies.reopen,
     })
-    const archive = archiveWork(options, dependencies, { core, store })
-    driver.start({ core, log, snapshot, transport, form, archive })
+    const openReader = () => driver.snapshot.openReader()
+    const archive = archiveWork(options, dependencies, { core, log, openReader })
+    driver.start({ core, log, snapshot, transport, form, archive, warn: dependencies.warn })
     return { peer, backend, driver, core, store }
   } catch (error) {
     // Report the first error, not one from closing the store.
@@ -208,7 +212,7 @@ function archiveOptions({ archive, discovery, network }: PeerOptions): ArchiveOp
 function archiveWork(
   { archive: location, members }: PeerOptions,
   { archive: host, clock, entropy, warn = () => undefined }: Dependencies,
-  parts: Pick<ArchiveParts, 'core' | 'store'>,
+  parts: Pick<ArchiveParts, 'core' | 'log' | 'openReader'>,
 ): ArchiveWork | undefined {
   if (location === null || host === undefined) return undefined
   const newMember = (): Member =>

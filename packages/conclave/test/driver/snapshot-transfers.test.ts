@@ -172,7 +172,7 @@ test('a peer that cannot open more files now tries to receive the snapshot again
 })
 
 test.each(['open', 'read 2'])(
-  'Z19: corruption in the snapshot in use is reported: %s',
+  'corruption in the snapshot in use ends the transfer, and not the peer: %s',
   async (fails) => {
     const noted = new NotedSnapshot()
     noted.fails = fails
@@ -183,7 +183,8 @@ test.each(['open', 'read 2'])(
     noted.transfers.read(1)
     await noted.settle()
 
-    expect(noted.failures).toMatchObject([{ code: 'STORAGE_FAILED' }])
+    expect(noted.failures).toEqual([])
+    expect(noted.events.at(-1)).toMatchObject({ type: 'snapshot-failed', transfer: 1 })
   },
 )
 

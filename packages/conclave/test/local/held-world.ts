@@ -16,6 +16,8 @@ export class HeldWorld {
   readonly clock = new ManualClock()
   readonly peer: ApplicationPeer
   readonly driver: Driver
+  /** A test may replace its methods. */
+  readonly snapshot = { ...noSnapshot }
   /** The appended pages, by their number. */
   readonly appends: { readonly seq: number; readonly records: readonly LogRecord[] }[] = []
   /** True if pages become durable in the turn in which they are appended. */
@@ -50,8 +52,8 @@ export class HeldWorld {
       this.isStoreClosed = true
       if (this.closeFailure !== undefined) throw this.closeFailure
     }
-    backend.start({ driver: this.driver, core, transport, snapshot: noSnapshot, closeStore })
-    this.driver.start({ core, log: this.#log(), snapshot: noSnapshot, transport })
+    backend.start({ driver: this.driver, core, transport, closeStore })
+    this.driver.start({ core, log: this.#log(), snapshot: this.snapshot, transport })
   }
 
   /** Lets event loop and clock advance until all promises that can settle have settled. */

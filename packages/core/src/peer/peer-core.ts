@@ -233,6 +233,10 @@ export class PeerCore {
         return this.#zab.onLogReadFailed(event.reader, event.reason)
       case 'checkpoint-written':
         return this.#checkpoints.onWritten(this.#zab.pinned)
+      case 'checkpoint-failed':
+        return this.#checkpoints.onFailed()
+      case 'snapshot-corrupted':
+        return this.#checkpoints.onCorrupted()
       case 'checkpoint-requested':
         return this.#checkpoints.request()
       case 'snapshot-opened':

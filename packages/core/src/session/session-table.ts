@@ -91,6 +91,11 @@ export class SessionTable {
     return this.#sessions.get(id)?.ephemerals ?? none
   }
 
+  /** Puts every session into the next checkpoint. */
+  markAll(): void {
+    this.dirty.markAll(this.#sessions.values())
+  }
+
   create(record: SessionRecord): void {
     assert(!this.#sessions.has(record.id), 'S1: a session id is used once')
     const key = passwordKey(record.password)

@@ -121,9 +121,13 @@ export class Replica {
 
   /**
    * Returns a checkpoint of everything that changed since the last one. Throws if records of the last
-   * one were not taken yet.
+   * one were not taken yet. With `isFull`, it has every record instead, and the last one is given up.
    */
-  freeze(): Checkpoint {
+  freeze(isFull = false): Checkpoint {
+    if (isFull) {
+      this.tree.dirty.markAll(this.tree.znodes())
+      this.sessions.markAll()
+    }
     const summary = {
       end: this.#end,
       digest: this.digest,
@@ -132,7 +136,11 @@ export class Replica {
       configuration: this.#configuration,
     }
     const liveBytes = footprintOf(this.tree.size, this.tree.bytes)
-    return new FrozenCheckpoint(summary, liveBytes, this.tree.dirty, this.sessions.dirty)
+    return new FrozenCheckpoint(
+      { summary, liveBytes, isFull },
+      this.tree.dirty,
+      this.sessions.dirty,
+    )
   }
 
   #applyTxn(txn: Txn, zxid: Zxid, observer: ApplyObserver): void {

@@ -136,7 +136,7 @@ export type Effect =
       readonly after: Zxid
       readonly maxBytes: number
     }
-  /** Write the checkpoint in one atomic, synced batch. Answered by `checkpoint-written`. */
+  /** Write the checkpoint atomically and durably. Answered by `checkpoint-written` or `checkpoint-failed`. */
   | { readonly type: 'write-checkpoint'; readonly checkpoint: Checkpoint }
   /** Open the current snapshot for reading. Answered by `snapshot-opened`. */
   | { readonly type: 'open-snapshot'; readonly transfer: number }

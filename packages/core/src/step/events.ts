@@ -59,6 +59,10 @@ export type Event =
   | { readonly type: 'log-read-failed'; readonly reader: number; readonly reason: string }
   /** The checkpoint and all its records are durable. */
   | { readonly type: 'checkpoint-written' }
+  /** The checkpoint was not written, and the snapshot is corrupt. */
+  | { readonly type: 'checkpoint-failed' }
+  /** The snapshot on disk is corrupt, so the next checkpoint must be a full one. */
+  | { readonly type: 'snapshot-corrupted' }
   /** A backup needs a snapshot with everything that is applied now. */
   | { readonly type: 'checkpoint-requested' }
   /** Answers `open-snapshot`: the transfer will read the snapshot of the page end `at`. */

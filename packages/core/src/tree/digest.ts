@@ -12,7 +12,7 @@
  * defects and corruption, not forgery.
  */
 import type { Acl } from '../access/acl.ts'
-import type { SessionRecord, ZnodeRecord } from './snapshot.ts'
+import type { SessionRecord, SnapshotSummary, ZnodeRecord } from './snapshot.ts'
 
 const span = 2 ** 32
 
@@ -189,21 +189,52 @@ export function hashSession(hasher: Hasher, session: SessionRecord): void {
   hasher.finish()
 }
 
+/** The part of a summary by which a snapshot's records are verified. */
+type Totals = Pick<SnapshotSummary, 'znodeCount' | 'sessionCount' | 'digest'>
+
+/** Counts and hashes records, without keeping them. */
+export class RecordTally implements Totals {
+  znodeCount = 0
+  sessionCount = 0
+  readonly #sum = new Digest()
+  readonly #hasher = new Hasher()
+
+  get digest(): string {
+    return this.#sum.hex
+  }
+
+  addZnode(znode: ZnodeRecord): void {
+    const hasher = this.#hasher
+    hashPath(hasher, znode.path)
+    hasher.bytes(znode.data)
+    hashStat(hasher, znode)
+    this.#sum.add(hasher.low, hasher.high)
+    this.znodeCount += 1
+  }
+
+  addSession(session: SessionRecord): void {
+    hashSession(this.#hasher, session)
+    this.#sum.add(this.#hasher.low, this.#hasher.high)
+    this.sessionCount += 1
+  }
+
+  /** Throws if the records differ from those that the summary describes. */
+  assertMatches(summary: Totals): void {
+    const [found, expected] = [formatTotals(this), formatTotals(summary)]
+    if (found !== expected) throw new Error(`it has ${found}, but its summary has ${expected}`)
+  }
+}
+
+function formatTotals({ znodeCount, sessionCount, digest }: Totals): string {
+  return `${String(znodeCount)} znodes and ${String(sessionCount)} sessions with the digest ${digest}`
+}
+
 /**
  * Computes the digest of these records from scratch. A replica that holds them must have the same.
  */
 export function digestOf(znodes: Iterable<ZnodeRecord>, sessions: Iterable<SessionRecord>): string {
-  const digest = new Digest()
-  const hasher = new Hasher()
-  for (const znode of znodes) {
-    hashPath(hasher, znode.path)
-    hasher.bytes(znode.data)
-    hashStat(hasher, znode)
-    digest.add(hasher.low, hasher.high)
-  }
-  for (const session of sessions) {
-    hashSession(hasher, session)
-    digest.add(hasher.low, hasher.high)
-  }
-  return digest.hex
+  const tally = new RecordTally()
+  for (const znode of znodes) tally.addZnode(znode)
+  for (const session of sessions) tally.addSession(session)
+  return tally.digest
 }

@@ -78,6 +78,13 @@ export class DirtySet<Item extends Dirtyable> {
     if (this.#droppedCount > this.size + minCompacted) this.#compact()
   }
 
+  /** Marks all items, for a full checkpoint. Drops the records that a failed checkpoint has not taken. */
+  markAll(items: Iterable<Item>): void {
+    this.#frozen = []
+    this.#takenCount = 0
+    for (const item of items) this.mark(item)
+  }
+
   /** Ends the generation. Its changes can be taken from now on. */
   freeze(): void {
     assert(this.#frozen.length === 0, 'D2: never two checkpoints at once')

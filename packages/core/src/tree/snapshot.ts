@@ -67,6 +67,8 @@ export interface Checkpoint {
   readonly summary: SnapshotSummary
   /** The estimated size of the whole state, from which the store judges how much of its space is garbage. */
   readonly liveBytes?: number
+  /** True if it has every record, and replaces the snapshot. */
+  readonly isFull?: boolean
   /**
    * Takes up to `max` more records; empty after the last one. With `borrows`, take one record and encode it at once:
    * its data is not copied (`Znode.borrowData`).

@@ -6,7 +6,8 @@
  *
  * A checkpoint begins after a number or size of changed records, a number of log bytes, or some time, or when a backup
  * asks for one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
- * while a checkpoint is due, only durable pages are applied.
+ * while a checkpoint is due, only durable pages are applied. A corrupt snapshot gets a full checkpoint, and no other
+ * one until that has succeeded.
  *
  * The log keeps every page after the snapshot, some pages before it (for learners and for lost replies), and all pages
  * that a synchronizing learner still needs.
@@ -18,6 +19,8 @@ import type { ZabState } from './state.ts'
 
 /** Changed data after which a checkpoint is due. The store holds a checkpoint in memory, about three times over. */
 const maxDirtyBytes = 1024 * 1024
+/** The delay after a full checkpoint has failed. */
+const rebuildRetryMs = 30_000
 
 export class Checkpoints {
   readonly #state: ZabState
@@ -30,6 +33,8 @@ export class Checkpoints {
   /** The page end of the snapshot: no page after it may leave the log. */
   #written: PageEnd
   #isRequested = false
+  /** When a full checkpoint is due; `null` if none is needed, or it has begun. */
+  #rebuildAtMs: number | null = null
   /** The changed data that may wait for a running checkpoint. See `memory-measured` in events.ts. */
   maxBacklogBytes = Infinity
 
@@ -70,7 +75,8 @@ export class Checkpoints {
     if (this.#writing !== null || receivesSnapshot) return
     state.applyOnlyDurable = this.#isDue(replica)
     if (!state.applyOnlyDurable || state.machine.end.last > state.history.durable.last) return
-    const checkpoint = replica.freeze()
+    const checkpoint = replica.freeze(this.#rebuildAtMs !== null)
+    this.#rebuildAtMs = null
     this.#isRequested = false
     this.#writing = checkpoint.summary.end
     this.#begunMs = state.nowMs
@@ -84,6 +90,16 @@ export class Checkpoints {
     if (this.#writing !== null) this.#written = this.#writing
     this.#writing = null
     this.#purge(pinned)
+  }
+
+  onCorrupted(): void {
+    this.#rebuildAtMs ??= this.#state.nowMs
+  }
+
+  /** Gives up the checkpoint. Its changes are no longer marked, so only a full one can follow. */
+  onFailed(): void {
+    this.#writing = null
+    this.#rebuildAtMs ??= this.#state.nowMs + rebuildRetryMs
   }
 
   /**
@@ -101,6 +117,7 @@ export class Checkpoints {
   #isDue(replica: Replica): boolean {
     const { options, retention, nowMs, history } = this.#state
     const { checkpointZnodes, checkpointMs } = options.limits
+    if (this.#rebuildAtMs !== null) return nowMs >= this.#rebuildAtMs
     if (replica.end.last === this.#written.last) return false
     if (this.#isRequested) return true
     if (replica.dirtyCount >= checkpointZnodes) return true

@@ -39,7 +39,7 @@ export function lostQuorum(
     return (
       'the store was corrupt and is quarantined, and no other peer has its data: restore a backup ' +
       'into a new directory, which loses all later writes, or start again with an empty one; ' +
-      'pass minToken if you use fencing tokens'
+      'pass minToken if you use fencing tokens. `conclave salvage` makes a backup of what is left'
     )
   }
   return (

@@ -29,10 +29,11 @@ import { pageCodec } from '../codec/page-codec.ts'
 import { releaseLock, takeLock } from '../directory/directory-lock.ts'
 import { readIdentity, type DirectoryIdentity } from '../directory/directory.ts'
 import { pooledFiles } from '../files/files.ts'
+import { findDatabase } from '../snapshot/level-rebuild.ts'
 import { firstSnapshotName, LevelSnapshot } from '../snapshot/level-snapshot.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
 import { recoverStore } from '../store/recovered-store.ts'
-import type { RecoveredLog } from '../wal/log.ts'
+import type { NamingLog } from '../store/store-log.ts'
 import { readPages } from '../wal/page-reader.ts'
 import { recoveredOf } from '../wal/recovered-log.ts'
 import { recoverSegments, type RecoveredSegments } from '../wal/recovery.ts'
@@ -46,6 +47,12 @@ const noObserver: ApplyObserver = {
   onChanged: () => undefined,
   onApplied: () => undefined,
 }
+
+export function applyPage(replica: Replica, page: Page): void {
+  replica.apply(page, pageCodec.decode(page), noObserver)
+}
+
+export type StoppedLog = Pick<NamingLog, 'recovered' | 'read'>
 
 /** A configuration found in the log, and the end of the page that contains it. */
 interface LoggedConfiguration {
@@ -155,7 +162,7 @@ export class StoppedStore {
     if (configuration === null) return zeroZxid
     const last = this.#lastLogged(found)
     if (last?.configuration.version === configuration.version) return last.at.last
-    const snapshot = await this.#openSnapshot(found)
+    const snapshot = await this.openSnapshot(found.state.snapshotDirectory)
     return (await snapshot.find(configPath))?.mzxid ?? zeroZxid
   }
 
@@ -175,34 +182,37 @@ export class StoppedStore {
     return page
   }
 
+  /** Returns the log that `readLog` has found. */
+  logOf({ state, index }: RecoveredSegments): StoppedLog {
+    const directory = join(this.path, 'log')
+    const source = { directory, codec: pageCodec, files: pooledFiles, index }
+    return {
+      recovered: recoveredOf(state, index.start, index.ends(), index.bytes),
+      read: (after, maxBytes) => readPages(source, after, maxBytes),
+    }
+  }
+
   /** Loads the snapshot, checks it by its digest, and applies the pages after it. Throws `CorruptionError`. */
   async load(found: RecoveredSegments): Promise<StoppedState> {
-    const { state, index } = found
-    const recovered: RecoveredLog = recoveredOf(state, index.start, index.ends(), index.bytes)
-    const source = {
-      directory: join(this.path, 'log'),
-      codec: pageCodec,
-      files: pooledFiles,
-      index,
-    }
-    const log = {
-      recovered,
-      read: (after: Parameters<typeof readPages>[1], maxBytes: number) =>
-        readPages(source, after, maxBytes),
-    }
-    const snapshot = await this.#openSnapshot(found)
+    const log = this.logOf(found)
+    const snapshot = await this.openSnapshot(found.state.snapshotDirectory)
     const kind = { emptyReplica: () => Replica.empty(), endOf: (replica: Replica) => replica.end }
-    const { replica, history } = await recoverStore(log, snapshot, kind, this.identity.ensembleId)
-    for (const page of history) replica.apply(page, pageCodec.decode(page), noObserver)
-    const configuration = replica.configuration ?? recovered.configuration
+    const { ensembleId } = this.identity
+    const { replica, history } = await recoverStore(log, await snapshot.load(), kind, ensembleId)
+    for (const page of history) applyPage(replica, page)
+    const configuration = replica.configuration ?? log.recovered.configuration
     return { replica, configuration, snapshot }
   }
 
-  async #openSnapshot({ state }: RecoveredSegments): Promise<LevelSnapshot<Replica>> {
-    const name = state.snapshotDirectory ?? firstSnapshotName
+  /** Opens a copy of the snapshot with this name, until `close`. Call it at most once. */
+  async openSnapshot(given: string | null): Promise<LevelSnapshot<Replica>> {
+    const name = given ?? firstSnapshotName
     const openIn = async (directory: string): Promise<LevelSnapshot<Replica>> => {
       this.#copy = directory
-      await copyDatabase(join(this.path, 'snapshot', name), join(directory, name))
+      await copyDatabase(
+        await findDatabase(join(this.path, 'snapshot'), name),
+        join(directory, name),
+      )
       return LevelSnapshot.open({ directory, name, createSink: () => new ReplicaBuilder() })
     }
     try {

@@ -51,7 +51,7 @@ export class MemoryStore<T> {
     )
     const snapshot = this.snapshot.open(log.recovered.snapshotDirectory ?? '1')
     const ensembleId = log.recovered.configuration?.ensembleId ?? 0
-    const recovered = await recoverStore(log, snapshot, this.#options, ensembleId)
+    const recovered = await recoverStore(log, await snapshot.load(), this.#options, ensembleId)
     log.follow(snapshot)
     const close = async (): Promise<void> => {
       await log.close()

@@ -12,15 +12,10 @@ import {
   type PageEnd,
   type SnapshotSummary,
 } from '@conclave/core/internal'
-import { Database, type DatabaseBatch } from './database.ts'
+import { Database } from './database.ts'
 import { makeDirectory, removeDirectory, syncFiles } from '../files/files.ts'
-import {
-  formatChange,
-  isRecordKey,
-  readEntry,
-  summaryChange,
-  type KeyspaceChange,
-} from './keyspace.ts'
+import { formatChange, isRecordKey, readEntry, summaryChange } from './keyspace.ts'
+import { putChange } from './level-changes.ts'
 import { loadSnapshot } from './level-loading.ts'
 import type { StoreDirectory } from '../files/place.ts'
 import type { SnapshotInstaller, SnapshotSink } from './snapshot.ts'
@@ -36,12 +31,6 @@ export interface LevelInstallerOptions<T> {
 }
 
 type Phase = 'receiving' | 'finished' | 'sealed' | 'released' | 'discarded'
-
-/** Adds a change to a batch. */
-export function putChange(batch: DatabaseBatch, { key, value }: KeyspaceChange): void {
-  if (value === null) batch.delete(key)
-  else batch.put(key, value)
-}
 
 export class LevelInstaller<T> implements SnapshotInstaller<T> {
   readonly name: string

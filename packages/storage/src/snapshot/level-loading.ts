@@ -30,7 +30,7 @@ export async function loadSnapshot<T>(
 ): Promise<T | null> {
   await database.assertTablesWhole()
   if (!(await hasCheckpoint(database))) return null
-  return loadAll(database, await openReaderOf(database, readerThreads, false), sink)
+  return loadAll(database, await openReaderOf(database, readerThreads, 'load'), sink)
 }
 
 /** Loads the chunks of a reader, and closes it. */

@@ -3,12 +3,13 @@
  * from the leader. The log records which database is in use, and store-log.ts switches between them.
  *
  * A checkpoint (an incremental update) is one atomic, synced batch. It is filled in slices, so as not to block the
- * event loop. After a failed write, all later writes are refused: LevelDB would accept them, and lose them.
+ * event loop. After a failed write, later ones are refused: LevelDB would accept them, and lose them. Only a full
+ * checkpoint is still accepted, because it replaces the database.
  *
  * Invariants: D2 the loaded snapshot equals the written one, or is reported as corrupt; Z17 a checkpoint and the
  * summary with its page end are one batch.
  */
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import {
   assert,
@@ -17,7 +18,7 @@ import {
   type PageEnd,
   type ZnodeRecord,
 } from '@conclave/core/internal'
-import { Database, type DatabaseBatch } from './database.ts'
+import { Database } from './database.ts'
 import {
   makeDirectory,
   pooledFiles,
@@ -26,10 +27,11 @@ import {
   syncDirectory,
   syncFiles,
 } from '../files/files.ts'
-import { ZnodeEntryPacker } from './common-znode.ts'
-import { formatChange, recordChange, summaryChange } from './keyspace.ts'
-import { LevelInstaller, putChange } from './level-installer.ts'
+import { formatChange, summaryChange } from './keyspace.ts'
+import { fillSlice, putChange, sliceRecords } from './level-changes.ts'
+import { LevelInstaller } from './level-installer.ts'
 import { loadSnapshot, readZnodeIn, znodeIn } from './level-loading.ts'
+import { finishRebuild, switchToRebuilt, writeRebuilt } from './level-rebuild.ts'
 import type { StoreDirectory } from '../files/place.ts'
 import type {
   DataReader,
@@ -39,14 +41,6 @@ import type {
   SnapshotSink,
 } from './snapshot.ts'
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
-
-/**
- * How much of a checkpoint is encoded per turn of the event loop; the last record may exceed `sliceBytes`. Slices start
- * small (128 records), because this code runs rarely and starts unoptimized. They grow by 8 up to 512, because turns
- * are slow on a busy loop, and a slow checkpoint makes the next one larger.
- */
-const sliceRecords = { first: 128, more: 8, upTo: 512 } as const
-const sliceBytes = 256 * 1024
 
 export interface LevelSnapshotOptions<T> {
   /** Holds the databases, each in a directory whose name is a number. */
@@ -86,32 +80,15 @@ export async function createLevelSnapshot(directory: string): Promise<void> {
 
 /** Removes the databases that are not in use: replaced ones, and those of unfinished transfers. */
 export async function removeOtherSnapshots(directory: string, name: string): Promise<void> {
-  for (const other of await pooledFiles.list(directory)) {
-    if (other !== name && snapshotNumber(other) !== null) {
-      await removeDirectory(join(directory, other))
-    }
+  for (const other of (await snapshotNumbersIn(directory)).map(String)) {
+    if (other !== name) await removeDirectory(join(directory, other))
   }
 }
 
-/** Returns the number that names a database, or `null` for other names. */
-function snapshotNumber(name: string): number | null {
-  return /^[1-9]\d{0,14}$/.test(name) ? Number(name) : null
-}
-
-/** LevelDB copies each change at once, so one packer serves all checkpoints. */
-const znodes = new ZnodeEntryPacker()
-
-/** Adds up to `records` of a checkpoint to the batch. Returns false if there are no more. */
-function fillSlice(batch: DatabaseBatch, checkpoint: Checkpoint, records: number): boolean {
-  let bytes = 0
-  for (let count = 0; count < records && bytes < sliceBytes; count += 1) {
-    const [record] = checkpoint.take(1, true)
-    if (record === undefined) return false
-    const change = znodes.pack(record) ?? recordChange(record)
-    putChange(batch, change)
-    bytes += change.key.length + (change.value?.length ?? 0)
-  }
-  return true
+/** Returns the numbers that name the databases, the oldest first. */
+export async function snapshotNumbersIn(directory: string): Promise<number[]> {
+  const names = (await pooledFiles.list(directory)).filter((name) => /^[1-9]\d{0,14}$/.test(name))
+  return names.map(Number).sort((a, b) => a - b)
 }
 
 export class LevelSnapshot<T> implements Snapshot<T> {
@@ -120,7 +97,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   #installer: LevelInstaller<T> | null = null
   #isBeginningInstall = false
   #writing: Promise<void> | null = null
-  /** The error of the first failed write. No more writes are accepted after it. */
+  /** The error of the last write, if it has failed. */
   #failure: unknown = null
   /** Resolves when the replaced database is removed. */
   #retiring: Promise<void> = Promise.resolve()
@@ -136,13 +113,17 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   /** Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is corrupt. */
   static async open<T>(options: LevelSnapshotOptions<T>): Promise<LevelSnapshot<T>> {
+    await finishRebuild(options.directory, options.name)
     const path = join(options.directory, options.name)
     return new LevelSnapshot(options, await Database.open(path, false))
   }
 
   load(): Promise<T | null> {
-    const { createSink, readerThreads } = this.#options
-    return loadSnapshot(this.#database, createSink(), readerThreads)
+    return this.loadInto(this.#options.createSink())
+  }
+
+  loadInto<R>(sink: SnapshotSink<R>): Promise<R | null> {
+    return loadSnapshot(this.#database, sink, this.#options.readerThreads)
   }
 
   /** Reads one znode, without loading the others. Returns `undefined` if the snapshot does not have it. */
@@ -152,14 +133,16 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   async write(checkpoint: Checkpoint): Promise<void> {
     assert(this.#writing === null, 'one checkpoint is written at a time')
-    if (this.#failure !== null) {
+    const { isFull = false } = checkpoint
+    if (this.#failure !== null && !isFull) {
       throw new Error('the snapshot accepts no more writes: an earlier one failed', {
         cause: this.#failure,
       })
     }
-    this.#writing = this.#write(checkpoint)
+    this.#writing = isFull ? this.#rebuild(checkpoint) : this.#write(checkpoint)
     try {
       await this.#writing
+      this.#failure = null
     } catch (error) {
       this.#failure = error
       throw error
@@ -194,10 +177,29 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     }
   }
 
+  /** Replaces the database, which ends its readers. A close waits for this: the old one may not load again. */
+  async #rebuild(checkpoint: Checkpoint): Promise<void> {
+    const { directory, place } = this.#options
+    const corrupt = this.#database
+    const name = basename(corrupt.directory)
+    corrupt.stopCompacting()
+    place?.assertInPlace()
+    await finishRebuild(directory, name)
+    await writeRebuilt(directory, checkpoint)
+    await this.#dataReader?.closed
+    await corrupt.close()
+    place?.assertInPlace()
+    await switchToRebuilt(directory, name)
+    const rebuilt = await Database.open(corrupt.directory, false)
+    // A received snapshot may have been installed meanwhile. `#retire` then deletes this folder.
+    if (this.#database === corrupt) this.#database = rebuilt
+    else await rebuilt.close()
+  }
+
   async openReader(): Promise<SnapshotReader> {
     this.#options.place?.assertInPlace()
     await this.#database.assertTablesWhole()
-    return openReaderOf(this.#database, this.#options.readerThreads, true)
+    return openReaderOf(this.#database, this.#options.readerThreads, 'export')
   }
 
   openDataReader(): DataReader {
@@ -215,9 +217,9 @@ export class LevelSnapshot<T> implements Snapshot<T> {
     try {
       const { directory, place } = this.#options
       place?.assertInPlace()
-      const names = await pooledFiles.list(directory)
-      const numbers = names.map(snapshotNumber).filter((number) => number !== null)
-      const name = String(Math.max(0, ...numbers) + 1)
+      // The database in use has no folder for a moment while it is rebuilt.
+      const inUse = Number(basename(this.#database.directory))
+      const name = String(Math.max(inUse, ...(await snapshotNumbersIn(directory))) + 1)
       this.#installer = await LevelInstaller.begin({ ...this.#options, name })
       return this.#installer
     } finally {
@@ -265,7 +267,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   /**
-   * Closes the snapshot. Abandons a checkpoint in progress, unless its batch is already being written; the log still
+   * Closes the snapshot. Abandons an incremental checkpoint, unless its batch is already being written; the log still
    * has its changes. Idempotent.
    */
   close(): Promise<void> {
@@ -275,12 +277,12 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   async #close(): Promise<void> {
     this.#database.stopCompacting()
+    this.#dataReader?.close()
     try {
       await this.#writing
     } catch {
       // `write` has rejected with this already.
     }
-    this.#dataReader?.close()
     await this.#retiring
     try {
       await this.#installer?.close()

@@ -6,15 +6,15 @@ import { constants, setPriority } from 'node:os'
 import { messageOf, type SnapshotSummary } from '@conclave/core/internal'
 import { Database } from './database.ts'
 import type { LentFolder } from './level-folder.ts'
-import { LevelReader } from './level-reader.ts'
+import { LevelReader, type ReadingPurpose } from './level-reader.ts'
 import { CorruptionError } from './snapshot.ts'
 
 /** What to read. */
 export interface ReadingTask {
   /** A database that the peer has opened. */
   readonly folder: LentFolder
-  /** True if the peer is serving requests meanwhile. The worker then runs at low priority. */
-  readonly isInBackground: boolean
+  /** During an export the peer serves requests, so the worker runs at low priority. */
+  readonly purpose: ReadingPurpose
 }
 
 /** Messages to the worker: first the task, then `more` to allow another chunk, or `close` to stop. */
@@ -77,9 +77,9 @@ export function serveReader(port: MessageEnd): void {
 
   const read = async (task: ReadingTask): Promise<void> => {
     try {
-      if (task.isInBackground) lowerPriority()
+      if (task.purpose === 'export') lowerPriority()
       const database = await Database.openLent(task.folder)
-      await LevelReader.open(database)
+      await LevelReader.open(database, task.purpose)
         .then(sendChunks)
         .finally(() => database.close())
     } catch (error) {

@@ -16,7 +16,10 @@ export interface SnapshotSink<T> {
 /** A snapshot at one moment, read in chunks while writes continue. */
 export interface SnapshotReader {
   readonly summary: SnapshotSummary
-  /** Returns the next chunk, of at most about 256 KiB. `last` is true for the final one. */
+  /**
+   * Returns the next chunk, of at most about 256 KiB. `last` is true for the final one, which is returned only if
+   * all records match the summary. Throws `CorruptionError`.
+   */
   read(): Promise<{ readonly bytes: Uint8Array; readonly last: boolean }>
   close(): Promise<void>
 }
@@ -39,24 +42,21 @@ export interface SnapshotInstaller<T> {
   discard(): Promise<void>
 }
 
-/** An open snapshot store. After a rejected write, the peer must stop. */
+/** An open snapshot store. After a rejected write, it accepts only a full checkpoint. */
 export interface Snapshot<T> {
   /** Loads everything into a sink. Returns `null` if there is no snapshot yet. Throws `CorruptionError`. */
   load(): Promise<T | null>
-  /** Writes one checkpoint as one atomic, synced batch. Only one at a time. */
+  /** Writes one checkpoint atomically and durably. Only one at a time. */
   write(checkpoint: Checkpoint): Promise<void>
   openReader(): Promise<SnapshotReader>
   /** Only one at a time. A snapshot in memory has none, because reading from it saves no memory. */
-  openDataReader?(): DataReader
+  openDataReader?(): DataReader | undefined
   /** Begins to receive a snapshot. Only one at a time. */
   beginInstall(): Promise<SnapshotInstaller<T>>
   close(): Promise<void>
 }
 
-/**
- * The data that was read is not the data that was written. The store is quarantined, never repaired in
- * place.
- */
+/** The data that was read is not the data that was written. It is replaced from a good copy, never repaired. */
 export class CorruptionError extends Error {
   override readonly name = 'CorruptionError'
 }

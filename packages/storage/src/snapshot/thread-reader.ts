@@ -6,7 +6,7 @@
 import type { Worker } from 'node:worker_threads'
 import { assert, messageOf, type SnapshotSummary } from '@conclave/core/internal'
 import type { Borrower, Database } from './database.ts'
-import { LevelReader } from './level-reader.ts'
+import { LevelReader, type ReadingPurpose } from './level-reader.ts'
 import type { Chunk, FromReader, ReadingFailure, ReadingTask, ToReader } from './reader-program.ts'
 import { CorruptionError, type SnapshotReader } from './snapshot.ts'
 
@@ -23,33 +23,33 @@ export interface ReaderThreads {
 }
 
 /**
- * Opens a reader: in a worker if the snapshot is large, otherwise on this thread. With `isInBackground`, the worker
+ * Opens a reader: in a worker if the snapshot is large, otherwise on this thread. For an export, the worker
  * runs at low priority.
  */
 export async function openReaderOf(
   database: Database,
   threads: ReaderThreads | undefined,
-  isInBackground: boolean,
+  purpose: ReadingPurpose,
 ): Promise<SnapshotReader> {
   if (threads === undefined || database.tableBytes < threads.fromBytes) {
-    return LevelReader.open(database)
+    return LevelReader.open(database, purpose)
   }
   if (threads.fromZnodes !== undefined) {
-    const here = await LevelReader.open(database)
+    const here = await LevelReader.open(database, purpose)
     if (here.summary.znodeCount < threads.fromZnodes) return here
     await here.close()
   }
   const reader = new ThreadReader(() => database.removeBorrower(reader))
   try {
     const worker = await threads.start()
-    await reader.begin(worker, { folder: database.lendTo(reader), isInBackground })
+    await reader.begin(worker, { folder: database.lendTo(reader), purpose })
     return reader
   } catch (error) {
     await reader.close()
     if (error instanceof CorruptionError) throw error
     // The system may have no memory for another thread.
     threads.onMissing?.(messageOf(error))
-    return LevelReader.open(database)
+    return LevelReader.open(database, purpose)
   }
 }
 

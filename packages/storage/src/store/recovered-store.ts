@@ -1,5 +1,5 @@
 /**
- * Builds a peer's state at startup: loads the snapshot, and reads the pages (batches of txns) that follow it in the
+ * Builds a peer's state at startup, from the loaded snapshot and the pages (batches of txns) that follow it in the
  * log. Those pages are not applied until a new epoch commits them.
  *
  * Invariant Z17: the snapshot is at the start of the log or at the end of one of its pages.
@@ -13,7 +13,7 @@ import {
   type RecoveredState,
 } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
-import { CorruptionError, type Snapshot } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 
 /** Creates the replica if there is no snapshot yet, and returns the page end of a replica. */
 export interface ReplicaKind<T> {
@@ -27,23 +27,16 @@ const maxReadBytes = 2 * 1024 * 1024
 /** Reads everything that a start needs. Throws `CorruptionError` if log and snapshot do not match. */
 export async function recoverStore<T>(
   log: Pick<Log, 'recovered' | 'read'>,
-  snapshot: Pick<Snapshot<T>, 'load'>,
+  loaded: T | null,
   kind: ReplicaKind<T>,
   ensembleId: EnsembleId,
 ): Promise<RecoveredState<T>> {
   const { start, pageEnds, ...rest } = log.recovered
-  const replica = (await snapshot.load()) ?? kind.emptyReplica()
+  const replica = loaded ?? kind.emptyReplica()
   const end = kind.endOf(replica)
   assertSnapshotInLog(end, start, pageEnds)
   const history: Page[] = []
-  let after = end.last
-  while (true) {
-    const pages = await log.read(after, maxReadBytes)
-    const last = pages.at(-1)
-    if (last === undefined) break
-    history.push(...pages)
-    after = last.last
-  }
+  for await (const page of pagesAfter(log, end)) history.push(page)
   return {
     acceptedEpoch: rest.acceptedEpoch,
     acceptedLeader: rest.acceptedLeader,
@@ -56,6 +49,18 @@ export async function recoverStore<T>(
     pageBytes: rest.pageBytes,
     history,
     damaged: rest.damaged,
+  }
+}
+
+/** Yields the log's pages after a position. */
+export async function* pagesAfter(
+  log: Pick<Log, 'read'>,
+  start: PageEnd,
+): AsyncGenerator<Page, void> {
+  for (let end: PageEnd | undefined = start; end !== undefined;) {
+    const pages: readonly Page[] = await log.read(end.last, maxReadBytes)
+    yield* pages
+    end = pages.at(-1)
   }
 }
 

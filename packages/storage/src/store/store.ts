@@ -3,9 +3,9 @@
  * txns), and the snapshot holds the state as of the end of one page. The log is opened first, because it records which
  * LevelDB database is the current snapshot.
  *
- * Corruption is never repaired. A corrupt store is quarantined (moved to another folder) and replaced by an empty one,
- * which a leader then refills, or "heals". System errors (permissions, a full or unresponsive disk) are not corruption:
- * opening fails with `STORAGE_FAILED`, and nothing is changed.
+ * A corrupt snapshot is given up if the log is complete. Any other corrupt store is quarantined (moved to another folder)
+ * and replaced by an empty one, which a leader then refills, or "heals". System errors (permissions, a full or
+ * unresponsive disk) are not corruption: opening fails with `STORAGE_FAILED`, and nothing is changed.
  *
  * A peer either has a fixed server id from a static member list, or uses discovery. With discovery, the peer is
  * identified by a random directory id, and the ensemble assigns ("binds") a server id to that directory.
@@ -55,6 +55,7 @@ import type { Log, LogListener } from '../wal/log.ts'
 import { CorruptionError, type Snapshot, type SnapshotSink } from '../snapshot/snapshot.ts'
 import type { ReaderThreads } from '../snapshot/thread-reader.ts'
 import { recoverStore } from './recovered-store.ts'
+import { corruptSnapshotName, isComplete, resetSnapshot } from './replayed-log.ts'
 import { StoreLog, type DirectoryNote } from './store-log.ts'
 import { openWriteAheadLog, type LogLimits } from '../wal/write-ahead-log.ts'
 
@@ -80,6 +81,10 @@ export interface StoreOptions<T> {
   /** Default: snapshots of every size are read in this thread. */
   readonly readerThreads?: ReaderThreads
   readonly limits?: Partial<LogLimits>
+  /** The largest log that replaces a corrupt snapshot. Its pages are in memory until they are committed. Default: any. */
+  readonly maxReplayedBytes?: number
+  /** Receives a notice for the operator if that happens. */
+  readonly onReplay?: (message: string) => void
 }
 
 /** The persistent discovery metadata of a data directory. */
@@ -195,7 +200,6 @@ async function openParts<T>(
   // The snapshot is created before the log that names it. So if there is a log, there must be a snapshot.
   if (!hasSnapshot && !hasLog) await createLevelSnapshot(snapshotPath)
 
-  const { readerThreads } = options
   let log: StoreLog | undefined
   let snapshot: LevelSnapshot<T> | undefined
   try {
@@ -214,14 +218,14 @@ async function openParts<T>(
     })
 
     const name = log.recovered.snapshotDirectory ?? firstSnapshotName
-    snapshot = await LevelSnapshot.open({
-      directory: snapshotPath,
-      name,
-      createSink: options.sinkFactory,
-      place: directory,
-      ...(readerThreads === undefined ? {} : { readerThreads }),
-    })
-    const recovered = await recoverStore(log, snapshot, options, directory.identity.ensembleId)
+    const loaded = await loadOrReplay(directory, name, log, options)
+    snapshot = loaded.snapshot
+    const recovered = await recoverStore(
+      log,
+      loaded.replica,
+      options,
+      directory.identity.ensembleId,
+    )
     // Clean up only after the snapshot is verified, so that a corrupt store is quarantined with all its files.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
@@ -240,6 +244,52 @@ async function openParts<T>(
     // Close all files, since the caller may quarantine the store.
     await log?.close()
     await snapshot?.close()
+    throw error
+  }
+}
+
+interface LoadedSnapshot<T> {
+  readonly snapshot: LevelSnapshot<T>
+  /** `null` before the first checkpoint. */
+  readonly replica: T | null
+}
+
+/** Loads the snapshot, or an empty one if it is corrupt and the log can replace it. Throws `CorruptionError`. */
+async function loadOrReplay<T>(
+  directory: Directory,
+  name: string,
+  { recovered }: Log,
+  options: StoreOptions<T>,
+): Promise<LoadedSnapshot<T>> {
+  try {
+    return await load(directory, name, options)
+  } catch (error) {
+    const fits = recovered.pageBytes <= (options.maxReplayedBytes ?? Infinity)
+    if (!(error instanceof CorruptionError && isComplete(recovered) && fits)) throw error
+    await resetSnapshot(directory.path)
+    options.onReplay?.(
+      `this peer has found its snapshot corrupt, and replays its log instead, which has all writes. No data is lost, and you can delete ${join(directory.path, corruptSnapshotName)}. The cause: ${error.message}`,
+    )
+    return load(directory, name, options)
+  }
+}
+
+async function load<T>(
+  directory: Directory,
+  name: string,
+  { sinkFactory, readerThreads }: StoreOptions<T>,
+): Promise<LoadedSnapshot<T>> {
+  const snapshot = await LevelSnapshot.open({
+    directory: join(directory.path, 'snapshot'),
+    name,
+    createSink: sinkFactory,
+    place: directory,
+    ...(readerThreads === undefined ? {} : { readerThreads }),
+  })
+  try {
+    return { snapshot, replica: await snapshot.load() }
+  } catch (error) {
+    await snapshot.close()
     throw error
   }
 }

@@ -204,9 +204,38 @@ describe('corruption', () => {
     await second.store.close()
   })
 
-  test('ZOOKEEPER-2325: a missing snapshot is not an empty one', async () => {
+  test.each(['snapshot/1/CURRENT', 'snapshot'])(
+    'a complete log stands in for a missing %s',
+    async (part) => {
+      const dir = temporaryDirectory()
+      const { pages } = await liveABit(dir)
+      rmSync(join(dir, part), { recursive: true })
+
+      const { store } = await openTestStore(dir)
+
+      expect(store.recovered).toMatchObject({ damaged: null, acceptedEpoch: 1, history: pages })
+      expect(store.recovered.replica).toEqual(new MapReplica())
+      await store.close()
+    },
+  )
+
+  test('a complete log that would not fit into memory is quarantined with its snapshot', async () => {
     const dir = temporaryDirectory()
     await liveABit(dir)
+    rmSync(join(dir, 'snapshot/1/CURRENT'))
+
+    const { store } = await openTestStore(dir, { maxReplayedBytes: 100 })
+
+    expect(store.recovered.damaged).toMatch(/LevelDB/)
+    await store.close()
+  })
+
+  test('ZOOKEEPER-2325: a missing snapshot is not an empty one', async () => {
+    const dir = temporaryDirectory()
+    const { replica } = await liveABit(dir, { limits: { segmentBytes: 200 } })
+    const purged = (await openTestStore(dir)).store
+    purged.log.purge(replica.end.last)
+    await purged.close()
     for (const part of ['snapshot/1', 'snapshot']) {
       const copy = join(temporaryDirectory(), 'copy')
       cpSync(dir, copy, { recursive: true })

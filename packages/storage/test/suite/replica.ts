@@ -1,9 +1,9 @@
 /**
  * For the suites: a simple replica with the counts and the digest by which a snapshot is checked. It
- * shares no code with the core's replica, on which the storage must not depend.
+ * shares only the digest with the core's replica, because that is part of the snapshot's format.
  */
-import { createHash } from 'node:crypto'
 import {
+  digestOf,
   noPage,
   type Checkpoint,
   type Configuration,
@@ -46,7 +46,7 @@ export class MapReplica {
   get summary(): SnapshotSummary {
     return {
       end: this.end,
-      digest: digestOf(this),
+      digest: digestOf(this.znodes.values(), this.sessions.values()),
       znodeCount: this.znodes.size,
       sessionCount: this.sessions.size,
       configuration: this.configuration,
@@ -58,6 +58,13 @@ export class MapReplica {
     const changes = this.#changes
     this.#changes = []
     return { summary: this.summary, take: (max) => changes.splice(0, max) }
+  }
+
+  /** Returns a full checkpoint. */
+  freezeAll(): Checkpoint {
+    for (const one of this.znodes.values()) this.put(one)
+    for (const one of this.sessions.values()) this.putSession(one)
+    return { ...this.freeze(), isFull: true }
   }
 }
 
@@ -85,23 +92,6 @@ export class MapSink implements SnapshotSink<MapReplica> {
     }
     return this.#replica
   }
-}
-
-/** Returns the digest of everything except the end. The order of the records does not matter. */
-export function digestOf({ znodes, sessions }: MapReplica): string {
-  const parts = [
-    ...[...znodes.values()].map((one) => hashOf(one, one.data)),
-    ...[...sessions.values()].map((one) => hashOf(one, one.password)),
-  ]
-  return createHash('sha256').update(parts.sort().join()).digest('hex').slice(0, 16)
-}
-
-function hashOf(record: object, bytes: Uint8Array | null): string {
-  const fields = JSON.stringify({ ...record, data: bytes === null, password: null })
-  return createHash('sha256')
-    .update(fields)
-    .update(bytes ?? '')
-    .digest('hex')
 }
 
 /** Returns a znode with some data. The other fields are the same for all. */

@@ -131,7 +131,11 @@ const rows: readonly Row[] = [
   [
     'X914',
     'a replaced snapshot is deleted while offloaded values are read from it',
-    ['packages/storage/src/snapshot/level-snapshot.ts', 'await this.#dataReader?.closed', ''],
+    [
+      'packages/storage/src/snapshot/level-snapshot.ts',
+      'await this.#dataReader?.closed\n    try {',
+      'try {',
+    ],
     failing(replacedTests, 'D8: a scan'),
     ['D8'],
   ],

@@ -9,18 +9,19 @@ import {
   type Head,
   type Member,
   type PeerCore,
-  type Replica,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import {
   backupOfReplica,
   BackupReader,
+  CorruptionError,
   loadCurrent,
   packBackup,
   type Archive,
   type LoadedChain,
+  type Log,
   type SeedOfStore,
-  type Store,
+  type SnapshotReader,
 } from '@conclave/storage'
 import type { ArchiveLocation } from '../../options/archive-options.ts'
 
@@ -44,7 +45,8 @@ export interface ArchiveHost {
 export interface ArchiveParts extends ArchiveHost {
   readonly location: ArchiveLocation
   readonly core: PeerCore
-  readonly store: Pick<Store<Replica>, 'log' | 'snapshot'>
+  readonly log: Log
+  readonly openReader: () => Promise<SnapshotReader>
   readonly clock: Clock
   /** Returns the only member of a restored ensemble, which is this peer. */
   readonly newMember: () => Member
@@ -117,25 +119,29 @@ export class ArchiveWork {
   }
 
   async #upload(effect: Effect<'upload-snapshot' | 'upload-log'>): Promise<Chain> {
-    const { archive, store, core } = this.#parts
+    const { archive, log, openReader, core } = this.#parts
     const upToMs = Math.floor(effect.upToMs)
     if (effect.type === 'upload-log')
-      return archive.uploadLog(store.log, effect.chain, effect.upTo, upToMs)
-    const reader = await store.snapshot.openReader()
+      return archive.uploadLog(log, effect.chain, effect.upTo, upToMs)
+    const reader = await openReader()
     try {
       const backup = packBackup(reader, {
         ensembleId: core.inspect().ensembleId,
         peerId: core.id,
         takenMs: upToMs,
       })
-      return await archive.uploadSnapshot(backup, {
+      const chain = await archive.uploadSnapshot(backup, {
         end: reader.summary.end,
         generation: effect.generation,
         upToMs,
       })
-    } finally {
-      // Also after a failure, which may be due to a full bucket.
       this.#maybePrune()
+      return chain
+    } catch (error) {
+      // The bucket may be full. But after corruption, an old chain may be the last good one: 0.6.0 did not verify its uploads.
+      if (!(error instanceof CorruptionError)) this.#maybePrune()
+      throw error
+    } finally {
       await reader.close()
     }
   }

@@ -7,6 +7,7 @@
  * is, and reports the failure. It never throws into the application, prints or exits.
  */
 import {
+  assert,
   CoordinationError,
   messageOf,
   type CallId,
@@ -34,13 +35,14 @@ import type { DriverListener } from './driver-listener.ts'
 import { EventLanes } from '../../platform/event-lanes.ts'
 import { brokenPeer, neverForwarded, storageError } from './failures.ts'
 import { FlightRecorder } from './flight-recorder.ts'
-import type { FormationWork } from './formation-work.ts'
+import type { FormationWork, Warn } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
 import { SessionRegistry } from './session-registry.ts'
 import type { LocalSession } from '../../session/local/local-session.ts'
 import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
 import { LoopPulse } from '../../platform/loop-pulse.ts'
+import { SnapshotRepair } from './snapshot-repair.ts'
 import { SnapshotTransfers } from './snapshot-transfers.ts'
 import { StoreWork } from './store-work.ts'
 
@@ -55,6 +57,7 @@ export interface DriverWorld {
   readonly form?: FormationWork
   /** Performs the effects of a peer with the option `backup`. */
   readonly archive?: Pick<ArchiveWork, 'perform' | 'close'> | undefined
+  readonly warn?: Warn | undefined
 }
 
 export class Driver implements SessionHost {
@@ -65,6 +68,7 @@ export class Driver implements SessionHost {
   readonly #recorder = new FlightRecorder()
   readonly measured = new Measurements()
   #world: DriverWorld | undefined
+  #snapshot: SnapshotRepair | undefined
   #storeWork: StoreWork | undefined
   #transfers: SnapshotTransfers | undefined
   #isStopped = false
@@ -148,9 +152,17 @@ export class Driver implements SessionHost {
     const { clock, measured } = this
     const onEvent = (event: Event): void => this.#enqueue(event)
     const onFailed = (cause: unknown): void => this.fail(cause)
-    this.#storeWork = new StoreWork({ ...world, clock, measured, onEvent, onFailed })
+    const snapshot = (this.#snapshot = new SnapshotRepair(world.snapshot, onEvent, world.warn))
+    this.#storeWork = new StoreWork({
+      log: world.log,
+      snapshot,
+      clock,
+      measured,
+      onEvent,
+      onFailed,
+    })
     const current = (): Replica | undefined => (this.#isStopped ? undefined : this.replica)
-    this.#transfers = new SnapshotTransfers(world.snapshot, onEvent, onFailed, current)
+    this.#transfers = new SnapshotTransfers(snapshot, onEvent, onFailed, current)
     this.#schedule()
     const early = this.#earlyFailure
     if (early !== undefined) this.clock.soon(() => this.fail(early.cause))
@@ -164,6 +176,12 @@ export class Driver implements SessionHost {
 
   get core(): PeerCore {
     return this.#started().core
+  }
+
+  /** The snapshot, for backups. */
+  get snapshot(): Pick<SnapshotRepair, 'openReader' | 'failure'> {
+    assert(this.#snapshot !== undefined, 'the driver is started')
+    return this.#snapshot
   }
 
   get replica(): Replica {
@@ -225,7 +243,8 @@ export class Driver implements SessionHost {
   handOver(stays: boolean, withinMs: number, overtimeMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {
-      this.#onHandedOver = resolve
+      // A corrupt snapshot can be rebuilt only while the tree is there.
+      this.#onHandedOver = () => resolve(this.#snapshot?.rebuilding)
       this.#enqueue({ type: 'close-requested', stays, withinMs, overtimeMs }, 'session')
     })
   }
@@ -235,6 +254,7 @@ export class Driver implements SessionHost {
     if (this.#isStopped) return
     this.#isStopped = true
     this.#alarm.stop()
+    this.#snapshot?.stop(error)
     const unsent = neverForwarded(this.#world?.core, this.events.calls, error)
     this.events.clear()
     this.#sessions.endAll(error, unsent)

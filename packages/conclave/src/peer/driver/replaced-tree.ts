@@ -12,14 +12,14 @@ const maxDoubledBytes = 4 * 1024 * 1024
 const reloadedBytesPerTurn = 128 * 1024
 
 export class ReplacedTree {
-  readonly #snapshot: Snapshot<Replica>
+  readonly #snapshot: Pick<Snapshot<Replica>, 'openDataReader'>
   readonly #current: () => Replica | undefined
   readonly #onUnreadable: (error: CoordinationError) => void
   #begun: { readonly reader: DataReader; readonly offloading: Offloading } | undefined
 
   /** `current` returns the replica in use, or `undefined` once the peer has stopped. */
   constructor(
-    snapshot: Snapshot<Replica>,
+    snapshot: Pick<Snapshot<Replica>, 'openDataReader'>,
     current: () => Replica | undefined,
     onUnreadable: (error: CoordinationError) => void,
   ) {

@@ -3,8 +3,8 @@
  * state machine) requests each operation as an *effect*. The effects of a transfer run in order, and each is answered
  * with an event.
  *
- * A failed transfer ends with `snapshot-failed`, and leaves the current snapshot unchanged. Two failures stop the whole
- * peer, because every retry would fail too: a corrupt snapshot when sending, and a disk error when receiving.
+ * A failed transfer ends with `snapshot-failed`, and leaves the current snapshot unchanged. A disk error when receiving
+ * stops the whole peer, because every retry would fail too.
  */
 import {
   messageOf,
@@ -22,6 +22,8 @@ import {
 import { storageError } from './failures.ts'
 import { ReplacedTree } from './replaced-tree.ts'
 
+type TransferredSnapshot = Pick<Snapshot<Replica>, 'openReader' | 'openDataReader' | 'beginInstall'>
+
 interface Transfer {
   /** Settles after the last effect so far. The next effect waits for it. */
   tail: Promise<void>
@@ -35,7 +37,7 @@ interface Transfer {
 }
 
 export class SnapshotTransfers {
-  readonly #snapshot: Snapshot<Replica>
+  readonly #snapshot: TransferredSnapshot
   readonly #onEvent: (event: Event) => void
   readonly #onStoreFailed: (error: CoordinationError) => void
   readonly #replaced: ReplacedTree
@@ -49,11 +51,11 @@ export class SnapshotTransfers {
   #incoming: Promise<void> = Promise.resolve()
 
   /**
-   * `onStoreFailed` is called if the snapshot in use is corrupt, or the disk refuses a received
-   * one. `current` returns the replica in use, or `undefined` once the peer has stopped.
+   * `onStoreFailed` is called if an offloaded value cannot be read, or the disk refuses a received
+   * snapshot. `current` returns the replica in use, or `undefined` once the peer has stopped.
    */
   constructor(
-    snapshot: Snapshot<Replica>,
+    snapshot: TransferredSnapshot,
     onEvent: (event: Event) => void,
     onStoreFailed: (error: CoordinationError) => void,
     current: () => Replica | undefined = () => undefined,
@@ -137,9 +139,7 @@ export class SnapshotTransfers {
         const event = await act(state)
         if (event !== undefined) this.#answer(state, event)
       } catch (error) {
-        if (way === 'send' && error instanceof CorruptionError) {
-          this.#onStoreFailed(storageError('reading the snapshot', error))
-        } else if (way === 'receive' && isRefusedByDisk(error)) {
+        if (way === 'receive' && isRefusedByDisk(error)) {
           this.#onStoreFailed(storageError('writing a received snapshot', error))
         }
         this.#answer(state, { type: 'snapshot-failed', transfer, reason: messageOf(error) })

@@ -9,18 +9,18 @@ import {
   type Effect,
   type Event,
   type LogRecord,
-  type Replica,
   type Zxid,
 } from '@conclave/core/internal'
-import { CorruptionError, type Log, type Snapshot } from '@conclave/storage'
+import { CorruptionError, type Log } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import { storeChannel } from '../../platform/diagnostics.ts'
 import { storageError } from './failures.ts'
 import type { Measurements } from './measurements.ts'
+import type { SnapshotRepair } from './snapshot-repair.ts'
 
 interface StoreWorkOptions {
   readonly log: Log
-  readonly snapshot: Snapshot<Replica>
+  readonly snapshot: SnapshotRepair
   readonly clock: Clock
   readonly measured: Measurements
   readonly onEvent: (event: Event) => void
@@ -63,7 +63,8 @@ export class StoreWork {
     const { snapshot, clock, onEvent, onFailed } = this.#options
     const startedMs = clock.nowMs()
     snapshot.write(checkpoint).then(
-      () => {
+      (isWritten) => {
+        if (!isWritten) return onEvent({ type: 'checkpoint-failed' })
         if (storeChannel.hasSubscribers) {
           const upTo = formatZxid(checkpoint.summary.end.last)
           const tookMs = clock.nowMs() - startedMs
