@@ -22,38 +22,44 @@ let isChecked = false
 export function startImmediate(callback: () => void): () => void {
   if (!isChecked) void warnIfFake()
   const { setImmediate, clearImmediate } = timers
-  if (setImmediate === loaded.setImmediate) {
-    const immediate = setImmediate(callback)
-    return () => clearImmediate(immediate)
-  }
-  return firstOf(callback, (fire) => {
-    const [current, earlier] = [setImmediate(fire), loaded.setImmediate(fire)]
-    return () => {
-      clearImmediate(current)
-      loaded.clearImmediate(earlier)
-    }
-  })
+  if (setImmediate === loaded.setImmediate) return arm(callback, setImmediate, clearImmediate)
+  return firstOf(callback, (fire) => [
+    arm(fire, setImmediate, clearImmediate),
+    arm(fire, loaded.setImmediate, loaded.clearImmediate),
+  ])
 }
 
 /** Like `setTimeout`. The returned function cancels the timer. */
 export function startTimeout(source: Timeouts, ms: number, callback: () => void): () => void {
-  const { setTimeout, clearTimeout } = source
-  if (setTimeout === loaded.setTimeout) {
-    const timer = setTimeout(callback, ms)
-    return () => clearTimeout(timer)
+  const start = ({ setTimeout, clearTimeout }: Timeouts, fire: () => void): (() => void) =>
+    arm(fire, (run) => setTimeout(run, ms), clearTimeout)
+  if (source.setTimeout === loaded.setTimeout) return start(source, callback)
+  return firstOf(callback, (fire) => [start(source, fire), start(loaded, fire)])
+}
+
+/**
+ * Sets one timer, and returns the function that cancels it. A fake of `node:test`, known by its `runAt`, is only
+ * disarmed: it is cleared by its position in a queue, and after a `reset()` a timer of the next test has that position.
+ */
+function arm<Timer>(
+  callback: () => void,
+  set: (run: () => void) => Timer,
+  clear: (timer: Timer) => void,
+): () => void {
+  let armed: (() => void) | undefined = callback
+  const timer = set(() => armed?.())
+  return () => {
+    armed = undefined
+    if (!('runAt' in Object(timer))) clear(timer)
   }
-  return firstOf(callback, (fire) => {
-    const [current, earlier] = [setTimeout(fire, ms), loaded.setTimeout(fire, ms)]
-    return () => {
-      clearTimeout(current)
-      loaded.clearTimeout(earlier)
-    }
-  })
 }
 
 /** Calls back for the first of the timers that `start` sets, and cancels the other. */
-function firstOf(callback: () => void, start: (fire: () => void) => () => void): () => void {
-  const cancel = start(() => {
+function firstOf(callback: () => void, start: (fire: () => void) => (() => void)[]): () => void {
+  const cancel = (): void => {
+    for (const one of cancels) one()
+  }
+  const cancels = start(() => {
     cancel()
     callback()
   })
