@@ -250,7 +250,8 @@ export class ScheduleMember {
     const isLoss = step.type === 'skip' || step.type === 'report'
     if (!this.#watches.owns(path)) {
       const delayMs = delayOf(lane) + runner.entropy.fraction() * jitterMs
-      return this.#enqueue(path, 'foreign', isLoss ? Infinity : step.dueMs + delayMs)
+      const foreignLane = this.#sharing.foreignLaneOf(state, step)
+      return this.#enqueue(path, foreignLane, isLoss ? Infinity : step.dueMs + delayMs)
     }
     this.#updateRecordWatch(path, state)
     if (isLoss && this.#mayStart) this.#markInProgress(path, this.#runs.perform(path, state, step))

@@ -14,10 +14,12 @@ import { PrefetchedSchedules } from './prefetched-schedules.ts'
  * - `yielded`: a further attempt for which other processes have a head start.
  * - `last`: like `yielded`, for the last attempt, whose failure loses the run.
  * - `foreign`: a schedule that another member offers.
+ * - `foreign-retry`: such a schedule whose latest attempt has failed here, unless only the last attempt is left.
  */
-export type Lane = 'first' | 'retry' | 'yielded' | 'last' | 'foreign'
+export type Lane = 'first' | 'retry' | 'yielded' | 'last' | 'foreign' | 'foreign-retry'
 export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded', 'last']
 export const yieldedLanes: readonly Lane[] = ['yielded', 'last']
+export const foreignLanes: readonly Lane[] = ['foreign', 'foreign-retry']
 
 /**
  * How long a due retry is reserved for processes in which it has not just failed. The limit matters if they are all
@@ -49,6 +51,7 @@ export class ScheduleQueue {
     yielded: new DueHeap(),
     last: new DueHeap(),
     foreign: new DueHeap(),
+    'foreign-retry': new DueHeap(),
   }
   readonly prefetched = new PrefetchedSchedules()
 
@@ -69,7 +72,9 @@ export class ScheduleQueue {
   next(lanes: readonly Lane[], nowMs: number): QueueHead | undefined {
     // The lowest rank wins. The penalty is capped at now, so a due offer still beats a schedule that is not due.
     const rankOf = ({ lane, startMs }: QueueHead): number =>
-      lane === 'foreign' && startMs <= nowMs ? Math.min(startMs + foreignPenaltyMs, nowMs) : startMs
+      foreignLanes.includes(lane) && startMs <= nowMs
+        ? Math.min(startMs + foreignPenaltyMs, nowMs)
+        : startMs
     let best: QueueHead | undefined
     for (const lane of lanes) {
       const { first } = this.#lanes[lane]

@@ -9,6 +9,7 @@ import { retryMsOf } from '../runs/run-record.ts'
 import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
 import type { OfferBoard } from './offer-board.ts'
 import {
+  foreignLanes,
   headStartMs,
   ownLanes,
   yieldedLanes,
@@ -17,7 +18,7 @@ import {
 } from './schedule-queue.ts'
 import type { ScheduleStep } from './schedule-step.ts'
 import type { ScheduleWatches } from './schedule-watches.ts'
-import type { ScheduleWorker } from './schedule-worker.ts'
+import { isRunOf, type ScheduleWorker } from './schedule-worker.ts'
 import type { ScheduleState } from './schedule-znodes.ts'
 
 const maxOfferCount = 128
@@ -29,7 +30,8 @@ const stalledMs = headStartMs
 /** How long after its last failure or trial run a failing member tries an own retry, and how long until an offer. */
 const retryTrialMs = headStartMs
 const offerTrialMs = 30_000
-const allLanes: readonly Lane[] = [...ownLanes, 'foreign']
+const retryLanes: readonly Lane[] = ['retry', ...yieldedLanes]
+const allLanes: readonly Lane[] = [...ownLanes, ...foreignLanes]
 
 /** The parts of a member that the decisions depend on. */
 export interface SharingParts {
@@ -67,27 +69,37 @@ export class ScheduleSharing {
 
   /** Returns the lane for the next step of a schedule, as if this member owned it. */
   laneOf(state: ScheduleState, step: ScheduleStep): Lane {
-    const { worker, board, rules } = this.#parts
+    const { worker, board } = this.#parts
     if (step.isRetry !== true) return 'first'
     const others = board.takers.map((one) => one.worker)
     if (!worker.shouldYield(state, others)) return 'retry'
-    const next = { ...state.record, attempt: (state.record.attempt ?? 1) + 1 }
-    return allowsAnother(rules, next) ? 'yielded' : 'last'
+    return this.#isLastAttempt(state) ? 'last' : 'yielded'
+  }
+
+  /** Returns the lane for the next step of a schedule that another member offers. */
+  foreignLaneOf(state: ScheduleState, step: ScheduleStep): Lane {
+    const hasFailedHere = step.isRetry === true && isRunOf(this.#parts.worker.id, state.record)
+    return hasFailedHere && !this.#isLastAttempt(state) ? 'foreign-retry' : 'foreign'
+  }
+
+  #isLastAttempt({ record }: ScheduleState): boolean {
+    return !allowsAnother(this.#parts.rules, { ...record, attempt: (record.attempt ?? 1) + 1 })
   }
 
   /**
    * Returns the lanes from which this member starts runs. While its circuit breaker is open, because all its runs fail,
-   * it takes no offers, and leaves its retries to the takers. But the cause may have been a short outage, so it tries
-   * the retries that they have not taken, one at a time. It risks a last attempt only if they are all stalled.
+   * it takes no new work, and leaves its retries to the takers. But the cause may have been a short outage, so it tries
+   * the retries that they have not taken, one at a time, whoever owns them. It risks a last attempt only of its own
+   * schedules, and only if the takers are all stalled.
    */
   servedLanes(nowMs: number): readonly Lane[] {
     const { worker, board } = this.#parts
     const openMs = nowMs - worker.breaker.openedMs
     if (openMs >= offerTrialMs) return allLanes
     const { takers } = board
-    if (takers.length === 0) return ownLanes
-    if (openMs < this.#retryTrialMs) return ['first']
-    return takers.every(({ isStalled }) => isStalled) ? ownLanes : ['first', 'retry', 'yielded']
+    if (openMs < this.#retryTrialMs) return takers.length === 0 ? ownLanes : ['first']
+    const lanes: readonly Lane[] = ['first', 'retry', 'yielded', 'foreign-retry']
+    return takers.every(({ isStalled }) => isStalled) ? [...lanes, 'last'] : lanes
   }
 
   /**
@@ -113,7 +125,7 @@ export class ScheduleSharing {
       }
       for (const path of before.keys()) if (!this.#offered.has(path)) onWithdrawn(path)
       const offers = [...this.#offered]
-      const offerMs = queue.next(['foreign'], nowMs)?.startMs ?? Infinity
+      const offerMs = queue.next(foreignLanes, nowMs)?.startMs ?? Infinity
       // Only a failing member reads `isStalled` and `hasOfferBacklog`, so long runs cause no writes otherwise.
       board.publish({
         hasBacklog,
@@ -142,11 +154,13 @@ export class ScheduleSharing {
    * Returns the lanes to offer. The yielded ones are always offered. If there are takers, also:
    * - everything, if this member has a backlog, and either is stalled or sees a taker without a backlog;
    * - otherwise all retries, if this member is failing.
+   *
+   * Without takers, a backlog's retries are offered, because failing members need them for their trials.
    */
   #offeredLanes(hasBacklog: boolean, isStalled: boolean, isFailing: boolean): readonly Lane[] {
     const { takers } = this.#parts.board
-    if (takers.length === 0) return yieldedLanes
+    if (takers.length === 0) return hasBacklog ? retryLanes : yieldedLanes
     if (hasBacklog && (isStalled || takers.some((one) => !one.hasBacklog))) return ownLanes
-    return isFailing ? ['retry', ...yieldedLanes] : yieldedLanes
+    return isFailing ? retryLanes : yieldedLanes
   }
 }

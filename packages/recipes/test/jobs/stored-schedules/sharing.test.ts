@@ -135,6 +135,30 @@ describe('the retry of a stored schedule', () => {
     expect(idle.runs.length - failedCount).toBeGreaterThan(15)
   })
 
+  test.each([
+    ['follows an outage within 2 s', 3, 1],
+    ['is left to the owner if it is the last attempt', 2, 0],
+  ])('of a stalled owner %s', async (_, attempts, retriedShare) => {
+    await using group = await ensemble({ peers: 1 })
+    let isDown = false
+    const [, idle] = await workersOf(group, [serve, () => isDown && fail()], {
+      retry: { ...retry, attempts },
+      concurrency: 1,
+    })
+    await setDue(group, idle, 20)
+    await group.advance(3_000)
+    // The schedules of the stalled process have run last.
+    const offered = idle.runs.splice(0).slice(-3)
+    isDown = true
+    for (const { key } of offered) await idle.plans.set(key, new Date(group.clock.now()))
+    await group.advance(1_000)
+    expect(idle.runs.splice(0)).toHaveLength(3)
+    isDown = false
+    await group.advance(2_000)
+
+    expect(idle.runs).toHaveLength(3 * retriedShare)
+  })
+
   test('reaches an idle process whose clock is behind by more than its head start', async () => {
     await using group = await ensemble({ peers: 1 })
     const options = { retry: { ...retry, attempts: 100 } }
