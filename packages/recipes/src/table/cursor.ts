@@ -8,8 +8,8 @@ import { decodeEntry, type Entry, type Layout } from './layout.ts'
 import type { Size } from './size.ts'
 
 export const maxChunkSize = 256
-const minChunkSize = 8
-const chunkBytes = 1024 * 1024
+export const minChunkSize = 8
+export const chunkBytes = 1024 * 1024
 
 /** Returns how many entries of a table of this size are read at once. 256 large values can be all of a container's memory. */
 export function chunkSizeOf({ keyCount, bytes }: Size): number {

@@ -1,11 +1,12 @@
 /** Groups the queued mutations of one map or limiter into batches, and runs them. */
 import type { Call, Session } from '@conclave/core'
+import { orAborted } from '../support/abort-signals.ts'
 import { isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
-import type { BatchWriter, Lane, QueuedWrite } from '../support/writes/write-queue.ts'
-import { Batch, type MutationsByPath } from './batch.ts'
-import { maxChunkSize } from './cursor.ts'
-import { maxBatchBytes, type Mutation } from './write-set.ts'
+import type { BatchWriter, Lane } from '../support/writes/write-queue.ts'
+import { Batch } from './batch.ts'
+import { nextBatchOf, oldSizesOf } from './next-batch.ts'
+import type { Mutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
 /**
@@ -51,7 +52,10 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
       this.#answerCount = 0
       return reader.context.clock.sleep(1, signal)
     }
-    const pending = nextBatchOf(lane.waiting, reader.chunkSize)
+    const { chunkSize } = reader
+    const measuring = oldSizesOf(session, lane.waiting, chunkSize)
+    const oldSizes = measuring && (await orAborted(measuring, signal))
+    const pending = nextBatchOf(lane.waiting, chunkSize, oldSizes)
     for (const ofKey of pending.values()) this.#answerCount += ofKey.size
     const batch = new Batch(reader, pending, lane)
     try {
@@ -66,30 +70,4 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
     }
     if (batch.hasWaited) this.#answerCount = 0
   }
-}
-
-/**
- * Takes the calls for the first `maxKeys` keys: a batch reads the old values of all its keys at once, even to delete them.
- * If their new values fill a batch, it also takes later calls for the same keys, so that only the last value is written.
- */
-function nextBatchOf(
-  waiting: readonly QueuedWrite<QueuedMutation, unknown>[],
-  maxKeys: number,
-): MutationsByPath {
-  const pending: MutationsByPath = new Map()
-  const skipped = new Set<string>()
-  let bytes = 0
-  for (const { item, call } of waiting) {
-    const { path, change } = item
-    const ofKey = pending.get(path)
-    if (ofKey !== undefined) {
-      ofKey.add({ change, call })
-    } else if (pending.size < maxKeys) {
-      pending.set(path, new Set([{ change, call }]))
-      bytes += change.adds?.bytes ?? 0
-    } else if (bytes < maxBatchBytes || maxKeys + skipped.add(path).size > maxChunkSize) {
-      break
-    }
-  }
-  return pending
 }

@@ -126,6 +126,28 @@ test('a burst that rewrites some large values writes only the last value of each
   expect((await map.get('k7'))?.[0]).toBe(187)
 })
 
+test.each([
+  ['small values beside large ones takes one commit', 'n', 1],
+  ['large values writes each once', 'k', 10],
+])('a burst of updates of %s', async (_, prefix, commitCount) => {
+  await using group = await ensemble()
+  const [app] = await appsOf(group)
+  const map = app!.map<{ count: number; page?: Uint8Array }>('m')
+  for (let at = 0; at < 30; at += 1)
+    await map.set(`k${at}`, { count: 0, page: new Uint8Array(100_000) })
+  const session = await app!.session()
+  const before = await session.sync()
+
+  await Promise.all(
+    Array.from({ length: 300 }, (_one, at) =>
+      map.update(`${prefix}${at % 30}`, (old) => ({ ...old, count: (old?.count ?? 0) + 1 })),
+    ),
+  )
+
+  expect((await session.sync()) - before).toBe(commitCount)
+  expect((await map.get(`${prefix}7`))?.count).toBe(10)
+})
+
 test('processes that update one key without pause lose nothing, and none waits long', async () => {
   await using group = await ensemble()
   const maps = (await appsOf(group)).map((app) => app.map<number>('m'))
