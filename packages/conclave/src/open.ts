@@ -2,7 +2,7 @@
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
-import { systemClock, withCaller } from '@conclave/runtime'
+import { declareMemoryLimit, systemClock, withCaller } from '@conclave/runtime'
 import {
   cancelledBefore,
   cancellationError,
@@ -80,6 +80,7 @@ export async function openWith(
   sharing?: { readonly readyThread: Worker | undefined },
 ): Promise<Peer> {
   const resolved = resolveOptions(options)
+  declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir } = resolved
   if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)
   const early = cancelledBefore(call)

@@ -15,7 +15,9 @@ export interface MemoryBudget {
   readonly evictingBytes: number
   /** From this size on, the growth of bulk data is refused. */
   readonly maxBytes: number
-  /** The room above `maxBytes`. Small writes may use half of it, and the records of jobs all. */
+  /** Up to this size, the measured memory allows values of at most `maxSmallValueBytes`. */
+  readonly smallValueBytes: number
+  /** The room above `maxBytes`. leader/growth-limit.ts says which writes may use it. */
   readonly reserveBytes: number
 }
 
@@ -23,8 +25,12 @@ export const unlimitedMemory: MemoryBudget = {
   maxZnodes: Infinity,
   evictingBytes: Infinity,
   maxBytes: Infinity,
+  smallValueBytes: 0,
   reserveBytes: 0,
 }
+
+/** The largest data of a znode that counts as small: enough for a web session, or a message. */
+export const maxSmallValueBytes = 16 * 1024
 
 const znodeBytes = 300
 

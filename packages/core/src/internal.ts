@@ -164,7 +164,13 @@ export {
   type WireWatchType,
 } from './session/wire-watches.ts'
 export { decodeSurrogates } from './text.ts'
-export { footprintOf, unlimitedMemory, type LogRetention, type MemoryBudget } from './budgets.ts'
+export {
+  footprintOf,
+  maxSmallValueBytes,
+  unlimitedMemory,
+  type LogRetention,
+  type MemoryBudget,
+} from './budgets.ts'
 export { copyOfData, copyOfWrittenData } from './tree/data-copy.ts'
 export { dropSpareSlabs } from './tree/data-pool.ts'
 export { HeldValues } from './tree/held-values.ts'

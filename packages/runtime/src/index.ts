@@ -17,7 +17,14 @@ export {
   writeConfiguration,
   writeMembers,
 } from './configuration-tuple.ts'
-export { containerMemory, type ContainerMemory } from './container-memory.ts'
+export {
+  containerMemory,
+  declareMemoryLimit,
+  processMemory,
+  sharedMemory,
+  type ContainerMemory,
+  type SharedMemory,
+} from './container-memory.ts'
 export {
   badOption,
   badSecretOption,

@@ -7,7 +7,7 @@
  * - `refusing`: the same with 512 MiB, and maps that do not evict. Writes are refused, and work again after deletes.
  * - `rewriting`: a few MB of data on disks of 64 MiB, for a fifth of the time.
  * - `single`: one full peer of 256 MiB survives a burst of writes. After a restart and a `clear()`, it fills up again.
- *   Beside a large application, a burst that 0.5.0 took is not refused.
+ *   Beside a large application, a burst that 0.5.0 took is not refused. A flood of small values gets the reserve, and then is refused.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -232,7 +232,12 @@ async function runSingle(): Promise<boolean> {
     await outcomesOf(newVolume(scratch), 'map', 'beside'),
     await outcomesOf(newVolume(scratch), 'topic', 'beside'),
   ]
+  const small = [
+    await outcomesOf(newVolume(scratch), 'map', 'small'),
+    await outcomesOf(newVolume(scratch), 'topic', 'small'),
+  ]
   return (
+    small.every(({ count }) => count > 2_000) &&
     first.count > 600 &&
     second.count > 0.75 * first.count &&
     full.every(({ burst }) => burst.includes('BUSY')) &&

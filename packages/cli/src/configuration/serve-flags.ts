@@ -58,6 +58,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
       insecure: values.insecure,
       backup: values.backup,
       minToken: values['min-token'],
+      maxMemoryBytes: numberFlag(values['max-memory-bytes'], '--max-memory-bytes'),
     }),
     http: omitUndefined({
       port: numberFlag(values['http-port'], '--http-port'),

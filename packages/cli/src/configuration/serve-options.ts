@@ -48,6 +48,10 @@ export const serveFlags = {
     value: 'TOKEN',
     about: 'the highest fencing token in your database: all new ones are above it',
   },
+  'max-memory-bytes': {
+    value: 'N',
+    about: "refuse writes that would outgrow this memory; default: the container's limit",
+  },
   'secret-file': {
     value: 'FILE',
     about:

@@ -37,4 +37,5 @@ export function explanationOf(error: unknown, command: string): string {
     )
     .replace(/^option servers is /, '--to is ')
     .replace(/^option minToken is /, '--min-token is ')
+    .replace(/^option maxMemoryBytes is /, '--max-memory-bytes is ')
 }

@@ -105,6 +105,11 @@ export interface OpenOptions extends Call {
    * number or decimal text. All new tokens are above it. Give it to every peer; it can stay in the options. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
+  /**
+   * The memory that this replica's container or machine has, in bytes; at least 64 MiB. Writes that would outgrow it are
+   * refused. Set it where the container has no limit of its own, as on ECS or Fly.io. Default: the container's limit.
+   */
+  readonly maxMemoryBytes?: number | undefined
   /** Timeouts between peers. Keep the defaults unless you have measured a need. Default: those of `Timing`. */
   readonly timing?: Partial<Timing> | undefined
   /** Maximum sizes and counts. Keep the defaults unless you have measured a need. Default: those of `Limits`. */
@@ -139,6 +144,7 @@ export interface PeerOptions {
   readonly limits: Limits
   /** The names of the limits that the application has set. Measurements of memory and disk do not replace these. */
   readonly givenLimits: readonly string[]
+  readonly maxMemoryBytes: number | undefined
   /** The option `backup`. */
   readonly archive: ArchiveLocation | null
   /** `null` without a port for ZooKeeper clients. */
@@ -167,6 +173,7 @@ const openKeys = [
   'backup',
   'zookeeper',
   'minToken',
+  'maxMemoryBytes',
   'timing',
   'limits',
   'signal',
@@ -195,6 +202,7 @@ export function resolveOptions(given: unknown): PeerOptions {
     maxSilentPeerMs,
     limits,
     givenLimits: Object.keys(numbersOption(options.limits, 'limits', Object.keys(defaultLimits))),
+    maxMemoryBytes: memoryOption(options.maxMemoryBytes),
     archive: archiveOption(options.backup),
     zookeeper,
     onWait,
@@ -280,6 +288,12 @@ function timingOption(value: unknown, missing: Timing): Timing {
     throw badOption('timing.silentPeerMs', silentPeerMs, hint)
   }
   return timing
+}
+
+function memoryOption(value: unknown): number | undefined {
+  if (value === undefined) return undefined
+  const range = { min: 64 * 2 ** 20, max: Number.MAX_SAFE_INTEGER, what: 'a size in bytes' }
+  return integerOption(value, 'maxMemoryBytes', range)
 }
 
 function limitsOption(value: unknown): Limits {

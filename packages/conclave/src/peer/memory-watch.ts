@@ -8,13 +8,14 @@ import {
   unlimitedMemory,
   type MemoryBudget,
 } from '@conclave/core/internal'
-import type { ContainerMemory } from '@conclave/runtime'
+import type { ContainerMemory, SharedMemory } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import {
   guaranteedBytesOf,
   headroomOf,
   isMemoryLow,
   MemoryCapacity,
+  smallValueRoomOf,
 } from '../platform/memory-capacity.ts'
 import { mibText, RepeatedWarning } from '../platform/warning.ts'
 import type { Warn } from './driver/formation-work.ts'
@@ -26,10 +27,14 @@ const pollMs = { busy: 25, container: 100, idle: 1_000 }
 const minBacklogBytes = 2 * 1024 * 1024
 /** A reader thread takes up to 60 MiB, most of it garbage. The peer's thread has the memory for that already. */
 const minThreadRoomBytes = 256 * 1024 * 1024
+/** A smaller tree is no real part of any shared limit, so those are not read. */
+const minSharedTreeBytes = 2 * 1024 * 1024
 
 export interface MemoryWatchOptions {
   /** Measures the container; `undefined` without a memory limit. */
   readonly container: (() => ContainerMemory) | undefined
+  /** Measures the limits that the container shares. Others may fill or free them, so they only cause warnings. */
+  readonly shared: () => readonly SharedMemory[]
   /** False if `limits.maxTreeBytes` was given, which wins. */
   readonly limitsTree: boolean
   readonly warn: Warn
@@ -42,6 +47,8 @@ export class MemoryWatch {
   readonly #lowWarning: RepeatedWarning
   readonly #fullWarning: RepeatedWarning
   #budget = unlimitedMemory
+  /** The size of the tree when it became full. A snapshot from the leader can take it far beyond the capacity at once. */
+  #filledBytes: number | undefined
   #maxBacklogBytes = Infinity
   #polledMs = -Infinity
   #containerPolledMs = -Infinity
@@ -63,8 +70,9 @@ export class MemoryWatch {
   onLoading(treeBytes: number, nowMs: number): void {
     if (nowMs - this.#containerPolledMs < pollMs.busy) return
     this.#containerPolledMs = nowMs
-    const memory = this.#options.container?.()
-    if (memory === undefined || !isMemoryLow(memory, treeBytes)) return
+    const own = this.#options.container?.()
+    const memory = own && isMemoryLow(own, treeBytes) ? own : this.#lowSharedMemory(treeBytes)
+    if (memory === undefined) return
     this.#lowWarning.emit(
       nowMs,
       `this peer is still loading its data, and ${useText(memory, treeBytes)}. If the process is killed now, raise its memory limit`,
@@ -81,14 +89,31 @@ export class MemoryWatch {
     const before = this.#budget
     const maxZnodes = this.#heap.measure(heapUse(), tree.size)
     if (maxZnodes !== before.maxZnodes) this.#budget = { ...before, maxZnodes }
-    const { container } = this.#options
-    if (container !== undefined && nowMs - this.#containerPolledMs >= pollMs.container) {
+    if (nowMs - this.#containerPolledMs >= pollMs.container) {
       this.#containerPolledMs = nowMs
-      this.#onMeasured(peer, container(), footprintOf(tree.size, tree.bytes), nowMs)
+      const treeBytes = footprintOf(tree.size, tree.bytes)
+      const memory = this.#options.container?.()
+      if (memory !== undefined) this.#onMeasured(peer, memory, treeBytes, nowMs)
+      if (memory === undefined || !isMemoryLow(memory, treeBytes))
+        this.#maybeWarnOfShared(treeBytes, nowMs)
     }
     if (this.#budget === before) return
     const measured = { budget: this.#budget, maxBacklogBytes: this.#maxBacklogBytes }
     peer.driver.events.add({ type: 'memory-measured', ...measured }, 'world')
+  }
+
+  #lowSharedMemory(treeBytes: number): SharedMemory | undefined {
+    if (treeBytes < minSharedTreeBytes) return undefined
+    return this.#options.shared().find((one) => isMemoryLow(one, treeBytes))
+  }
+
+  #maybeWarnOfShared(treeBytes: number, nowMs: number): void {
+    const memory = this.#lowSharedMemory(treeBytes)
+    if (memory === undefined) return
+    this.#lowWarning.emit(
+      nowMs,
+      `memory is getting low: ${useText(memory, treeBytes)}. No write is refused for that shared limit, so the kernel may kill this process. Delete data, add memory, or set the option maxMemoryBytes to this replica's part`,
+    )
   }
 
   #onMeasured(
@@ -100,17 +125,19 @@ export class MemoryWatch {
     const { limitBytes, usedBytes } = memory
     const ownBytes = this.#options.limitsTree ? this.#memory.measure(memory, treeBytes) : Infinity
     const maxBytes = Math.min(ownBytes, backend.treeCapacityOfMajority(ownBytes))
-    this.#budget = budgetOf(this.#budget.maxZnodes, maxBytes, memory, treeBytes)
+    const isFull = treeBytes >= maxBytes
+    this.#filledBytes = isFull ? (this.#filledBytes ?? treeBytes) : undefined
+    const sizes = { treeBytes, maxBytes, filledBytes: Math.max(this.#filledBytes ?? 0, maxBytes) }
+    this.#budget = { ...this.#budget, ...budgetOf(memory, sizes) }
     // LevelDB holds a checkpoint about three times, beside the one before it.
     this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
     // What deletes have freed is then needed for more than the tree.
     if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) dropSpareSlabs()
-    const isFull = treeBytes >= maxBytes
     driver.measured.memory = { limitBytes, usedBytes, capacityBytes: ownBytes, isFull }
     if (isFull) {
       this.#fullWarning.emit(
         nowMs,
-        `the data has filled the replicas' memory, so writes that add data are refused with LIMIT_EXCEEDED, and maps with evict shrink. Here, ${useText(memory, treeBytes)}. Delete data, or raise the memory limit of all replicas`,
+        `the data has filled the replicas' memory, so writes that add data are refused with LIMIT_EXCEEDED, small values once their reserve is used up, and large maps with evict shrink. Here, ${useText(memory, treeBytes)}. Delete data, or raise the memory limit of all replicas`,
       )
     } else if (isMemoryLow(memory, treeBytes)) {
       this.#lowWarning.emit(
@@ -123,11 +150,10 @@ export class MemoryWatch {
 
 /** Maps with `evict` stop an eighth earlier, which leaves room for the data that cannot be evicted. */
 function budgetOf(
-  maxZnodes: number,
-  maxBytes: number,
-  { limitBytes, usedBytes }: ContainerMemory,
-  treeBytes: number,
-): MemoryBudget {
+  memory: ContainerMemory,
+  { treeBytes, maxBytes, filledBytes }: Record<'treeBytes' | 'maxBytes' | 'filledBytes', number>,
+): Omit<MemoryBudget, 'maxZnodes'> {
+  const { limitBytes, usedBytes } = memory
   const evictingBytes = Math.min(
     Math.max((maxBytes * 7) / 8, guaranteedBytesOf(limitBytes)),
     maxBytes,
@@ -135,10 +161,15 @@ function budgetOf(
   const half = headroomOf(limitBytes) / 2
   // However far the tree is beyond the budget, jobs continue while half of the headroom is free.
   const free = limitBytes - half - usedBytes
-  const reserveBytes = Math.max(half, free > 0 ? treeBytes - maxBytes + free : 0)
-  return { maxZnodes, evictingBytes, maxBytes, reserveBytes }
+  const room = smallValueRoomOf(memory)
+  const smallValueBytes = room > 0 ? filledBytes + room : 0
+  // Jobs also get as much room again as small values, so that a flood of those stops none.
+  const jobBytes = Math.max(free > 0 ? treeBytes + free : 0, smallValueBytes + room)
+  const reserveBytes = Math.max(half, jobBytes - maxBytes)
+  return { evictingBytes, maxBytes, smallValueBytes, reserveBytes }
 }
 
-function useText({ limitBytes, usedBytes }: ContainerMemory, treeBytes: number): string {
-  return `the container uses ${mibText(usedBytes)} of its ${mibText(limitBytes)} of memory, with ${mibText(treeBytes)} of data`
+function useText(memory: ContainerMemory | SharedMemory, treeBytes: number): string {
+  const scope = 'scope' in memory ? memory.scope : 'container'
+  return `the ${scope} uses ${mibText(memory.usedBytes)} of its ${mibText(memory.limitBytes)} of memory, with ${mibText(treeBytes)} of data`
 }

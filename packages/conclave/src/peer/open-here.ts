@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http'
 import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
 import { freeBytesOf, openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
-import { containerMemory, systemClock } from '@conclave/runtime'
+import { containerMemory, sharedMemory, systemClock } from '@conclave/runtime'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
@@ -60,8 +60,13 @@ export async function openHere(
   const find = application?.lookUp ?? (() => lookUp(options, ended.signal))
   const emitWarning = application?.warn ?? warn
   const limitsTree = !options.givenLimits.includes('maxTreeBytes')
-  const container = containerMemory()
-  const memory = new MemoryWatch({ container, limitsTree, warn: emitWarning })
+  const container = containerMemory(options.maxMemoryBytes)
+  const memory = new MemoryWatch({
+    container,
+    shared: sharedMemory(),
+    limitsTree,
+    warn: emitWarning,
+  })
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
   const archive = options.archive && openArchive(options.archive)

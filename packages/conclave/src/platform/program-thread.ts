@@ -1,7 +1,7 @@
 /** Starts threads that run thread/worker-side/program.ts: for a peer, or for reading a large snapshot. */
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
-import { containerMemory } from '@conclave/runtime'
+import { processMemory } from '@conclave/runtime'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
 import { workerScript, type WorkerScript } from './worker-script.ts'
 
@@ -13,7 +13,7 @@ export type ThreadJob = 'peer' | 'spare' | 'reader'
  * A smaller one frees dead buffers sooner, which matters more than speed for a reader, and in a small container.
  */
 function youngMibOf(job: ThreadJob): number {
-  const limitBytes = containerMemory()?.().limitBytes ?? Infinity
+  const limitBytes = processMemory()?.().limitBytes ?? Infinity
   return job === 'reader' || limitBytes <= 512 * 1024 * 1024 ? 6 : 24
 }
 

@@ -10,7 +10,7 @@ import {
   type WatchLimit,
   type WriteRequest,
 } from '@conclave/core/internal'
-import { containerMemory } from '@conclave/runtime'
+import { processMemory } from '@conclave/runtime'
 import { heapLimitText } from '../platform/heap-capacity.ts'
 import { mibText } from '../platform/warning.ts'
 
@@ -135,7 +135,7 @@ let memoryAdvice: string | undefined
 function beyondMemory(): string {
   if (memoryAdvice !== undefined) return memoryAdvice
   const heap = `--max-old-space-size is ${heapLimitText()} in this process`
-  const container = containerMemory()?.()
+  const container = processMemory()?.()
   const here =
     container === undefined
       ? heap

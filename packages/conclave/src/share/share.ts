@@ -7,7 +7,7 @@
 import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
-import { checkCall, onAbort, systemClock } from '@conclave/runtime'
+import { declareMemoryLimit, checkCall, onAbort, systemClock } from '@conclave/runtime'
 import { warningIfAlone } from '../open.ts'
 import {
   hasDeparture,
@@ -51,6 +51,7 @@ import { SharedInspection } from './shared-inspection.ts'
  */
 export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
+  declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
   const what = `share ${dir}`
   const early = cancelledBefore(call)

@@ -3,9 +3,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { footprintOf } from '@conclave/core/internal'
+import { processMemory } from '@conclave/runtime'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { adminHandler } from '../../src/admin/http/routing.ts'
-import { connect, type OpenOptions } from '../../src/index.ts'
+import { connect, open, share, type OpenOptions } from '../../src/index.ts'
 import { resolveOptions } from '../../src/options/options.ts'
 import { DiskWatch, retentionFor, segmentBytesFor } from '../../src/peer/disk-watch.ts'
 import { MemoryWatch } from '../../src/peer/memory-watch.ts'
@@ -13,6 +14,7 @@ import { openHere } from '../../src/peer/open-here.ts'
 import { OtherPeers } from '../../src/peer/other-peers.ts'
 import { join, type SharedMap } from '../../src/recipes.ts'
 import { ManualClock } from '../manual-clock.ts'
+import { temporaryFolder } from '../workspace.ts'
 
 const mib = 2 ** 20
 const value = 'x'.repeat(50_000)
@@ -36,8 +38,13 @@ async function openFull(more: Partial<OpenOptions> = {}) {
   })
   const warnings: string[] = []
   const warn = (code: string): void => void warnings.push(code)
-  const container = () => ({ limitBytes: 64 * mib, usedBytes: 60 * mib })
-  const watch = new MemoryWatch({ container, limitsTree: more.limits === undefined, warn })
+  const memory = { limitBytes: 64 * mib, usedBytes: 60 * mib }
+  const watch = new MemoryWatch({
+    container: () => memory,
+    shared: () => [],
+    limitsTree: more.limits === undefined,
+    warn,
+  })
   // A second passes for the watch with each step, so that it always measures.
   let nowMs = 0
   started.driver.afterStep = () => watch.poll(started, (nowMs += 1_000))
@@ -45,7 +52,7 @@ async function openFull(more: Partial<OpenOptions> = {}) {
   const address = `zk://127.0.0.1:${started.peer.status().zookeeper?.port}`
   const treeMib = (): number =>
     footprintOf(started.core.replica.tree.size, started.core.replica.tree.bytes) / mib
-  return { ...started, options, address, warnings, warn, treeMib }
+  return { ...started, options, address, warnings, warn, treeMib, memory }
 }
 
 async function fill(map: SharedMap): Promise<{ count: number; error: unknown }> {
@@ -102,6 +109,59 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     expect(await app.map('orders').delete('k0')).toBe(true)
   })
 
+  /** Fills the tree, and then leaves 1/3 MiB for small values. */
+  async function openWithReserve() {
+    const full = await openApp()
+    full.memory.usedBytes = 58 * mib
+    expect((await fill(full.app.map('orders'))).error).toMatchObject(refusal)
+    return full
+  }
+
+  test('small values use the reserve, even in bursts and beside a large one, until a flood has used it up', async () => {
+    const { app, treeMib } = await openWithReserve()
+    const [map, text] = [app.map('sessions'), value.slice(0, 1_000)]
+    const visit = (_: unknown, at: number): Promise<unknown>[] => [
+      map.set(`user-${at}`, text),
+      app.topic('chat').publish(text),
+      app.limiter('requests', { limit: 1, perMs: 60_000 }).take(`user-${at}`),
+    ]
+
+    await Promise.all([
+      expect(map.set('large', value)).rejects.toMatchObject(refusal),
+      ...Array.from({ length: 40 }, visit).flat(),
+    ])
+    const flood = await Promise.allSettled(
+      Array.from({ length: 3_000 }, (_, at) => map.set(`${at}`, text)),
+    )
+
+    expect(flood.at(-1)).toMatchObject({ reason: refusal })
+    expect(treeMib()).toBeLessThan(5)
+    await expect(app.topic('chat').publish(text)).rejects.toMatchObject(refusal)
+    expect(await app.once('job', () => 1)).toBe(1)
+  })
+
+  test('a small map with evict loses no key for other data, even when the reserve is gone', async () => {
+    const { app, memory } = await openWithReserve()
+    const map = app.map('sessions', { evict: true })
+    const keys = Array.from({ length: 30 }, (_, at) => `user-${at}`)
+
+    for (const key of keys) await map.set(key, key)
+    memory.usedBytes = 63 * mib
+    await app.counter('steps').add()
+
+    await expect(map.set('late', 1)).rejects.toMatchObject(refusal)
+    expect(await Promise.all(keys.map((key) => map.get(key)))).toEqual(keys)
+  })
+
+  test('many small maps with evict count together, and take every write', async () => {
+    const { app, treeMib } = await openApp()
+
+    for (let at = 0; at < 260; at += 1)
+      await app.map(`tenant-${at % 20}`, { evict: true }).set(`k${at}`, value.slice(0, 20_000))
+
+    expect(treeMib()).toBeCloseTo(4, 0)
+  })
+
   test('a map with evict takes every write, and shrinks for data that cannot be evicted', async () => {
     const { app, treeMib } = await openApp()
     const cache = app.map('cache', { evict: true })
@@ -135,11 +195,52 @@ test('an explicit maxTreeBytes wins, and the warning stays', async () => {
   expect([...new Set(warnings)]).toEqual(['CONCLAVE_MEMORY_LOW'])
 })
 
+test('a shared limit causes a warning that names the option, and no refusal', async () => {
+  const full = await openFull()
+  const messages: string[] = []
+  const watch = new MemoryWatch({
+    container: undefined,
+    shared: () => [{ scope: 'machine', ...full.memory }],
+    limitsTree: true,
+    warn: (code, text) => messages.push(`${code} ${text}`),
+  })
+  let nowMs = 0
+  full.driver.afterStep = () => watch.poll(full, (nowMs += 100))
+  await using app = await join(full.peer, '/shop')
+
+  expect(await fill(app.map('orders'))).toEqual({ count: 200, error: undefined })
+  expect(messages).toEqual([
+    expect.stringMatching(
+      /^CONCLAVE_MEMORY_LOW .* the machine uses 60 MiB of its 64 MiB.* maxMemoryBytes/,
+    ),
+  ])
+})
+
+test.each([
+  ['open', open, 'worker'],
+  ['open', open, 'inline'],
+  ['share', share, 'worker'],
+] as const)('maxMemoryBytes of %s turns the refusals on (%#)', async (_, start, thread) => {
+  const options = { dir: await temporaryFolder(), ensemble: 'standalone', thread }
+  await expect(start({ ...options, maxMemoryBytes: 256 })).rejects.toMatchObject({
+    code: 'BAD_OPTION',
+  })
+  await using peer = await start({ ...options, maxMemoryBytes: 64 * mib })
+  await using session = await peer.session()
+  const grow = async (): Promise<void> => {
+    for (let at = 0; at < 64; at += 1) await session.create(`/${at}`, new Uint8Array(1e6))
+  }
+
+  await expect(grow()).rejects.toMatchObject(refusal)
+  expect(processMemory()?.().limitBytes).toBe(64 * mib)
+})
+
 test('a peer that loads more data than fits says so before it is done', () => {
   const messages: string[] = []
   const container = () => ({ limitBytes: 256 * mib, usedBytes: 200 * mib })
   const watch = new MemoryWatch({
     container,
+    shared: () => [],
     limitsTree: true,
     warn: (_, text) => messages.push(text),
   })

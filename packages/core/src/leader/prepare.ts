@@ -87,13 +87,12 @@ export class Preparation {
 
     // Judge first, so that a request which fails anyway gets its own error.
     const operations = request.type === 'transaction' ? request.operations : [request]
-    const upTo = bytes + growthLimit(memory, changes, operations)
+    const { bytes: maxGrowth, operation } = growthLimit(memory, changes, operations)
     const txn = changes.tentatively(
       () => this.#judge(session, request),
-      () => footprintOf(changes.znodeCount, changes.treeBytes) <= upTo,
+      () => footprintOf(changes.znodeCount, changes.treeBytes) <= bytes + maxGrowth,
     )
     if (txn !== undefined) return txn
-    const operation = operations.findLastIndex(({ type }) => type === 'create' || type === 'set')
     const refusal = this.#validator.refusal('LIMIT_EXCEEDED', operations[operation]?.path ?? '')
     return this.#validator.answer(session, { ...refusal, operation })
   }

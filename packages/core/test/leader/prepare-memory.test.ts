@@ -12,14 +12,14 @@ const [tiny, small, large] = [20, 2_000, 20_000].map((length) => new Uint8Array(
 ]
 
 /** Returns a leader whose tree is `overBytes` beyond its budget, and has the ephemeral `/run`. */
-function leaderOver(overBytes: number) {
+function leaderOver(overBytes: number, smallValueRoom = 0) {
   const { leader, session } = withTree()
   leader.write(session, create('/run', { mode: 'ephemeral' }))
   leader.write(session, create('/old', { data: large }))
   const { size, bytes } = leader.replica.tree
   const maxBytes = footprintOf(size, bytes) - overBytes
   const budget = { ...unlimitedMemory, evictingBytes: maxBytes - 1_000, maxBytes, reserveBytes }
-  leader.processor.tick(0, 1_000, budget)
+  leader.processor.tick(0, 1_000, { ...budget, smallValueBytes: maxBytes + smallValueRoom })
   return { leader, judge: (...requests: TreeRequest[]) => leader.judge(session, ...requests) }
 }
 
@@ -89,4 +89,36 @@ test('an outstanding delete makes room at once', () => {
   const add = create('/k', { data: large })
 
   expect(judge(add, remove('/old'), add)).toEqual(['LIMIT_EXCEEDED /k', 'delete /old', 'create /k'])
+})
+
+test('small values use the room that is measured for them, and no more', () => {
+  const { judge } = leaderOver(0, 3_000)
+  const batches = [large, small, small, small].map((data, at) =>
+    transaction(set('/a'), create(`/k${at}`, { data })),
+  )
+
+  expect(judge(...batches).map((one) => one.startsWith('LIMIT'))).toEqual([
+    true,
+    false,
+    false,
+    true,
+  ])
+})
+
+test('an offer to evict a small part of the data is declined, and a refusal says so', () => {
+  const judged = (bytes: string, room: number): string =>
+    leaderOver(0, room)
+      .judge(
+        transaction(
+          set('/a', -1, Buffer.from(bytes)),
+          check('/a'),
+          set('/a'),
+          create('/k', { data: large }),
+        ),
+      )
+      .join()
+
+  expect(judged('5000', 100)).toBe('LIMIT_EXCEEDED /k at 3')
+  expect(judged('500', 100)).not.toContain('LIMIT')
+  expect(judged('500', 0)).toBe('LIMIT_EXCEEDED /a')
 })

@@ -4,13 +4,15 @@
  * different keys do not block each other. A batch that loses a race takes a ticket (turns.ts), and later batches of all
  * processes wait for it.
  */
-import type { Session } from '@conclave/core'
+import type { CoordinationError, Session } from '@conclave/core'
+import { maxSmallValueBytes } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isMemoryFull, isOutcomeUnknown } from '../support/error-codes.ts'
 import { isConflict } from '../support/writes/retry.ts'
 import type { Lane } from '../support/writes/write-queue.ts'
 import { Turn } from '../support/writes/turns.ts'
+import { keyOverheadBytes, memoryOf } from './evictable-sizes.ts'
 import { fullSampleSize, maxVictims } from './evictor.ts'
 import {
   answer,
@@ -21,15 +23,13 @@ import {
   type Shortfall,
   type Capacity,
 } from './write-set.ts'
-import { addReceipt, wasApplied } from './receipt.ts'
-import { noSize } from './size.ts'
+import { addReceipt, wasApplied, type EvictionOffer } from './receipt.ts'
+import { noSize, sumOf, type Size } from './size.ts'
 import type { BatchReading, TableReader } from './table-reader.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
 /** Caps the measured duration of an attempt, from which a ticket's timeout is derived. An election would inflate it. */
 const maxAttemptMs = 300
-/** About what a peer counts for an entry, besides its name and data. */
-const keyOverheadBytes = 330
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
 export type MutationsByPath = Map<string, Set<PendingMutation>>
@@ -167,26 +167,42 @@ export class Batch {
 
   /** Selects entries to evict that take twice the memory that the batch adds. Returns false if there are none. */
   async #maybeMakeRoom(session: Session, { growth }: WriteSet): Promise<boolean> {
-    const bytes = 2 * (growth.bytes + growth.keyCount * keyOverheadBytes)
+    const bytes = 2 * memoryOf(growth)
     const spared = [...this.pending.keys(), ...this.#victims.keys()]
     return this.#maybeEvict(session, { keyCount: 1, bytes, keyBytes: keyOverheadBytes, spared })
   }
 
-  /** Decides how the batch continues after the leader has refused it for lack of memory. */
-  #onMemoryFull(error: unknown, keys: readonly KeyPlan[], canEvict: boolean): void {
-    if (canEvict) {
-      this.#memory = this.#memory === 'free' ? 'full' : 'last-resort'
-      // The other keys wait for the next batch, so that there can be more victims than new keys.
-      this.pending = new Map([...this.pending].slice(0, maxVictims / 2))
-      return
-    }
+  /** Returns the offer of a batch that can evict. `size` is that of the table after the batch. */
+  #offerOf(size: Size): EvictionOffer | undefined {
+    if (this.#memory === 'last-resort' || !onlyEvictingAdditions(this.pending)) return undefined
+    const {
+      context: { evictable },
+      layout,
+    } = this.#reader
+    evictable.record(layout.root, size)
+    return { bytes: evictable.isWanted ? evictable.bytesWith(layout.root) : undefined }
+  }
+
+  /** Prepares the next attempt after the leader has asked for evictions. It must have seen the map's size first. */
+  #onOfferAccepted({ bytes }: EvictionOffer): void {
+    this.#reader.context.evictable.isWanted = true
+    if (bytes === undefined) return
+    this.#memory = this.#memory === 'free' ? 'full' : 'last-resort'
+    // The other keys wait for the next batch, so that there can be more victims than new keys.
+    this.pending = new Map([...this.pending].slice(0, maxVictims / 2))
+  }
+
+  /** Fails the calls for which the replicas have no memory. */
+  #onMemoryFull(error: unknown, keys: readonly KeyPlan[]): void {
     // Deletes and overwrites do not fail for the keys that they share a batch with.
     const growing = keys.filter(
       ({ before, data }) => (data?.length ?? 0) > (before?.data.length ?? 0),
     )
     if (growing.length === 0) throw error
     const cause = this.#reader.layout.redact(error)
-    for (const { path, answers } of growing) {
+    // Small values may still have room without the large ones.
+    const large = growing.filter(({ data }) => (data?.length ?? 0) > maxSmallValueBytes)
+    for (const { path, answers } of large.length > 0 ? large : growing) {
       this.pending.delete(path)
       for (const { call } of answers) call?.fail(cause)
     }
@@ -213,7 +229,7 @@ export class Batch {
   async #commit(
     session: Session,
     writeSet: WriteSet,
-    { receipt }: BatchReading,
+    { receipt, size }: BatchReading,
     turn: Turn,
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -223,10 +239,8 @@ export class Batch {
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()
-    addReceipt(txn, receipt, writeSet, clock.provenMs)
-    // This check has no effect. It tells the leader that the batch can evict, so that it is refused before other data.
-    const canEvict = this.#memory !== 'last-resort' && onlyEvictingAdditions(this.pending)
-    if (canEvict) txn.check(receipt.path, -1)
+    const offer = this.#offerOf(sumOf([size, writeSet.growth]))
+    addReceipt(txn, receipt, writeSet, clock.provenMs, offer)
     writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
@@ -247,7 +261,10 @@ export class Batch {
         this.#lane.onAnswered()
         this.#lane.onMemoryFull()
         this.#onQuorumReply()
-        this.#onMemoryFull(error, keys, canEvict)
+        // The leader declines an offer by naming its znode.
+        if (offer === undefined || (error as CoordinationError).path === receipt.path)
+          this.#onMemoryFull(error, keys)
+        else this.#onOfferAccepted(offer)
         this.#wasRefused = true
         return false
       }

@@ -44,20 +44,31 @@ async function createInFullMemory(dependencies: Dependencies, path: string): Pro
   await retry(dependencies, create).catch(ignoring('NODE_EXISTS'))
 }
 
+/** Tells the leader that a batch can evict instead of growing, and perhaps how much. */
+export interface EvictionOffer {
+  readonly bytes: number | undefined
+}
+
 /**
  * Adds the update of the receipt to a batch's transaction. Besides the batch number, a receipt holds the writer's net
  * contribution to the table's size, and how soon its entries can expire. `nowMs` is the leader's time.
+ *
+ * The operations of an offer leave no data behind. The core's growth-limit.ts reads them.
  */
 export function addReceipt(
   txn: Transaction,
   receipt: Receipt,
   batch: WriteSet,
   nowMs: number,
+  offer: EvictionOffer | undefined,
 ): void {
   const before = parseSize(receipt.data)
   const size = formatSize(sumOf([before, batch.growth]), before.batch + 1)
   const bounds = [...parseBounds(receipt), { zxid: Infinity, expiresMs: batch.earliestExpiryMs }]
-  txn.set(receipt.path, `${size} ${formatBounds(bounds, nowMs)}`, receipt.stat.version)
+  const text = `${size} ${formatBounds(bounds, nowMs)}`
+  txn.set(receipt.path, offer?.bytes?.toString() ?? text, receipt.stat.version)
+  if (offer !== undefined) txn.check(receipt.path, -1)
+  if (offer?.bytes !== undefined) txn.set(receipt.path, text)
 }
 
 /** Returns true if the batch that updates this receipt has taken effect, and false if it never will. */

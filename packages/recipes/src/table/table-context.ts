@@ -9,6 +9,7 @@ import { Gate } from '../support/gate.ts'
 import type { CallTimeouts } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue } from '../support/writes/write-queue.ts'
+import { EvictableSizes } from './evictable-sizes.ts'
 import { Writer, type QueuedMutation } from './writer.ts'
 
 /**
@@ -31,6 +32,7 @@ export class TableContext {
   /** The timeouts of the queue. Reads use them too, so that reads and writes fail fast during the same outage. */
   readonly timeouts: CallTimeouts
   readonly commits = new Gate(maxCommits)
+  readonly evictable = new EvictableSizes()
 
   constructor(sessions: TableSessions) {
     this.sessions = sessions

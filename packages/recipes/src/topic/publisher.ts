@@ -5,10 +5,10 @@
  * *seals* the segment (bumps its version, so that no append can succeed any more), and then searches it for the batch.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { assert } from '@conclave/core/internal'
+import { assert, maxSmallValueBytes } from '@conclave/core/internal'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { isEnding } from '../support/error-codes.ts'
+import { isEnding, isMemoryFull } from '../support/error-codes.ts'
 import type { Gate } from '../support/gate.ts'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
 import { isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
@@ -41,6 +41,8 @@ export const minWeight = maxSentBytes / 64
  * large; with more frequent seals, a slow publisher could starve.
  */
 const minSegmentBatches = 8
+/** Messages of this size, with the header of their batch, are a value that can have room in full memory. */
+const smallBatchBytes = maxSmallValueBytes - 64
 
 /** What the writers of a process share. */
 export interface WriterDependencies {
@@ -61,6 +63,8 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
   /** The session that the cache is valid for. A recovery between two sessions may have lost writes. */
   #session: Session | undefined
   #isFull = false
+  /** Lowered after a refusal for lack of memory, until the backlog is written. */
+  #batchBytes = maxBatchBytes
   #trimming: Promise<void> | undefined
 
   constructor(path: string, shared: WriterDependencies) {
@@ -79,10 +83,11 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     let bytes = 0
     for (const write of lane.waiting) {
       const more = packedBytes(write.item)
-      if (taken.length > 0 && bytes + more > maxBatchBytes) break
+      if (taken.length > 0 && bytes + more > this.#batchBytes) break
       taken.push(write)
       bytes += more
     }
+    if (taken.length === lane.waiting.length) this.#batchBytes = maxBatchBytes
     await this.#shared.writes.pass(Math.max(bytes, minWeight), async () => {
       // Some calls may have timed out while the batch waited at the gate.
       const writes = taken.filter(({ call }) => !call.isSettled)
@@ -108,7 +113,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     this.#shared.sweeper.onOpened(this.#topic.header.maxAgeMs)
   }
 
-  /** Appends one batch, and settles its calls. If the segment was already sealed, the calls stay queued. */
+  /** Appends one batch, and settles its calls. If the segment was already sealed, or smaller batches may fit, the calls stay queued. */
   async #append(
     lane: Lane<Uint8Array, string>,
     session: Session,
@@ -134,7 +139,11 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     this.#topic = undefined
     this.#isFull = false
     const committed = await txn.commit().catch((error: unknown) => {
-      if (!isConflict(error)) throw error
+      if (isConflict(error)) return
+      if (!isMemoryFull(error) || writes.length === 1 || data.length <= maxSmallValueBytes)
+        throw error
+      lane.onMemoryFull()
+      this.#batchBytes = smallBatchBytes
     })
     if (committed === undefined) return
     const created = committed.results[1]

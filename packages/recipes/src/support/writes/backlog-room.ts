@@ -3,7 +3,7 @@
  * more memory again. So once the data has filled the replicas' memory, a backlog may grow only while the container has
  * memory for both. Before that, the estimate would refuse bursts that fit (ADR 0060).
  */
-import { containerMemory } from '@conclave/runtime'
+import { processMemory } from '@conclave/runtime'
 
 /** A backlog of this size is always allowed: an application that fills its own memory keeps its Conclave. */
 const minRoomBytes = 8 * 1024 * 1024
@@ -15,10 +15,10 @@ const stepBytes = 1024 * 1024
 export class BacklogRoom {
   /** True from the first write that the leader has refused for lack of memory. Deletes do not shrink a process. */
   wasMemoryFull = false
-  readonly #findContainer: typeof containerMemory
+  readonly #findContainer: typeof processMemory
   #measured = { atBytes: 0, roomBytes: Infinity }
 
-  constructor(findContainer = containerMemory) {
+  constructor(findContainer = processMemory) {
     this.#findContainer = findContainer
   }
 
