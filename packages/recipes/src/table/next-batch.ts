@@ -73,7 +73,9 @@ export function nextBatchOf(
     if (pending.get(path)?.add({ change, call }) !== undefined) continue
     const oldBytes = oldSizes?.get(path)
     readBytes += oldBytes ?? averageBytes
-    if (pending.size < (readBytes <= chunkBytes ? maxChunkSize : minChunkSize)) {
+    // Large new values usually replace large ones, which the average hides among many small keys.
+    const fits = Math.max(readBytes, writtenBytes) <= chunkBytes
+    if (pending.size < (fits ? maxChunkSize : minChunkSize)) {
       pending.set(path, new Set([{ change, call }]))
       writtenBytes += newBytesOf(change, oldBytes)
     } else if (

@@ -1,0 +1,22 @@
+/** How many keys a batch reads. */
+import { expect, test } from 'vitest'
+import type { PendingCall } from '../../src/support/calls/call-timeouts.ts'
+import { maxChunkSize } from '../../src/table/cursor.ts'
+import { nextBatchOf } from '../../src/table/next-batch.ts'
+import { removeExpired } from '../../src/table/write-set.ts'
+
+test.each([
+  [100, 256],
+  [100_000, 11],
+])(
+  'in a table of mostly small values, a batch of %i bytes for each key has %i keys',
+  (bytes, keyCount) => {
+    const adds = { key: 'k', bytes, capacity: { maxKeys: Infinity, maxBytes: Infinity } }
+    const waiting = Array.from({ length: 300 }, (_, at) => ({
+      item: { path: `/${at}`, change: { ...removeExpired, adds } },
+      call: {} as PendingCall<unknown>,
+    }))
+
+    expect(nextBatchOf(waiting, maxChunkSize, undefined).size).toBe(keyCount)
+  },
+)
