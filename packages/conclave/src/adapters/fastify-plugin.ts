@@ -43,7 +43,15 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
     closing.abort()
     await (await starting.catch(() => undefined))?.close()
   })
-  fastify.decorate(name, (await starting).app)
+  const { app } = await starting
+  fastify.decorate(name, app)
+  if (hasPreClose(fastify.version)) fastify.addHook('preClose', async () => app.closer().announce())
+}
+
+/** That hook runs before Fastify waits for the requests. Versions before 4.16 refuse it. */
+function hasPreClose(version: string): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  return major > 4 || minor >= 16
 }
 
 // Equivalent to fastify-plugin: makes the decorator visible to the whole application, not only to this plugin.

@@ -68,6 +68,11 @@ export class HostedApp {
     return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), this.#closing)
   }
 
+  /** NestJS calls this before it waits for the requests. */
+  onModuleDestroy(): void {
+    this.app.closer().announce()
+  }
+
   /** NestJS calls this after all requests have ended. */
   onApplicationShutdown(): Promise<void> {
     return this.close()

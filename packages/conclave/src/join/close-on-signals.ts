@@ -24,7 +24,7 @@ export interface CloseOnSignalsOptions {
    * Runs first, while locks, sessions and limiters still work: `() => server.close()`. The app closes when the promise
    * that it returns has settled, and the HTTP servers that it has closed are idle. With `'listener'`, another listener
    * of the signal drains, such as that of Next.js: the app closes when that calls `app.close()` or `process.exit()`,
-   * and the exit waits for it. Default: none.
+   * or raises the signal again, and the exit waits for it. Default: none.
    */
   // With `unknown`, TypeScript would find a cycle in `() => io.close()` if `io` is made from the app.
   // oxlint-disable-next-line typescript/no-explicit-any

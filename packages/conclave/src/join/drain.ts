@@ -39,7 +39,7 @@ export class Drain implements DrainStep {
     this.over = new Promise((given) => (resolve = given))
     const cancelTimer = startTimer(clock, untilMs - startMs, () => {
       this.#running = undefined
-      const message = `the drain has not ended within ${String(untilMs - startMs)} ms, so the app closes now; a client may be silent, or a request may need a longer drainMs${this.endsAtClose ? '' : '; do not await app.close() in the function'}`
+      const message = `the drain has not ended within ${String(untilMs - startMs)} ms, so the app closes now; a client may be silent, or a request may need a longer drainMs; end event streams and WebSockets when app.shutdownSignal aborts${this.endsAtClose ? '' : '; do not await app.close() in the function'}`
       onError(new CoordinationError('TIMEOUT', message))
       this.end()
     })

@@ -2,19 +2,23 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
 import { Server, type Socket } from 'node:net'
+import { nextTick } from 'node:process'
 import { systemClock, type CancelTimer } from '@conclave/runtime'
+import { Http2Sessions, isHttp2Server } from './http2-sessions.ts'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
 const lingerMs = 250
 
 interface Exchange {
   readonly server: HttpServer
+  readonly socket: Socket
   readonly response: ServerResponse
 }
 
 /** The connections that the HTTP servers of this process accept, until `stop` is called. */
 export class HttpConnections {
   readonly #servers = new Map<Socket, Server>()
+  readonly #http2 = new Http2Sessions()
 
   constructor() {
     subscribe('net.server.socket', this.#onAccepted)
@@ -33,6 +37,7 @@ export class HttpConnections {
     let cancelSweep: CancelTimer
     const sweep = (unused: readonly Socket[]): void => {
       for (const socket of unused) if (socket.bytesRead === 0) socket.destroy()
+      this.#http2.closeOfClosedServers()
       const next = this.#ofClosedServers().map(([socket]) => socket)
       cancelSweep = systemClock.after(lingerMs, () => sweep(next))
     }
@@ -60,8 +65,10 @@ export class HttpConnections {
   readonly #onAccepted = (message: unknown): void => {
     const { socket } = message as { readonly socket: Socket & { readonly server?: Server } }
     const { server } = socket
+    if (server === undefined) return
+    if (isHttp2Server(server)) this.#http2.onAccepted(server, socket)
     // Servers of both node:http and node:https have this property.
-    if (server === undefined || !('keepAliveTimeout' in server)) return
+    else if (!('keepAliveTimeout' in server)) return
     this.#servers.set(socket, server)
     socket.once('close', () => this.#servers.delete(socket))
   }
@@ -75,8 +82,11 @@ function endKeepAlive(): () => void {
   }
   // This response has promised to keep the connection. Node starts the idle timer right after this event.
   const onResponse = (message: unknown): void => {
-    const { server } = message as Exchange
-    if (!server.listening) server.keepAliveTimeout = lingerMs
+    const { server, socket, response } = message as Exchange
+    if (server.listening) return
+    server.keepAliveTimeout = lingerMs
+    // After the last response of a connection, Node itself calls `end()`.
+    if (Reflect.get(response, '_last') === false) ignoreHalfClose(socket)
   }
   subscribe('http.server.request.start', onRequest)
   subscribe('http.server.response.finish', onResponse)
@@ -84,6 +94,16 @@ function endKeepAlive(): () => void {
     unsubscribe('http.server.request.start', onRequest)
     unsubscribe('http.server.response.finish', onResponse)
   }
+}
+
+/**
+ * Ignores a bare `end()` in this tick, and leaves the connection to its idle timer. Apollo Server and terminus make that
+ * call right after a keep-alive response. The client's next request would then still run, but could not be answered.
+ */
+function ignoreHalfClose(socket: Socket): void {
+  const end = socket.end.bind(socket)
+  socket.end = (...args: unknown[]) => (args.length === 0 ? socket : end(...(args as [])))
+  nextTick(() => (socket.end = end))
 }
 
 function closed(server: Server): Promise<void> {

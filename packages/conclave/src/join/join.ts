@@ -55,8 +55,8 @@ export interface JoinOptions extends AppOptions {
   readonly tls?: ConnectOptions['tls']
   /**
    * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application
-   * listens for that signal too. A second signal ends the process at once. Pass an object to drain requests
-   * first, or to set the limits of `close()`. Default: false.
+   * listens for that signal too. A second signal from outside ends the process at once. Pass an object to drain
+   * requests first, or to set the limits of `close()`. Default: false.
    */
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }

@@ -25,14 +25,15 @@ type Close = (hasListener: boolean) => Promise<void>
 const closers = new Set<Close>()
 let signalledMs: number | undefined
 let hasFailed = false
-/** Set once `process.exit` has been replaced. `request` has the argument of its first call. */
+let hasClosed = false
+/** Set once `process.exit` has been replaced. */
 let heldExit:
-  | {
-      readonly original: typeof process.exit
-      readonly callbacks: (() => void)[]
-      request?: [code: typeof process.exitCode]
-    }
+  | { readonly original: typeof process.exit; readonly callbacks: (() => void)[] }
   | undefined
+/** The application's first attempt to end the process, which waits until all apps have closed. */
+let exitRequest: { readonly code: typeof process.exitCode } | undefined
+/** The signals that the process has sent to itself, and has not received yet. */
+const raised: NodeJS.Signals[] = []
 
 /** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
 export function onStopSignal(close: Close): () => void {
@@ -41,20 +42,23 @@ export function onStopSignal(close: Close): () => void {
   closers.add(close)
   return () => {
     if (!closers.delete(close) || closers.size > 0) return
-    // After a signal, stay for a second one. But a listener that drains may end the process by raising the signal
-    // again, as NestJS does, and that must not pass for a duplicate.
+    // After a signal, stay for a second one. But a listener that has drained and closed the app may raise the signal
+    // again, as NestJS does, and then expects its default action.
     if (signalledMs !== undefined && heldExit === undefined) return
     for (const signal of signals) process.off(signal, onSignal)
   }
 }
 
-/** Postpones a `process.exit()` until all apps have closed, and calls `onExit` instead. Only for use after a signal. */
+/**
+ * Postpones a `process.exit()` until all apps have closed. Calls `onExit` instead, as does a signal that the
+ * application raises to end the process. Only for use after a signal.
+ */
 export function holdExit(onExit: () => void): void {
   // oxlint-disable-next-line no-restricted-properties, typescript/unbound-method
   const held = (heldExit ??= { original: process.exit, callbacks: [] })
   held.callbacks.push(onExit)
   Reflect.set(process, 'exit', (code: typeof process.exitCode) => {
-    held.request ??= [code]
+    exitRequest ??= { code }
     for (const callback of held.callbacks) callback()
   })
 }
@@ -63,15 +67,53 @@ function releaseExit(): void {
   if (heldExit !== undefined) Reflect.set(process, 'exit', heldExit.original)
 }
 
-/** Closes all apps at the first signal, and exits at once at a second one. */
+/**
+ * Observes `process.kill`, with which Apollo Server and terminus end the process after their last request. Node does
+ * not tell a listener who has sent a signal, so theirs would pass for a duplicate or for a second Ctrl-C.
+ */
+function observeRaisedSignals(): void {
+  // oxlint-disable-next-line typescript/unbound-method
+  const { kill } = process
+  process.kill = (...args) => {
+    const [pid, sent = 'SIGTERM'] = args
+    const signal = signals.find((name) => sent === name || sent === constants.signals[name])
+    if (pid === process.pid && signal !== undefined) onRaised(signal)
+    return kill.apply(process, args)
+  }
+}
+
+function onRaised(signal: NodeJS.Signals): void {
+  if (!process.listeners(signal).includes(onSignal)) return
+  raised.push(signal)
+  const hasListener = hasOwnListener(signal)
+  // One listener may forward the first signal to another, which then decides when the process ends.
+  if (hasListener && isDuplicate()) return
+  exitRequest ??= { code: exitCodeOf(signal) }
+  // A remaining listener may still be draining, such as that of a second server.
+  if (!hasListener) for (const callback of heldExit?.callbacks ?? []) callback()
+}
+
+/** Closes all apps at the first signal, and exits at once at a second one from outside. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
     void closeAll(hasOwnListener(signal))
-  } else if (systemClock.nowMs() - signalledMs > duplicateSignalMs) {
+  } else if (raised.includes(signal)) {
+    raised.splice(raised.indexOf(signal), 1)
+    if (hasClosed && exitRequest !== undefined) exit(exitRequest.code)
+  } else if (!isDuplicate()) {
     process.off('exit', onEarlyExit)
-    exit(128 + constants.signals[signal])
+    exit(exitCodeOf(signal))
   }
+}
+
+function isDuplicate(): boolean {
+  return signalledMs !== undefined && systemClock.nowMs() - signalledMs <= duplicateSignalMs
+}
+
+/** Returns the code that a shell reports for a process that this signal has ended. */
+function exitCodeOf(signal: NodeJS.Signals): number {
+  return 128 + constants.signals[signal]
 }
 
 async function closeAll(hasListener: boolean): Promise<void> {
@@ -79,7 +121,10 @@ async function closeAll(hasListener: boolean): Promise<void> {
   // ensemble cleanly.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
   if (holdsErrors) process.on('uncaughtException', onUncaught)
-  if (hasListener) process.once('exit', onEarlyExit)
+  if (hasListener) {
+    process.once('exit', onEarlyExit)
+    observeRaisedSignals()
+  }
   for (const result of await Promise.allSettled(
     Array.from(closers, (close) => close(hasListener)),
   )) {
@@ -90,9 +135,9 @@ async function closeAll(hasListener: boolean): Promise<void> {
   // Let Node print warnings and report unhandled rejections first.
   await nextTurn()
   process.off('uncaughtException', onUncaught)
+  hasClosed = true
   if (hasFailed) exit(1)
-  if (!hasListener || heldExit?.request !== undefined)
-    exit(heldExit?.request?.[0] ?? process.exitCode)
+  if (!hasListener || exitRequest !== undefined) exit(exitRequest?.code ?? process.exitCode)
   releaseExit()
 }
 

@@ -39,6 +39,8 @@ const ways: Record<string, () => CloseOnSignalsOptions> = {
 
 const app = await join(JSON.parse(source) as JoinSource, '/shop', {
   closeOnSignals: ways[kind]!(),
+  // On a busy machine, a slow start would print a warning.
+  onWait: () => undefined,
   onError: (error, work) => say(`${work}: ${String(error)}`),
 })
 process.once('exit', () => say(`the app is ${app.health().state}`))

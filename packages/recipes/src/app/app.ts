@@ -154,12 +154,20 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Applications may attach a `peer` of their own. That does not change what `close()` closes. */
   set peer(value: Peer) {
-    Object.defineProperty(this, 'peer', {
-      value,
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    })
+    attach(this, 'peer', value)
+  }
+
+  /**
+   * Aborts when the shutdown begins, before the drain and the grace period. End event streams and WebSockets then.
+   * Jobs and locks must use their own signals: a run that returns because of this one counts as finished.
+   */
+  get shutdownSignal(): AbortSignal {
+    return this.#closer.signal
+  }
+
+  /** Applications may attach a `shutdownSignal` of their own. The app does not use it. */
+  set shutdownSignal(value: AbortSignal) {
+    attach(this, 'shutdownSignal', value)
   }
 
   /**
@@ -642,6 +650,11 @@ export class App<Peer = any> implements AsyncDisposable {
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
   }
+}
+
+/** Hides an accessor behind an ordinary property. */
+function attach(app: App, key: keyof App, value: unknown): void {
+  Object.defineProperty(app, key, { value, writable: true, enumerable: true, configurable: true })
 }
 
 function awaited<T>(taken: T | undefined): T {

@@ -1,10 +1,12 @@
 /**
- * Decides which options a shutdown gets when `close()` is called several times, or after a stop signal. shutdown.ts has
- * the steps.
+ * Announces a shutdown, and decides which options it gets when `close()` is called several times, or after a stop
+ * signal. shutdown.ts has the steps.
  */
+import { CoordinationError } from '@conclave/core'
 import {
   callKeys,
   checkCallOptions,
+  createController,
   defaultWorkMs,
   durationOption,
   isRecord,
@@ -17,12 +19,14 @@ export class Closer {
   onClosed: (() => void) | undefined
   readonly #app: ReconnectingSession
   readonly #owned: OwnedPeer | undefined
+  readonly #begun = createController()
   /** The limits of `closeOnSignals`, from the stop signal on. */
   #defaults: CloseOptions | undefined
   #drain: DrainStep | undefined
   /** Without a peer, each call has its own shutdown. The first one since the signal, and the one with the defaults. */
   #firstSinceSignal: Promise<void> | undefined
   #withDefaults: Promise<void> | undefined
+  #firstOptions: CloseOptions | undefined
   #withPeer: Promise<void> | undefined
 
   constructor(app: ReconnectingSession, owned: OwnedPeer | undefined) {
@@ -30,11 +34,23 @@ export class Closer {
     this.#owned = owned
   }
 
+  /** Implements `App.shutdownSignal`. */
+  get signal(): AbortSignal {
+    return this.#begun.signal
+  }
+
+  /** Aborts `signal`, and closes nothing. Its listeners run at once, and may call `close()`. */
+  announce(): void {
+    if (this.signal.aborted) return
+    this.#begun.abort(new CoordinationError('ABORTED', 'the app is shutting down'))
+  }
+
   /** Notes a stop signal. It closes nothing yet, so that the application's own listeners can still use the app. */
   onStopSignal(defaults: CloseOptions, drain: DrainStep | undefined): void {
     this.#defaults = defaults
     this.#drain = drain
     if (drain !== undefined) this.#app.grace.begin()
+    this.announce()
   }
 
   /** Ends the drain step, if there is one. */
@@ -73,10 +89,13 @@ export class Closer {
 
   /** Closes the app and this peer under one deadline. Only the options of the first call count. */
   closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
-    return (this.#withPeer ??= this.#shutDown(options, peer))
+    this.#firstOptions ??= options
+    this.announce()
+    return (this.#withPeer ??= this.#shutDown(this.#firstOptions, peer))
   }
 
   #closeAlone(given: CloseOptions): Promise<void> {
+    this.announce()
     const { signal, graceMs } = given
     // An explicit `undefined` means no limit.
     const timeoutMs = given.timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)

@@ -1,11 +1,16 @@
 /** One replica of a web service, and the requests that a proxy sends it. */
 import { mkdtempSync } from 'node:fs'
-import { Agent, get, type IncomingMessage } from 'node:http'
 import { dirname, join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { quietNext } from '../../../package/install/dev-servers.ts'
 import { clean } from '../../../package/install/project.ts'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
+import { httpClient, type Client } from './clients.ts'
+
+export interface Payment {
+  readonly memberCount: number
+  /** The value of a shared counter, to which this request has added 1. */
+  readonly receipt: number
+}
 
 /** Prints each request that the server begins, whatever the framework. */
 const logRequests = `
@@ -20,18 +25,25 @@ export class Replica {
   readonly port: number
   /** The requests that were answered with 200, by whether they ended after the signal. */
   readonly answered = { before: 0, after: 0 }
+  readonly receipts: number[] = []
   isSignalled = false
-  readonly #agent = new Agent({ keepAlive: true })
+  readonly #send: Client
   readonly #failures = new Map<string, string>()
 
-  constructor(program: string, port: number, ensemble: string) {
+  constructor(
+    program: string,
+    port: number,
+    settings: { readonly ENSEMBLE: string; readonly BACKUP?: string },
+    clientOf: (port: number) => Client = httpClient,
+  ) {
     const DATA = mkdtempSync(join(dirname(program), 'data-'))
-    const own = { PORT: String(port), HOSTNAME: '127.0.0.1', DATA, ENSEMBLE: ensemble }
+    const own = { PORT: String(port), HOSTNAME: '127.0.0.1', DATA, ...settings }
     const env = { ...clean, ...quietNext, ...own, SECRET: 'only for this test, and long enough' }
     const preload = `data:text/javascript,${encodeURIComponent(logRequests)}`
     const command = [process.execPath, '--import', preload, program]
     this.process = new ServiceProcess({ command, channel: 'text', env })
     this.port = port
+    this.#send = clientOf(port)
   }
 
   /** The requests that the server has begun, and has not answered with 200. A proxy sends the others elsewhere. */
@@ -46,20 +58,14 @@ export class Replica {
     return this.process.text.replaceAll(/^begun .*\n/gm, '')
   }
 
-  /** Returns the members of the app, or `undefined` if the request fails. */
-  async pay(ms: number): Promise<string[] | undefined> {
+  /** Returns `undefined` if the request fails. */
+  async pay(ms: number): Promise<Payment | undefined> {
     const path = `/pay?ms=${ms}&id=${(requestCount += 1)}`
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        get({ host: '127.0.0.1', port: this.port, path, agent: this.#agent }, resolve).on(
-          'error',
-          reject,
-        )
-      })
-      const body = await text(response)
-      if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${body}`)
+      const payment = JSON.parse(await this.#send(path)) as Payment
+      this.receipts.push(payment.receipt)
       this.answered[this.isSignalled ? 'after' : 'before'] += 1
-      return JSON.parse(body) as string[]
+      return payment
     } catch (error) {
       this.#failures.set(path, String(error))
       return undefined

@@ -1,13 +1,13 @@
 /**
  * `npm run acceptance:rollouts -- [names]`: replaces three replicas of each web service one by one, under requests that
- * take locks. No request may be cut, and each replica must hand over in time. It takes about five minutes.
+ * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
+ * ten minutes.
  */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { io, type Socket } from 'socket.io-client'
+import { pathToFileURL } from 'node:url'
 import { Project, run } from '../../../package/install/project.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
@@ -15,34 +15,11 @@ import { root } from '../../../support/source-files.ts'
 import { Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
 
-/** Docker's limit. The longest request takes 3 s, and the drain of Socket.IO 5 s. */
+/** Docker's limit, and the default of `drainMs`. The longest request takes 3 s, and the drain of Socket.IO 5 s. */
 const maxStopMs = 10_000
 
-async function connected({ port }: Replica): Promise<Socket> {
-  const client = io(`http://127.0.0.1:${port}`, { transports: ['websocket'], forceNew: true })
-  await once(client as never, 'welcome')
-  return client
-}
-
-/** Connects a client that answers nothing, and one that must recover at `successor`. Returns the check of that. */
-async function withSockets(replica: Replica, successor: Replica): Promise<() => Promise<void>> {
-  const [silent, moving] = [await connected(replica), await connected(replica)]
-  const { ws } = silent.io.engine.transport as unknown as {
-    ws: { pause(): void; terminate(): void }
-  }
-  ws.pause()
-  Object.assign(moving.io, { uri: `http://127.0.0.1:${successor.port}` })
-  moving.io.opts.port = successor.port
-  return async () => {
-    await until('the client has reconnected', () => moving.connected)
-    assert.ok(moving.recovered, 'the client has not recovered')
-    for (const client of [silent, moving]) client.disconnect()
-    ws.terminate()
-  }
-}
-
 /** Returns the time from the signal to the end of the process. */
-async function stop(replica: Replica, other: Replica, { ending }: Service): Promise<number> {
+async function stop(replica: Replica, { ending }: Service): Promise<number> {
   const slow = replica.pay(3_000)
   await until('the slow request has begun', () => replica.process.text.includes('ms=3000'))
   const signalledMs = nowMs()
@@ -54,9 +31,47 @@ async function stop(replica: Replica, other: Replica, { ending }: Service): Prom
   assert.ok(await slow, `the slow request is cut:\n${replica.log}`)
   assert.ok(tookMs < maxStopMs, `the stop took ${tookMs} ms:\n${replica.log}`)
   assert.doesNotMatch(replica.log, /CONCLAVE_(CLOSE_FAILED|NO_HANDOVER)/)
-  // After a crash, the member would stay until its session expires.
-  assert.equal((await other.pay(0))?.length, 2, 'the stopped replica is still a member')
   return tookMs
+}
+
+/** After a lost write, the counter would issue a receipt for the second time. */
+function assertNothingLost(all: readonly Replica[]): void {
+  assert.deepEqual(
+    all.flatMap(({ cutRequests }) => cutRequests),
+    [],
+  )
+  const receipts = all.flatMap((one) => one.receipts)
+  assert.equal(new Set(receipts).size, receipts.length, 'an acknowledged write is lost')
+}
+
+/** Replaces a single replica by one with an empty directory and the same bucket. */
+async function replaceAlone(service: Service, program: string): Promise<string> {
+  const BACKUP = pathToFileURL(mkdtempSync(join(scratch, 'bucket-'))).href
+  const ports = await freePorts(2)
+  const all: Replica[] = []
+  const start = async (): Promise<Replica> => {
+    const replica = new Replica(
+      program,
+      ports.pop()!,
+      { ENSEMBLE: 'standalone', BACKUP },
+      service.clientOf,
+    )
+    all.push(replica)
+    await until('it serves', async () => (await replica.pay(0)) !== undefined)
+    return replica
+  }
+  try {
+    const first = await start()
+    const [, tookMs] = await Promise.all([
+      first.load(),
+      sleep(1_000).then(() => stop(first, service)),
+    ])
+    await start()
+    assertNothingLost(all)
+    return `the successor has all ${first.receipts.length} writes; the stop took ${tookMs} ms`
+  } finally {
+    await Promise.all(all.map((one) => one.process.kill()))
+  }
 }
 
 async function rollOut(name: string, service: Service, program: string): Promise<string> {
@@ -68,9 +83,9 @@ async function rollOut(name: string, service: Service, program: string): Promise
   const all: Replica[] = []
   const loads: Promise<void>[] = []
   const start = async (): Promise<void> => {
-    const replica = new Replica(program, ports.pop()!, ensemble)
+    const replica = new Replica(program, ports.pop()!, { ENSEMBLE: ensemble }, service.clientOf)
     all.push(replica)
-    await until(`${name} serves`, async () => (await replica.pay(0))?.length === 3)
+    await until(`${name} serves`, async () => (await replica.pay(0))?.memberCount === 3)
     loads.push(replica.load())
   }
   try {
@@ -79,18 +94,17 @@ async function rollOut(name: string, service: Service, program: string): Promise
     for (let at = 0; at < 3; at += 1) {
       const [replica, other] = [all[at]!, all[at + 1]!]
       await sleep(3_000)
-      const checkSockets = name === 'socket.io' ? await withSockets(replica, other) : undefined
-      times.push(await stop(replica, other, service))
-      await checkSockets?.()
+      const checkStreams = await service.openStreams?.(replica, other)
+      times.push(await stop(replica, service))
+      // After a crash, the member would stay until its session expires.
+      assert.equal((await other.pay(0))?.memberCount, 2, 'the stopped replica is still a member')
+      await checkStreams?.()
       await start()
     }
-    assert.deepEqual(
-      all.flatMap(({ cutRequests }) => cutRequests),
-      [],
-    )
+    assertNothingLost(all)
     const count = (when: 'before' | 'after'): number =>
       all.reduce((sum, { answered }) => sum + answered[when], 0)
-    return `${count('before') + count('after')} requests, ${count('after')} of them during a drain, none cut; the stops took ${times.join(', ')} ms`
+    return `${count('before') + count('after')} requests, ${count('after')} of them during a drain, none cut, no write lost; the stops took ${times.join(', ')} ms`
   } catch (error) {
     for (const { log } of all) console.log(log)
     throw error
@@ -108,7 +122,9 @@ try {
       services[name] ?? assert.fail(`${name} is none of ${Object.keys(services).join(', ')}`)
     const project = new Project(join(scratch, name))
     await project.install([join(scratch, packed.trim().split('\n').at(-1) ?? '')])
-    console.log(`${name}: ${await rollOut(name, service, await service.prepare(project))}`)
+    const program = await service.prepare(project)
+    console.log(`${name}: ${await rollOut(name, service, program)}`)
+    if (service.alsoAlone) console.log(`${name}, alone: ${await replaceAlone(service, program)}`)
   }
 } finally {
   rmSync(scratch, { recursive: true, force: true, maxRetries: 5 })

@@ -1,6 +1,6 @@
 /**
  * The web services of a rollout. Each is the code of its page or example, with one route added: `/pay?ms=N` waits,
- * then takes a lock, and returns the members of the app.
+ * then takes a lock, and returns a `Payment`.
  */
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -9,34 +9,49 @@ import { transform } from 'esbuild'
 import { run, type Project } from '../../../package/install/project.ts'
 import { nextPackages, quietNext } from '../../../package/install/dev-servers.ts'
 import { readCode, readText, root, type Manifest } from '../../../support/source-files.ts'
+import { graphqlClient, http2Client, type Client } from './clients.ts'
+import { withEventStream, withSocketIo, withWebSockets, type OpenStreams } from './streams.ts'
 
 export interface Service {
-  /** Writes the program, and returns its file. It takes PORT, DATA, ENSEMBLE and SECRET. */
+  /** Writes the program, and returns its file. It takes PORT, DATA, ENSEMBLE, SECRET and BACKUP. */
   readonly prepare: (project: Project) => Promise<string>
   /** The exit code or the signal with which it ends after SIGTERM. */
   readonly ending: number | string
+  /** Default: `httpClient`. */
+  readonly clientOf?: (port: number) => Client
+  readonly openStreams?: OpenStreams
+  /** Also replaces a single replica with a bucket, where a stop without a close loses writes. */
+  readonly alsoAlone?: boolean
 }
 
 const pay = `
 async function pay(app, url) {
   await new Promise((resolve) => setTimeout(resolve, Number(/ms=(\\d+)/.exec(url)[1])))
   const members = await app.lock(crypto.randomUUID(), () => app.members())
-  return JSON.stringify(members.map(({ name }) => name))
+  const receipt = await app.counter('receipts').add(1)
+  return JSON.stringify({ memberCount: members.length, receipt })
 }
 `
 const settings = `
-const { PORT: port, DATA, ENSEMBLE, SECRET } = process.env
-const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET }
+const { PORT: port, DATA, ENSEMBLE, SECRET, BACKUP } = process.env
+const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 `
+
+/** The versions of the packages that only these services need. */
+const otherVersions = {
+  '@apollo/server': '5.5.4',
+  '@godaddy/terminus': '4.12.1',
+  graphql: '16.16.0',
+}
 
 function replaced(text: string, from: string, to: string): string {
   assert.ok(text.includes(from), `the example no longer has ${from}`)
   return text.replace(from, to)
 }
 
-/** Returns the block of code of a page that drains. */
-function drainingCode(page: string, language: string): string {
-  return readCode(page, language).find((block) => block.includes('drain')) ?? assert.fail(page)
+/** Returns the block of code of a page that contains `text`. */
+function codeWith(text: string, page: string, language: string): string {
+  return readCode(page, language).find((block) => block.includes(text)) ?? assert.fail(page)
 }
 
 /** Installs the packages in the versions of this checkout, and writes the program as JavaScript. */
@@ -46,7 +61,8 @@ async function written(
   source: string,
 ): Promise<string> {
   const { devDependencies = {} } = JSON.parse(readText('package.json')) as Manifest
-  await project.install(packages.map((name) => `${name}@${devDependencies[name]}`))
+  const versions: Record<string, string> = { ...otherVersions, ...devDependencies }
+  await project.install(packages.map((name) => `${name}@${versions[name]}`))
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
   const withOptions = source.replace("import { source } from './peer.ts'", 'const source = options')
   const { code } = await transform(settings + pay + withOptions, {
@@ -58,7 +74,11 @@ async function written(
   return join(project.folder, 'service.mjs')
 }
 
-function express(project: Project): Promise<string> {
+function express(
+  project: Project,
+  addition = '',
+  packages: readonly string[] = [],
+): Promise<string> {
   const option = 'closeOnSignals: { drain: () => server.close() }'
   assert.ok(readText('docs/deploy.md').includes(option), `the page no longer has ${option}`)
   const program = `
@@ -66,8 +86,61 @@ function express(project: Project): Promise<string> {
     import { join } from 'conclave/recipes'
     const web = express().get('/pay', async ({ url }, response) => response.send(await pay(app, url)))
     const app = await join(options, '/shop', { ${option} })
-    const server = web.listen(port, '127.0.0.1')`
-  return written(project, ['express'], program)
+    const server = web.listen(port, '127.0.0.1')
+    ${addition}`
+  return written(project, ['express', ...packages], program)
+}
+
+function serverSentEvents(project: Project): Promise<string> {
+  const addition = `
+    ${codeWith('text/event-stream', 'docs/deploy.md', 'js')}
+    setInterval(() => streams.forEach((response) => response.write('data: tick\\n\\n')), 20)`
+  return express(project, addition)
+}
+
+function ws(project: Project): Promise<string> {
+  const addition = `
+    import { WebSocketServer } from 'ws'
+    ${codeWith('WebSocketServer', 'docs/deploy.md', 'js')}
+    setInterval(() => sockets.clients.forEach((socket) => socket.send('tick')), 20)`
+  return express(project, addition, ['ws'])
+}
+
+function http2(project: Project): Promise<string> {
+  const program = `
+    import { createServer } from 'node:http2'
+    import { join } from 'conclave/recipes'
+    const app = await join(options, '/shop', { closeOnSignals: { drain: () => server.close() } })
+    const server = createServer(async ({ url }, response) => {
+      console.log('begun', url) // Node 20 has no diagnostics channel for HTTP/2.
+      response.end(await pay(app, url))
+    }).listen(port, '127.0.0.1')`
+  return written(project, [], program)
+}
+
+function apollo(project: Project): Promise<string> {
+  const program = `
+    import { ApolloServer } from '@apollo/server'
+    import { startStandaloneServer } from '@apollo/server/standalone'
+    import { join } from 'conclave/recipes'
+    const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
+    const server = new ApolloServer({
+      typeDefs: 'type Query { unused: Int } type Mutation { pay(url: String!): String! }',
+      resolvers: { Mutation: { pay: (_, { url }) => pay(app, url) } },
+    })
+    await startStandaloneServer(server, { listen: { port, host: '127.0.0.1' } })`
+  return written(project, ['@apollo/server', 'graphql'], program)
+}
+
+function terminus(project: Project): Promise<string> {
+  const program = `
+    import { createServer } from 'node:http'
+    import { createTerminus } from '@godaddy/terminus'
+    import { join } from 'conclave/recipes'
+    const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
+    const server = createServer(async ({ url }, response) => response.end(await pay(app, url)))
+    createTerminus(server, { timeout: 10_000 }).listen(port, '127.0.0.1')`
+  return written(project, ['@godaddy/terminus'], program)
 }
 
 function fastify(project: Project): Promise<string> {
@@ -96,7 +169,7 @@ function socketIo(project: Project): Promise<string> {
   const program = `
     import { createServer } from 'node:http'
     const httpServer = createServer(async ({ url }, response) => response.end(await pay(app, url)))
-    ${replaced(drainingCode('docs/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
+    ${replaced(codeWith('drain', 'docs/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
     io.on('connection', (socket) => socket.emit('welcome'))
     httpServer.listen(port, '127.0.0.1')`
   return written(project, ['socket.io'], program)
@@ -121,6 +194,11 @@ export const services: Readonly<Record<string, Service>> = {
   express: { prepare: express, ending: 0 },
   fastify: { prepare: fastify, ending: 0 },
   nest: { prepare: nest, ending: 'SIGTERM' },
-  'socket.io': { prepare: socketIo, ending: 0 },
+  'socket.io': { prepare: socketIo, ending: 0, openStreams: withSocketIo },
   next: { prepare: next, ending: 143 },
+  apollo: { prepare: apollo, ending: 143, clientOf: graphqlClient, alsoAlone: true },
+  terminus: { prepare: terminus, ending: 143, alsoAlone: true },
+  http2: { prepare: http2, ending: 0, clientOf: http2Client },
+  sse: { prepare: serverSentEvents, ending: 0, openStreams: withEventStream },
+  ws: { prepare: ws, ending: 0, openStreams: withWebSockets },
 }
