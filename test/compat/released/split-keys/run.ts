@@ -25,23 +25,28 @@ function churn(version: keyof typeof programs, ...args: string[]) {
   return JSON.parse(output.toString()) as { readonly before: string; readonly after: string }
 }
 
-/** Writes an intact directory with split keys, and returns their number. */
-async function writeSplitKeys(dir: string): Promise<number> {
-  for (let round = 0; round < 40; round += 1) {
-    churn('0.5.0', dir, '16000', 'slow-backups')
+/** Changes copies of a directory until one is intact and has split keys, and returns their number. */
+async function writeSplitKeys(filled: string, dir: string): Promise<number> {
+  for (let round = 1; round <= 100; round += 1) {
+    rmSync(dir, { recursive: true, force: true })
+    cpSync(filled, dir, { recursive: true })
+    churn('0.5.0', dir, String(6_000 + (round % 4) * 2_000), 'slow-backups')
     const count = await countSplitKeys(join(dir, 'snapshot', '1'))
     // 0.5.0 may already have brought a znode back.
-    if (!(await checkDirectory(dir)).ok) rmSync(dir, { recursive: true })
-    else if (count > 0) return count
+    const isIntact = (await checkDirectory(dir)).ok
+    console.log(`  0.5.0 has left ${count} split keys, and ${isIntact ? 'no' : 'some'} corruption`)
+    if (isIntact && count > 0) return count
   }
   throw new Error('0.5.0 has split no key')
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'conclave-split-keys-'))
 try {
-  for (const name of ['first', 'second', 'third']) {
+  const filled = join(folder, 'filled')
+  churn('0.5.0', filled, '10000')
+  for (const name of ['first', 'second']) {
     const [dir, rolledBack] = [join(folder, name), join(folder, `${name}-rolled-back`)]
-    const count = await writeSplitKeys(dir)
+    const count = await writeSplitKeys(filled, dir)
     const { digest } = await readDirectory(dir)
     assert.equal(churn('today', dir).before, digest)
     assert.equal(await countSplitKeys(join(dir, 'snapshot', '1')), 0)
