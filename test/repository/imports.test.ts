@@ -29,11 +29,14 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
   recipes: ['croner', 'msgpackr'],
   conclave: [
     '@aws-sdk/client-s3',
+    '@azure/identity',
+    '@azure/storage-blob',
     '@nestjs/common',
     '@nestjs/core',
     '@nestjs/schedule',
     '@opentelemetry/api',
     'fastify',
+    'google-auth-library',
     'node-cron',
     'prom-client',
     'socket.io-adapter',
@@ -118,10 +121,10 @@ describe('packages', () => {
 
   test('only the adapters import the packages that applications may lack', () => {
     const hosts = mayDependOn['conclave'] ?? []
-    // The place in S3 imports only types, and loads the SDK when it is used.
+    // The places in clouds import only types, and load their SDK when they are used.
     const strays = inPackages
       .filter(
-        ({ fileName }) => !/^packages\/conclave\/src\/(adapters\/|.*\/s3-place)/.test(fileName),
+        ({ fileName }) => !/^packages\/conclave\/src\/(adapters\/|.*\/clouds\/)/.test(fileName),
       )
       .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect, type Server as Listener } from 'node:net'
 import { pipeline } from 'node:stream'
-import { credentials, Server } from '../acceptance/bucket/server.ts'
+import { Server } from '../acceptance/bucket/server.ts'
 import { documented } from './commands.ts'
 import { stateFolder } from './control-plane.ts'
 
@@ -17,7 +17,7 @@ export function hasBucket(): boolean {
 /** Starts the server, and creates the secret that gives it to all later pods. */
 export async function createBucket(): Promise<void> {
   server = await Server.start(stateFolder)
-  const variables = Object.entries({ BACKUP: server.urlOf('shop'), ...credentials })
+  const variables = Object.entries({ BACKUP: server.urlOf('shop'), ...server.credentials })
   writeFileSync('backup.env', variables.map(([name, value]) => `${name}=${value}\n`).join(''))
   await documented('create secret generic shop-backup')
 }

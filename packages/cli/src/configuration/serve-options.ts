@@ -42,7 +42,7 @@ export const serveFlags = {
   },
   backup: {
     value: 'URL',
-    about: 'keep the data at s3://bucket/name or file:///path, and restore it from there',
+    about: 'keep the data at an s3://, gs://, az:// or file:// URL, and restore it from there',
   },
   'min-token': {
     value: 'TOKEN',

@@ -2,16 +2,23 @@
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
 
+interface CloudPlace {
+  /** Empty, or ends with `/`. */
+  readonly prefix: string
+  readonly endpoint: string | undefined
+}
+
 export type ArchivePlace =
   | { readonly type: 'file'; readonly path: string }
-  | {
+  | (CloudPlace & {
       readonly type: 's3'
       readonly bucket: string
-      /** Empty, or ends with `/`. */
-      readonly prefix: string
-      readonly endpoint: string | undefined
       readonly region: string | undefined
-    }
+      /** Whether the bucket is in the path or in the host name. Default: the path, if there is an endpoint. */
+      readonly addressing: 'path' | 'virtual' | undefined
+    })
+  | (CloudPlace & { readonly type: 'gs'; readonly bucket: string })
+  | (CloudPlace & { readonly type: 'az'; readonly account: string; readonly container: string })
 
 export interface ArchiveLocation {
   /** The URL without its settings, for messages. */
@@ -22,7 +29,16 @@ export interface ArchiveLocation {
 }
 
 const defaultKeepDays = 3
-const settingsOf = { 'file:': ['keepDays'], 's3:': ['keepDays', 'endpoint', 'region'] }
+
+type Refuse = (advice: string) => never
+
+/** The settings of each kind of URL, beside `keepDays`, and its parser. */
+const schemes = new Map([
+  ['file:', { settings: [], placeOf: folderOf }],
+  ['s3:', { settings: ['endpoint', 'region', 'addressing'], placeOf: s3BucketOf }],
+  ['gs:', { settings: ['endpoint'], placeOf: googleBucketOf }],
+  ['az:', { settings: ['endpoint'], placeOf: azureContainerOf }],
+])
 
 /** Returns `null` for no value, or an empty one. Throws `BAD_OPTION`, without the value, which may hold a password. */
 export function archiveOption(given: unknown): ArchiveLocation | null {
@@ -32,10 +48,13 @@ export function archiveOption(given: unknown): ArchiveLocation | null {
     throw badSecretOption('backup', given, advice)
   }
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
-  if (url?.protocol !== 's3:' && url?.protocol !== 'file:') {
-    return refuse("expected a URL such as 's3://bucket/shop' or 'file:///mnt/backups/shop'")
+  const scheme = schemes.get(url?.protocol ?? '')
+  if (url === undefined || scheme === undefined) {
+    return refuse(
+      "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop' or 'file:///mnt/backups/shop'",
+    )
   }
-  const known = settingsOf[url.protocol]
+  const known = ['keepDays', ...scheme.settings]
   const unknown = [...url.searchParams.keys()].find((key) => !known.includes(key))
   if (unknown !== undefined)
     refuse(
@@ -44,7 +63,7 @@ export function archiveOption(given: unknown): ArchiveLocation | null {
   const keepDays = Number(url.searchParams.get('keepDays') ?? defaultKeepDays)
   if (!(keepDays > 0 && keepDays <= 3_650))
     refuse('keepDays must be a number above 0, and at most 3650')
-  const place = url.protocol === 's3:' ? bucketOf(url, refuse) : folderOf(url, refuse)
+  const place = scheme.placeOf(url, refuse)
   return {
     label: `${url.protocol}//${url.host}${url.pathname}`,
     place,
@@ -52,7 +71,7 @@ export function archiveOption(given: unknown): ArchiveLocation | null {
   }
 }
 
-function folderOf(url: URL, refuse: (advice: string) => never): ArchivePlace {
+function folderOf(url: URL, refuse: Refuse): ArchivePlace {
   try {
     return { type: 'file', path: fileURLToPath(url) }
   } catch {
@@ -62,20 +81,44 @@ function folderOf(url: URL, refuse: (advice: string) => never): ArchivePlace {
   }
 }
 
-function bucketOf(url: URL, refuse: (advice: string) => never): ArchivePlace {
-  const setting = (key: string): string | undefined => url.searchParams.get(key) || undefined
-  const endpoint = setting('endpoint')
+function s3BucketOf(url: URL, refuse: Refuse): ArchivePlace {
+  const place = cloudPlaceOf(url, 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', refuse)
+  const [region, addressing] = [settingOf(url, 'region'), settingOf(url, 'addressing')]
+  if (addressing !== undefined && addressing !== 'path' && addressing !== 'virtual')
+    refuse("addressing must be 'virtual' or 'path'")
+  return { type: 's3', bucket: url.hostname, ...place, region, addressing }
+}
+
+function googleBucketOf(url: URL, refuse: Refuse): ArchivePlace {
+  const place = cloudPlaceOf(url, 'GOOGLE_APPLICATION_CREDENTIALS', refuse)
+  return { type: 'gs', bucket: url.hostname, ...place }
+}
+
+function azureContainerOf(url: URL, refuse: Refuse): ArchivePlace {
+  const { prefix, endpoint } = cloudPlaceOf(url, 'AZURE_STORAGE_KEY', refuse)
+  const [container = '', ...rest] = prefix.split('/')
+  const account = url.hostname.toLowerCase().replace(/\.blob\.core\.windows\.net$/, '')
+  if (container === '' || !/^[a-z\d]+$/.test(account))
+    refuse("expected the names of a storage account and a container: 'az://account/container/shop'")
+  return { type: 'az', account, container, prefix: rest.join('/'), endpoint }
+}
+
+function settingOf(url: URL, key: string): string | undefined {
+  return url.searchParams.get(key) || undefined
+}
+
+/** `variables` names the cloud's usual credentials. */
+function cloudPlaceOf(url: URL, variables: string, refuse: Refuse): CloudPlace {
+  const endpoint = settingOf(url, 'endpoint')
   const server = endpoint !== undefined && URL.canParse(endpoint) ? new URL(endpoint) : undefined
   if ([url, server].some((one) => one?.username || one?.password)) {
-    refuse(
-      'it must not hold credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a role',
-    )
+    refuse(`it must not hold credentials: set ${variables}, or use a role`)
   }
   if (endpoint !== undefined && !/^https?:$/.test(server?.protocol ?? ''))
     refuse("endpoint must be a URL such as 'http://minio:9000'")
   if (url.hostname === '' || url.port !== '')
     refuse(
-      "expected the name of a bucket after 's3://'; give the server as ?endpoint=http://minio:9000",
+      `expected the name of a bucket after '${url.protocol}//'; give the server as ?endpoint=http://minio:9000`,
     )
   const parts = url.pathname.split('/').filter((one) => one !== '')
   let prefix: string
@@ -84,5 +127,5 @@ function bucketOf(url: URL, refuse: (advice: string) => never): ArchivePlace {
   } catch {
     return refuse('write a % in its path as %25')
   }
-  return { type: 's3', bucket: url.hostname, prefix, endpoint, region: setting('region') }
+  return { prefix, endpoint }
 }

@@ -94,8 +94,9 @@ export interface OpenOptions extends Call {
    */
   readonly onWait?: ((message: string) => void) | undefined
   /**
-   * Keeps the data in a bucket or a folder, from which empty replicas restore it by themselves: `'s3://bucket/shop'` or
-   * `'file:///mnt/backups/shop'`. Give it to every replica. An empty string means none. Default: none.
+   * Keeps the data in a bucket or a folder, from which empty replicas restore it by themselves: `'s3://bucket/shop'`,
+   * `'gs://bucket/shop'`, `'az://account/container/shop'` or `'file:///mnt/backups/shop'`. Give it to every replica.
+   * An empty string means none. Default: none.
    */
   readonly backup?: string | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */

@@ -22,8 +22,25 @@ test('reads a bucket with its settings, and leaves them out of the label', () =>
 })
 
 test.each([
+  ['gs://my_bucket.example/shop', { type: 'gs', bucket: 'my_bucket.example', prefix: 'shop/' }],
+  [
+    'az://acme/backups/shop/eu',
+    { type: 'az', account: 'acme', container: 'backups', prefix: 'shop/eu/' },
+  ],
+  [
+    'az://acme.blob.core.windows.net/backups',
+    { type: 'az', account: 'acme', container: 'backups', prefix: '' },
+  ],
+])('reads %s', (given, place) => {
+  expect(archiveOption(given)?.place).toEqual(place)
+})
+
+test.each([
   ['/mnt/backups', 'expected a URL'],
-  ['gs://bucket/shop', 'expected a URL'],
+  ['ftp://bucket/shop', 'expected a URL'],
+  ['gs://bucket/shop?region=eu', 'only these exist: keepDays, endpoint'],
+  ['az://container', 'az://account/container/shop'],
+  ['s3://bucket?addressing=host', "'virtual' or 'path'"],
   ['file://backups/shop', 'three slashes'],
   ['s3://minio:9000/bucket', '?endpoint='],
   ['s3://bucket/shop?endpoint=minio:9000', 'endpoint must be a URL'],

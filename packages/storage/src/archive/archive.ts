@@ -35,19 +35,22 @@ const pooledGzip: Compression = {
 /** The size of an object before compression. It bounds the memory of a transfer. */
 const objectBytes = 2 * 1024 * 1024
 
-const probeKey = 'probe'
+const probesFolder = 'probes/'
 
 export class Archive {
   readonly place: Place
   readonly compression: Compression
   /** Returns a random integer. */
   readonly #random: () => number
+  /** Each replica has its own, because some services limit the rate of writes to a key. `prune` deletes them. */
+  readonly #probeKey: string
   #hasConditionalWrites = false
 
   constructor(place: Place, random: () => number, compression = pooledGzip) {
     this.place = place
     this.compression = compression
     this.#random = random
+    this.#probeKey = probesFolder + random().toString(16)
   }
 
   /** Also rejects for a head that is corrupt, or has a newer format. */
@@ -71,11 +74,14 @@ export class Archive {
   /** Proves that the place accepts writes. */
   async probe(): Promise<void> {
     await this.checkConditionalWrites()
-    await this.place.put(probeKey, Buffer.from('Conclave writes this to test its permissions.\n'))
+    await this.place.put(
+      this.#probeKey,
+      Buffer.from('Conclave writes this to test its permissions.\n'),
+    )
   }
 
   removeProbe(): Promise<void> {
-    return this.place.delete(probeKey)
+    return this.place.delete(this.#probeKey)
   }
 
   /** Rejects if the place ignores the conditions of writes, as some imitations of S3 do. Checks only once. */
@@ -83,7 +89,7 @@ export class Archive {
     if (this.#hasConditionalWrites) return
     // A read precedes the first write: SeaweedFS creates a missing bucket for a write, so a misspelt name would start empty.
     await this.hasChains()
-    const key = `${probeKey}-${this.#random().toString(16)}`
+    const key = `probe-${this.#random().toString(16)}`
     const swap = (text: string, version: string | null): Promise<string | null> =>
       this.place.swap(key, Buffer.from(text), version)
     try {
@@ -169,18 +175,21 @@ export class Archive {
     return chainsAmong(await this.place.list(id === undefined ? chainsFolder : folderOf(id)))
   }
 
-  /** Returns true if the chain has its snapshot, and the runs up to its end. Does not read them. */
+  /** Returns true if the chain has its snapshot, and the runs up to its end, and none is offline. Does not read them. */
   async isComplete({ id, end }: Chain): Promise<boolean> {
     const [stored] = await this.chains(id)
     if (!stored?.snapshot) return false
-    return (runsUpTo(stored, end.last).at(-1) ?? stored.snapshot).last >= end.last
+    const runs = runsUpTo(stored, end.last)
+    if ([...stored.snapshot.parts, ...runs].some(({ isOffline }) => isOffline)) return false
+    return (runs.at(-1) ?? stored.snapshot).last >= end.last
   }
 
-  /** Deletes the chains that no time since `sinceMs` needs. */
+  /** Deletes the chains that no time since `sinceMs` needs, and all probes. */
   async prune(sinceMs: number): Promise<void> {
     const chains = await this.chains()
     const { head } = await this.readHead()
     if (head !== null) await this.#delete(expiredAmong(chains, sinceMs, head.chain?.id))
+    for (const { key } of await this.place.list(probesFolder)) await this.place.delete(key)
   }
 
   async #delete(chains: readonly StoredChain[]): Promise<void> {

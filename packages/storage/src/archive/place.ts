@@ -3,7 +3,12 @@
 export interface StoredObject {
   readonly key: string
   readonly bytes: number
+  /** It is in a storage class that cannot be read at once, such as Glacier. */
+  readonly isOffline?: boolean
 }
+
+/** The place has refused a request for its rate, and may accept it a second later. */
+export class ThrottledError extends Error {}
 
 /** Every method rejects with an error whose message says what has failed, and what to do. A missing place is a failure.
  * `signal` cancels a request, if the place can. */

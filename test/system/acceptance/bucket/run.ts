@@ -1,14 +1,17 @@
 /**
  * `npm run acceptance:bucket [-- --short] [names]`: the option `backup` with three real replicas under writes, and a real
- * server that imitates S3. See server.ts for what must be on the PATH.
+ * object store: see server.ts.
  */
 import assert from 'node:assert/strict'
 import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { Relay } from './relay.ts'
-import { bucketName as Bucket, credentials } from './server.ts'
+import { s3ClientOf } from './s3-servers.ts'
+import { cloud } from './server.ts'
 import { Shop } from './shop.ts'
+import { contract, doctor, rewind } from './tools.ts'
+import { bucketName as Bucket, secrets } from './vendor.ts'
 
 interface Extent {
   readonly rounds: number
@@ -17,7 +20,6 @@ interface Extent {
 
 const maxLossMs = 15_000
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
-const highestIn = ({ counts }: Shop): number => Math.max(...counts.map(({ count }) => count))
 
 const stops: ProgramOf<Extent> = ({ rounds }, say) =>
   Shop.run(async (shop) => {
@@ -27,7 +29,7 @@ const stops: ProgramOf<Extent> = ({ rounds }, say) =>
     while (stopsMs.length < rounds) {
       const begunMs = nowMs()
       assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
-      const [highest, stoppedMs] = [highestIn(shop), nowMs()]
+      const [highest, stoppedMs] = [shop.highestCount, nowMs()]
       await shop.start()
       const found = await shop.serving()
       assert.ok(found >= highest, `the counter went from ${highest} to ${found}`)
@@ -43,7 +45,7 @@ const stops: ProgramOf<Extent> = ({ rounds }, say) =>
 const kills: ProgramOf<Extent> = ({ rounds }, say) =>
   Shop.run(async (shop) => {
     const relay = new Relay(shop.server.endpoint)
-    const env = { BACKUP: `s3://${Bucket}/shop?endpoint=${await relay.listen()}` }
+    const env = { BACKUP: shop.server.urlOf('shop', Bucket, await relay.listen()) }
     await shop.start(env)
     await shop.serving()
     await sleep(11_000)
@@ -102,14 +104,13 @@ const outage: ProgramOf<Extent> = ({ outageMs }, say) =>
 
 const mistakes: ProgramOf<Extent> = (_, say) =>
   Shop.run(async (shop) => {
-    const cases = [
-      [{ AWS_SECRET_ACCESS_KEY: 'a-wrong-secret' }, 'the credentials are refused'],
-      [
-        { AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined },
-        'there are no credentials',
-      ],
-      [{ BACKUP: shop.server.urlOf('shop', 'missing') }, 'the bucket missing does not exist'],
-    ] as const
+    const cases: [NodeJS.ProcessEnv, string][] = [
+      [shop.server.wrongCredentials, 'the credentials are refused'],
+      [{ BACKUP: shop.server.urlOf('shop', 'missing') }, 'missing does not exist'],
+    ]
+    // Without credentials, Azure's SDK would ask a metadata server.
+    const none = { AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined }
+    if (cloud === 's3') cases.push([none, 'there are no credentials'])
     for (const [env, reason] of cases) {
       await shop.start(env)
       await shop.waitingFor(reason)
@@ -117,7 +118,11 @@ const mistakes: ProgramOf<Extent> = (_, say) =>
       assert.deepEqual(shop.counts, [])
       assert.doesNotMatch(
         shop.output + JSON.stringify(shop.statuses),
-        new RegExp(`a-wrong-secret|${credentials.AWS_SECRET_ACCESS_KEY}`),
+        new RegExp(
+          Object.values(secrets)
+            .flatMap((one) => [one, btoa(one)])
+            .join('|'),
+        ),
       )
       say(`the replicas wait: ${reason}`)
     }
@@ -125,7 +130,7 @@ const mistakes: ProgramOf<Extent> = (_, say) =>
 
 const truncations: ProgramOf<Extent> = (_, say) =>
   Shop.run(async (shop) => {
-    const { client } = shop.server
+    const client = s3ClientOf(shop.server.endpoint)
     /** Cuts the last such object short, and returns a function that undoes that. */
     const cut = async (part: string): Promise<() => Promise<unknown>> => {
       const { Contents = [] } = await client.send(new ListObjectsV2Command({ Bucket }))
@@ -176,14 +181,14 @@ const rollouts: ProgramOf<Extent> = (_, say) =>
       )
       if (version !== 'current') continue
       assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
-      const highest = highestIn(shop)
+      const highest = shop.highestCount
       await shop.start()
       assert.ok((await shop.serving()) >= highest, 'the full stop has lost writes')
       say('a full stop after it loses nothing')
     }
   })
 
-const programs = { kills, rollouts, stops, outage, truncations, mistakes }
+const programs = { kills, rollouts, stops, outage, truncations, rewind, mistakes, contract, doctor }
 const runner = new Runner(
   programs,
   { rounds: 20, outageMs: 300_000 },

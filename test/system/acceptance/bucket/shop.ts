@@ -10,7 +10,7 @@ import { bundled } from '../../../support/processes/one-file.ts'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { releasedProgram } from '../released-program.ts'
 import type { Report } from './replica.ts'
-import { credentials, Server } from './server.ts'
+import { Server } from './server.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 type Version = keyof typeof settings
@@ -56,6 +56,10 @@ export class Shop {
       shop.server.stop()
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
     }
+  }
+
+  get highestCount(): number {
+    return Math.max(...this.counts.map(({ count }) => count))
   }
 
   async start(env: Environment = {}, version: Version = 'current'): Promise<void> {
@@ -123,7 +127,7 @@ export class Shop {
     const child = fork(program, {
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-      env: { HOME: this.#folder, ...credentials, ...own, ...env },
+      env: { HOME: this.#folder, ...this.server.credentials, ...own, ...env },
     })
     const index = this.#children.push(child) - 1
     child.stderr?.on('data', (chunk: Buffer) => (this.output += chunk.toString()))

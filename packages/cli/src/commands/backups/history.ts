@@ -97,7 +97,7 @@ function historyText({ state, spans }: BackupHistory): string {
     broken:
       'the head is corrupt or deleted; rewind or reset writes a new one, and needs the --name of the ensemble, if it has one',
     incomplete:
-      'objects of the current span were deleted. A running service uploads its data again within minutes; otherwise a restore loses writes, or waits',
+      'objects of the current span were deleted or archived. A running service uploads its data again within minutes; otherwise a restore loses writes, or waits',
   }
   const rows = spans.map(({ from, to, bytes, isCurrent }) => [
     from.toISOString(),

@@ -7,7 +7,7 @@ import { usingArchive } from './using-archive.ts'
 
 /** One test of `checkBackup`. */
 export interface BackupCheck {
-  /** `read` includes that no object of the newest data is missing. `write` includes the conditional writes that keep a second ensemble out. */
+  /** `read` includes that no object of the newest data is missing or archived. `write` includes the conditional writes that keep a second ensemble out. */
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
@@ -33,6 +33,13 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
 
 async function checkData(archive: Archive): Promise<void> {
   const { head } = await archive.readHead()
-  if (head?.chain && !(await archive.isComplete(head.chain)))
-    throw new Error('objects of its newest data were deleted: remove any rule that expires them')
+  if (!head?.chain) return
+  if (!(await archive.isComplete(head.chain)))
+    throw new Error(
+      'objects of its newest data were deleted or archived: remove any rule that expires them, or moves them to offline storage',
+    )
+  // No list shows the archive tiers of Intelligent-Tiering, or a key of KMS that is gone.
+  const [chain] = await archive.chains(head.chain.id)
+  const [oldest] = chain?.snapshot?.parts ?? []
+  if (oldest !== undefined) await archive.place.get(oldest.key)
 }

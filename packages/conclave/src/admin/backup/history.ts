@@ -46,7 +46,7 @@ export interface BackupSpan {
 export interface BackupHistory {
   /**
    * `open`: an ensemble runs, or has crashed. `closed`: it has stopped, and lost nothing. `broken`: the head is corrupt or deleted.
-   * `incomplete`: objects of the current span were deleted.
+   * `incomplete`: objects of the current span were deleted or archived.
    */
   readonly state: 'empty' | 'open' | 'closed' | 'broken' | 'incomplete'
   /** The oldest first. */

@@ -1,13 +1,27 @@
 /** Opens the archive that the option `backup` names. */
 import { systemClock } from '@conclave/runtime'
-import { Archive, FolderPlace } from '@conclave/storage'
-import type { ArchiveLocation } from '../../options/archive-options.ts'
+import { Archive, FolderPlace, type Place } from '@conclave/storage'
+import type { ArchiveLocation, ArchivePlace } from '../../options/archive-options.ts'
 import { systemEntropy } from '../../platform/entropy.ts'
-import { S3Place } from './s3-place.ts'
+import { AzurePlace } from './clouds/azure-place.ts'
+import { GooglePlace } from './clouds/google-place.ts'
+import { S3Place } from './clouds/s3-place.ts'
 import { TimedPlace } from './timed-place.ts'
 
-/** Makes no request yet. Throws `BAD_OPTION` if AWS' SDK is needed and missing. End with `place.close()`. */
+/** Makes no request yet. Throws `BAD_OPTION` if a cloud's SDK is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation): Archive {
-  const opened = place.type === 's3' ? new S3Place(place) : new FolderPlace(place.path)
-  return new Archive(new TimedPlace(opened, systemClock), () => systemEntropy.seed())
+  return new Archive(new TimedPlace(openPlace(place), systemClock), () => systemEntropy.seed())
+}
+
+function openPlace(place: ArchivePlace): Place {
+  switch (place.type) {
+    case 'file':
+      return new FolderPlace(place.path)
+    case 's3':
+      return new S3Place(place)
+    case 'gs':
+      return new GooglePlace(place)
+    case 'az':
+      return new AzurePlace(place)
+  }
 }

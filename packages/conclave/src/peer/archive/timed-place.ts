@@ -1,12 +1,20 @@
-/** Gives every request to a place a time limit, and ends all of them at `close()`. */
-import type { Clock } from '@conclave/runtime'
-import type { Place, StoredObject } from '@conclave/storage'
+/**
+ * Gives every request to a place a time limit, and ends all of them at `close()`. Within that limit, it repeats a request
+ * that was throttled, and a download that has failed in any way, which would otherwise begin a whole restore again.
+ */
+import type { CancelTimer, Clock } from '@conclave/runtime'
+import { ThrottledError, type Place, type StoredObject } from '@conclave/storage'
 
 /** A renewal of the head that hangs must leave time for others within the hold. */
 const briefMs = 5_000
 /** For objects of up to a few MiB, and for long lists. */
 const transferMs = 60_000
 const briefBytes = 64 * 1024
+/** R2 and Google allow one write a second to a key. */
+const retryMs = 1_100
+const maxAttempts = 4
+
+class Unanswered extends Error {}
 
 export class TimedPlace implements Place {
   readonly #place: Place
@@ -20,7 +28,17 @@ export class TimedPlace implements Place {
   }
 
   get(key: string): Promise<Uint8Array | null> {
-    return this.#within(transferMs, (signal) => this.#place.get(key, signal))
+    const download = (): Promise<Uint8Array | null> =>
+      this.#within(
+        transferMs,
+        (signal) => this.#place.get(key, signal),
+        () => true,
+      )
+    // A connection that has stalled uses up the whole limit.
+    return download().catch((error: unknown) => {
+      if (error instanceof Unanswered) return download()
+      throw error
+    })
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
@@ -54,7 +72,11 @@ export class TimedPlace implements Place {
   }
 
   /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
-  #within<T>(ms: number, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  #within<T>(
+    ms: number,
+    request: (signal: AbortSignal) => Promise<T>,
+    isTransient = (error: unknown): boolean => error instanceof ThrottledError,
+  ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {
       const cancelling = new AbortController()
@@ -64,14 +86,29 @@ export class TimedPlace implements Place {
         cancelling.abort(error)
       }
       const cancelTimer = this.#clock.after(ms, () =>
-        fail(new Error(`it has not answered within ${ms / 1_000} s: check the network`)),
+        fail(new Unanswered(`it has not answered within ${ms / 1_000} s: check the network`)),
       )
+      let cancelRetry: CancelTimer | undefined
       const release = (): void => {
+        cancelRetry?.()
         cancelTimer()
         this.#running.delete(fail)
       }
+      const attempt = (count: number): void => {
+        request(cancelling.signal).then(
+          (result) => {
+            release()
+            resolve(result)
+          },
+          (error: unknown) => {
+            if (count === maxAttempts || cancelling.signal.aborted || !isTransient(error))
+              fail(error as Error)
+            else cancelRetry = this.#clock.after(retryMs, () => attempt(count + 1))
+          },
+        )
+      }
       this.#running.add(fail)
-      request(cancelling.signal).finally(release).then(resolve, reject)
+      attempt(1)
     })
   }
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Archive, FolderPlace, MemoryPlace, type Place } from '@conclave/storage'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { placeContract } from '../suite/place-contract.ts'
 
 const bytesOf = (text: string): Buffer => Buffer.from(text)
 
@@ -16,37 +17,8 @@ describe.each([
   ['a folder', async (): Promise<Place> => new FolderPlace(await newFolder())],
   ['memory', async (): Promise<Place> => new MemoryPlace()],
 ])('a place in %s', (_, open) => {
-  test('keeps, lists and deletes objects', async () => {
-    const place = await open()
-    await place.put('chains/a/1', bytesOf('one'))
-    await place.put('chains/b/2', bytesOf('two!'))
-    await place.put('probe', bytesOf(''))
-    await place.delete('chains/a/1')
-
-    expect(await place.list('chains/')).toEqual([{ key: 'chains/b/2', bytes: 4 }])
-    expect([await place.get('chains/a/1'), await place.get('chains/b/2')]).toEqual([
-      null,
-      bytesOf('two!'),
-    ])
-  })
-
-  test('lets exactly one of several writers replace a version', async () => {
-    const place = await open()
-    let version: string | null = null
-    for (let round = 0; round < 35; round += 1) {
-      const results: (string | null)[] = await Promise.all(
-        ['a', 'b', 'c'].map((one) => place.swap('head', bytesOf(one), version)),
-      )
-      const winners = results.filter((one) => one !== null)
-      expect(winners).toHaveLength(1)
-      version = winners[0]!
-      expect(await place.getVersioned('head')).toEqual({
-        version,
-        bytes: bytesOf('abc'[results.indexOf(version)]!),
-      })
-    }
-
-    expect(await place.swap('head', bytesOf('late'), null)).toBeNull()
+  test.each(Object.entries(placeContract))('%s', async (_, check) => {
+    await expect(check(await open())).resolves.toBeUndefined()
   })
 })
 
@@ -82,4 +54,14 @@ test.each([
   await place.put('head', bytesOf(text))
 
   await expect(new Archive(place, () => 1).readHead()).rejects.toThrow(message)
+})
+
+test('each replica probes with a key of its own, which retention deletes', async () => {
+  const place = new MemoryPlace()
+  for (const random of [1, 2]) await new Archive(place, () => random).probe()
+  expect(place.objects.size).toBe(2)
+
+  await new Archive(place, () => 3).prune(0)
+
+  expect(place.objects.size).toBe(0)
 })
