@@ -4,15 +4,14 @@
  */
 import type { Session } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
-import type { QueuedWrite } from '../support/writes/write-queue.ts'
 import type { MutationsByPath } from './batch.ts'
 import { chunkBytes, maxChunkSize, minChunkSize } from './cursor.ts'
-import { maxBatchBytes, type Mutation } from './write-set.ts'
+import { maxBatchBytes, type Mutation, type PendingMutation } from './write-set.ts'
 
-type Waiting = readonly QueuedWrite<
-  { readonly path: string; readonly change: Mutation<unknown> },
-  unknown
->[]
+type Waiting = readonly {
+  readonly item: { readonly path: string; readonly change: Mutation<unknown> }
+  readonly call: PendingMutation['call']
+}[]
 /** The lengths of stored entries, by path. */
 type Sizes = ReadonlyMap<string, number>
 

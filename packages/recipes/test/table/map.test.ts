@@ -135,6 +135,9 @@ test.each([
   const map = app!.map<{ count: number; page?: Uint8Array }>('m')
   for (let at = 0; at < 30; at += 1)
     await map.set(`k${at}`, { count: 0, page: new Uint8Array(100_000) })
+  // The writer caches the map's size, and reads it again with this write.
+  await group.advance(100)
+  await map.set('other', { count: 0 })
   const session = await app!.session()
   const before = await session.sync()
 

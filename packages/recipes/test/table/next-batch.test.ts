@@ -1,6 +1,5 @@
 /** How many keys a batch reads. */
 import { expect, test } from 'vitest'
-import type { PendingCall } from '../../src/support/calls/call-timeouts.ts'
 import { maxChunkSize } from '../../src/table/cursor.ts'
 import { nextBatchOf } from '../../src/table/next-batch.ts'
 import { removeExpired } from '../../src/table/write-set.ts'
@@ -14,7 +13,7 @@ test.each([
     const adds = { key: 'k', bytes, capacity: { maxKeys: Infinity, maxBytes: Infinity } }
     const waiting = Array.from({ length: 300 }, (_, at) => ({
       item: { path: `/${at}`, change: { ...removeExpired, adds } },
-      call: {} as PendingCall<unknown>,
+      call: undefined,
     }))
 
     expect(nextBatchOf(waiting, maxChunkSize, undefined).size).toBe(keyCount)
