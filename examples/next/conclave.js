@@ -2,8 +2,8 @@ import { dashboard } from 'conclave/dashboard'
 import { join } from 'conclave/recipes'
 
 async function start() {
-  const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET } = process.env
-  const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET }
+  const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
+  const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
   // On a signal, Next.js finishes its requests and exits. The app closes in between.
   const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
   return { app, pages: dashboard(app.peer) }

@@ -1,7 +1,7 @@
 /**
  * `npm run build:binary`: builds the command `conclave` as one executable, `dist/conclave`. It is a
- * copy of the running Node, plus the bundled sources and the native addon of the database. It needs no
- * other files, and runs wherever this Node runs.
+ * copy of the running Node, plus the bundled sources, AWS' SDK and the native addon of the database.
+ * It needs no other files, and runs wherever this Node runs.
  */
 import { execFileSync } from 'node:child_process'
 import {
@@ -17,7 +17,7 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
-import { withWorkerScript, workerOptions } from '../../conclave/build/bundle-worker.ts'
+import { cloudSdks, withWorkerScript, workerOptions } from '../../conclave/build/bundle-worker.ts'
 
 const here = dirname(fileURLToPath(import.meta.url))
 const dist = join(here, '../../../dist')
@@ -54,7 +54,8 @@ mkdirSync(dist, { recursive: true })
 const parts = mkdtempSync(join(dist, 'parts-'))
 try {
   const main = join(parts, 'main.cjs')
-  const options = { ...workerOptions, plugins: [addonAsAsset, workerAsAsset] }
+  const external = cloudSdks.filter((name) => !name.startsWith('@aws-sdk/'))
+  const options = { ...workerOptions, external, plugins: [addonAsAsset, workerAsAsset] }
   assets['worker'] = join(parts, 'worker.cjs')
   await build({ ...options, outfile: assets['worker'] })
   await build({ ...options, entryPoints: [join(here, '../src/main.ts')], outfile: main })

@@ -41,6 +41,8 @@ test.each([
   [['reset'], 'reset URL --force'],
   [['rewind'], 'rewind URL TIME'],
   [['rewind', 'yesterday'], 'yesterday is no time'],
+  [['rewind', '2999-01-01T00:00Z'], 'which is in the future'],
+  [['rewind', '2999-01-01 00:00'], `local time: ${new Date(2999, 0).toISOString()} in UTC`],
   [['rewind', '2d'], 'it has no data'],
   [['reset', '--force'], 'it has no data: check the prefix'],
   [['restore'], 'unknown action restore'],

@@ -8,6 +8,9 @@ import { build, type BuildOptions, type Plugin } from 'esbuild'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
+/** The optional packages that a bundle would otherwise take in. */
+export const cloudSdks = ['@aws-sdk/client-s3', '@azure/*', 'google-auth-library']
+
 /** The module that says where the program is. */
 export const workerScriptModule = /platform[\\/]worker-script\.ts$/
 
@@ -47,7 +50,7 @@ export async function writeWorker(file: string, plugins: readonly Plugin[] = [])
     outfile: file,
     write: false,
     sourcemap: true,
-    external: ['level'],
+    external: ['level', ...cloudSdks],
     plugins: [...plugins, withWorkerScript(() => '{ file: __filename }')],
   })
   for (const { path, contents } of outputFiles) {

@@ -6,7 +6,11 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build as bundle, type Plugin } from 'esbuild'
-import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
+import {
+  cloudSdks,
+  withWorkerScript,
+  writeWorker,
+} from '../../../packages/conclave/build/bundle-worker.ts'
 import type { Edit } from './mutant.ts'
 
 export const root = fileURLToPath(new URL('../../../', import.meta.url))
@@ -61,6 +65,7 @@ export async function buildProgram(
     target: 'node20',
     conditions: ['@conclave/source'],
     external: [
+      ...cloudSdks,
       'level',
       'msgpackr',
       'pg',

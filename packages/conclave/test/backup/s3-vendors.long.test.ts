@@ -80,19 +80,21 @@ test('a renewed profile is read as soon as the old key is refused', async () => 
   vi.stubEnv('AWS_ACCESS_KEY_ID', undefined)
   vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', profile)
   let valid = ''
+  const renew = (key: string): void => {
+    valid = key
+    writeFileSync(profile, `[default]\naws_access_key_id=${key}\naws_secret_access_key=${secret}\n`)
+  }
+  renew('old-key')
   const { place } = await archiveAt(({ headers }, response) =>
     headers.authorization?.includes(valid)
       ? accept(response)
       : refuse(response, 403, 'InvalidAccessKeyId'),
   )
+  await place.put('one', bytes)
 
-  for (valid of ['old-key', 'new-key']) {
-    writeFileSync(
-      profile,
-      `[default]\naws_access_key_id=${valid}\naws_secret_access_key=${secret}\n`,
-    )
-    await expect(place.put('one', bytes)).resolves.toBeUndefined()
-  }
+  renew('new-key')
+
+  await expect(place.put('two', bytes)).resolves.toBeUndefined()
 })
 
 test('an error has the words of the server, without credentials', async () => {

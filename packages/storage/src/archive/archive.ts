@@ -8,13 +8,14 @@ import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/int
 import type { Log } from '../wal/log.ts'
 import {
   chainIdOf,
+  chainOf,
   chainsAmong,
   chainsFolder,
-  expiredAmong,
   folderOf,
   partKey,
   runKey,
   runsUpTo,
+  type ChainName,
   type StoredChain,
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
@@ -34,6 +35,8 @@ const pooledGzip: Compression = {
 
 /** The size of an object before compression. It bounds the memory of a transfer. */
 const objectBytes = 2 * 1024 * 1024
+
+const maxParallelLists = 8
 
 const probesFolder = 'probes/'
 
@@ -139,8 +142,8 @@ export class Archive {
       await sending
     } catch (error) {
       // Each attempt has another id, so its parts would pile up. Retention deletes those that stay.
-      this.chains(id)
-        .then((chains) => this.#delete(chains))
+      this.chain(id)
+        .then((chain) => chain && this.#delete(chain))
         .catch(() => undefined)
       throw error
     }
@@ -170,33 +173,51 @@ export class Archive {
     return { ...chain, upToMs }
   }
 
-  /** Lists all chains, the oldest first, or only the one with this id. */
-  async chains(id?: string): Promise<StoredChain[]> {
-    return chainsAmong(await this.place.list(id === undefined ? chainsFolder : folderOf(id)))
+  /** Lists the objects of one chain. Returns `undefined` if it has none. */
+  async chain(id: string): Promise<StoredChain | undefined> {
+    const [name] = chainsAmong([id])
+    const chain = name && chainOf(name, await this.place.list(folderOf(id)))
+    return chain?.objects.length === 0 ? undefined : chain
+  }
+
+  /** Yields the wanted chains, the newest first. Each is listed by itself, because a month has 260,000 objects. */
+  async *chains(
+    isWanted: (name: ChainName) => boolean = () => true,
+  ): AsyncGenerator<StoredChain, void> {
+    const names = chainsAmong(await this.place.folders(chainsFolder)).filter(isWanted)
+    // Most callers need only the first.
+    for (let count = 1; names.length > 0; count = maxParallelLists) {
+      const chains = await Promise.all(names.splice(0, count).map(({ id }) => this.chain(id)))
+      yield* chains.filter((chain) => chain !== undefined)
+    }
   }
 
   /** Returns true if the chain has its snapshot, and the runs up to its end, and none is offline. Does not read them. */
   async isComplete({ id, end }: Chain): Promise<boolean> {
-    const [stored] = await this.chains(id)
+    const stored = await this.chain(id)
     if (!stored?.snapshot) return false
     const runs = runsUpTo(stored, end.last)
     if ([...stored.snapshot.parts, ...runs].some(({ isOffline }) => isOffline)) return false
     return (runs.at(-1) ?? stored.snapshot).last >= end.last
   }
 
-  /** Deletes the chains that no time since `sinceMs` needs, and all probes. */
+  /** Deletes all probes, and the chains before the last complete one that had begun by `sinceMs`. */
   async prune(sinceMs: number): Promise<void> {
-    const chains = await this.chains()
-    const { head } = await this.readHead()
-    if (head !== null) await this.#delete(expiredAmong(chains, sinceMs, head.chain?.id))
+    let isExpired = false
+    for await (const chain of this.chains(({ fromMs }) => fromMs <= sinceMs)) {
+      if (isExpired) {
+        // An operator may have chosen this chain from the past.
+        const { head } = await this.readHead()
+        if (head !== null && head.chain?.id !== chain.id) await this.#delete(chain)
+      }
+      isExpired ||= chain.snapshot !== null
+    }
     for (const { key } of await this.place.list(probesFolder)) await this.place.delete(key)
   }
 
-  async #delete(chains: readonly StoredChain[]): Promise<void> {
-    for (const { objects } of chains) {
-      // The snapshot goes first, so that a chain that is partly deleted does not look usable.
-      for (const { key } of objects.toReversed()) await this.place.delete(key)
-    }
+  async #delete({ objects }: StoredChain): Promise<void> {
+    // The snapshot goes first, so that a chain that is partly deleted does not look usable.
+    for (const { key } of objects.toReversed()) await this.place.delete(key)
   }
 
   async #put(key: string, chunks: readonly Uint8Array[]): Promise<void> {

@@ -19,12 +19,16 @@ export interface Run extends StoredObject {
   readonly atMs: number
 }
 
-/** The objects of one chain. */
-export interface StoredChain {
+/** What the name of a chain's folder says. */
+export interface ChainName {
   readonly id: string
   readonly generation: number
   /** When its snapshot was taken. */
   readonly fromMs: number
+}
+
+/** The objects of one chain. */
+export interface StoredChain extends ChainName {
   /** The parts of the snapshot in their order, and its zxid; `null` if one is missing. */
   readonly snapshot: { readonly parts: readonly StoredObject[]; readonly last: Zxid } | null
   /** Sorted by `last`. A deposed leader can have left runs that overlap with others. */
@@ -32,7 +36,7 @@ export interface StoredChain {
   readonly objects: readonly StoredObject[]
 }
 
-const keyForm = /^chains\/((\d{8}T\d{9}Z)-g(\d+)-[\da-f]{8})\/(.+)$/
+const idForm = /^(\d{8}T\d{9}Z)-g(\d+)-[\da-f]{8}$/
 const partForm = /^snapshot-([\da-f]{14})-(\d{6})(-last)?\.gz$/
 const runForm = /^log-([\da-f]{14})-([\da-f]{14})-(\d{8}T\d{9}Z)\.gz$/
 
@@ -59,23 +63,24 @@ export function runKey(id: string, after: Zxid, last: Zxid, atMs: number): strin
   return `${folderOf(id)}log-${hex(after, 14)}-${hex(last, 14)}-${timeText(atMs)}.gz`
 }
 
-/** Groups the objects into chains, the oldest first. Leaves out the objects of other programs. */
-export function chainsAmong(objects: readonly StoredObject[]): StoredChain[] {
-  const groups = new Map<string, StoredObject[]>()
-  for (const object of objects.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
-    const [, id = '', , , name = ''] = keyForm.exec(object.key) ?? []
-    if (!partForm.test(name) && !runForm.test(name)) continue
-    const group = groups.get(id) ?? []
-    groups.set(id, group)
-    group.push(object)
-  }
-  return Array.from(groups.values(), chainOf)
+/** Returns the chains among the names of folders, the newest first. */
+export function chainsAmong(folders: readonly string[]): ChainName[] {
+  return folders
+    .toSorted()
+    .reverse()
+    .flatMap((id) => {
+      const [, time, generation] = idForm.exec(id) ?? []
+      return time === undefined ? [] : { id, generation: Number(generation), fromMs: timeOf(time) }
+    })
 }
 
-function chainOf(objects: readonly StoredObject[]): StoredChain {
-  const [, id = '', time, generation] = keyForm.exec(objects[0]?.key ?? '') ?? []
+/** Sorts the objects in a chain's folder, and leaves out those of other programs. */
+export function chainOf(name: ChainName, found: readonly StoredObject[]): StoredChain {
   const match = (form: RegExp, { key }: StoredObject): string[] =>
-    form.exec(key.slice(folderOf(id).length)) ?? []
+    form.exec(key.slice(folderOf(name.id).length)) ?? []
+  const objects = found
+    .filter((one) => [partForm, runForm].some((form) => match(form, one).length > 0))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
   const parts = objects.filter((one) => match(partForm, one).length > 0)
   const [, last, number, isLast] =
     parts.length === 0 ? [] : match(partForm, parts.at(-1) as StoredObject)
@@ -87,9 +92,7 @@ function chainOf(objects: readonly StoredObject[]): StoredChain {
       : { ...one, after: zxidOf(after), last: zxidOf(upTo), atMs: timeOf(at) }
   })
   return {
-    id,
-    generation: Number(generation),
-    fromMs: timeOf(time),
+    ...name,
     snapshot: isComplete ? { parts, last: zxidOf(last) } : null,
     runs: runs.sort((a, b) => a.last - b.last),
     objects,
@@ -109,19 +112,4 @@ export function runsUpTo({ snapshot, runs }: StoredChain, upTo = Infinity): Run[
   const path: Run[] = []
   for (let run = reachedBy.get(end); run; run = reachedBy.get(run.after)) path.push(run)
   return path.reverse()
-}
-
-/**
- * Returns the chains that no time since `sinceMs` needs: those before the last complete one that had begun by then.
- * `currentId` is the head's chain, which an operator may have chosen from the past.
- */
-export function expiredAmong(
-  chains: readonly StoredChain[],
-  sinceMs: number,
-  currentId: string | undefined,
-): StoredChain[] {
-  const oldestKept = chains.findLastIndex(
-    ({ fromMs, snapshot }) => fromMs <= sinceMs && snapshot !== null,
-  )
-  return chains.slice(0, Math.max(0, oldestKept)).filter(({ id }) => id !== currentId)
 }

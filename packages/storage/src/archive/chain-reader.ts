@@ -52,14 +52,14 @@ const ahead = { count: 16, bytes: 4 * 1024 * 1024 }
 export async function loadCurrent(archive: Archive, { chain }: Head): Promise<LoadedChain> {
   if (chain === null) throw new CoordinationError('BAD_BACKUP', 'it has no data yet')
   const limit = { upTo: chain.end.last }
-  const [own] = await archive.chains(chain.id)
+  const own = await archive.chain(chain.id)
   const loaded =
     own === undefined ? `the chain ${chain.id} is missing` : await tryLoad(archive, own, limit)
   if (typeof loaded !== 'string') return loaded
-  const earlier = (await archive.chains()).filter(
+  const earlier = archive.chains(
     ({ id, generation }) => id < chain.id && generation === chain.generation,
   )
-  for (const one of earlier.reverse()) {
+  for await (const one of earlier) {
     const fallback = await tryLoad(archive, one, limit)
     if (typeof fallback !== 'string') return { ...fallback, damage: loaded }
   }

@@ -6,10 +6,12 @@
  * with `link`, which fails if that exists, even on NFS. So there is no lock that a crash could leave behind.
  */
 import { randomUUID } from 'node:crypto'
-import { link, mkdir, open, readdir, readFile, rm, rmdir, stat } from 'node:fs/promises'
+import type { Dirent } from 'node:fs'
+import { lchown, link, mkdir, open, readdir, readFile, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import { isMissing, rename, syncDirectory } from '../files/files.ts'
+import { chainsFolder } from './chain-objects.ts'
 import type { Place, StoredObject } from './place.ts'
 
 /** Older versions are deleted. A writer that is further behind could reuse a number, and then finds a higher one. */
@@ -62,9 +64,7 @@ export class FolderPlace implements Place {
   list(folder: string, maxCount = Infinity): Promise<StoredObject[]> {
     const objects: StoredObject[] = []
     const visit = async (above: string): Promise<void> => {
-      for (const entry of await readdir(join(this.#root, above), { withFileTypes: true }).catch(
-        orMissing([]),
-      )) {
+      for (const entry of await this.#entriesOf(above)) {
         if (objects.length >= maxCount) return
         const key = above + entry.name
         if (entry.isDirectory()) await visit(`${key}/`)
@@ -78,6 +78,13 @@ export class FolderPlace implements Place {
     return this.#inFolder(() => visit(folder).then(() => objects))
   }
 
+  folders(folder: string): Promise<string[]> {
+    return this.#inFolder(async () => {
+      const entries = await this.#entriesOf(folder)
+      return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
+    })
+  }
+
   delete(key: string): Promise<void> {
     return this.#inFolder(async () => {
       const path = join(this.#root, key)
@@ -89,6 +96,19 @@ export class FolderPlace implements Place {
 
   close(): void {
     // It has no connections.
+  }
+
+  #entriesOf(folder: string): Promise<Dirent[]> {
+    return readdir(join(this.#root, folder), { withFileTypes: true }).catch(orMissing([]))
+  }
+
+  /** Gives what an operator writes as root to the service's user, who could not read it otherwise. */
+  async #giveToService(path: string): Promise<void> {
+    if (process.geteuid?.() !== 0) return
+    const owner = await stat(join(this.#root, chainsFolder)).catch(orMissing(null))
+    if (owner === null || owner.uid === 0) return
+    // A file system that refuses this has its own rule for owners, as NFS does with root_squash.
+    await lchown(path, owner.uid, owner.gid).catch(() => undefined)
   }
 
   /** Returns the versions of an object, the latest first. */
@@ -110,7 +130,7 @@ export class FolderPlace implements Place {
     // One level at a time, so that a missing root is not created.
     for (const name of key.split('/').slice(0, -1)) {
       const isNew = await mkdir(join(folder, name)).then(() => true, orExisting)
-      if (isNew) await syncDirectory(folder)
+      if (isNew) await this.#giveToService(join(folder, name)).then(() => syncDirectory(folder))
       folder = join(folder, name)
     }
     const draft = join(folder, `draft-${randomUUID()}`)
@@ -118,6 +138,7 @@ export class FolderPlace implements Place {
       const file = await open(draft, 'wx', 0o640)
       await file
         .writeFile(bytes)
+        .then(() => this.#giveToService(draft))
         .then(() => file.sync())
         .finally(() => file.close())
       await publish(draft, join(this.#root, key))
@@ -134,12 +155,16 @@ export class FolderPlace implements Place {
       throw new Error(`the folder ${this.#root} does not exist: create it, or mount its volume`)
     }
     if (result.status === 'fulfilled') return result.value
-    const remedy =
-      (result.reason as NodeJS.ErrnoException).code === 'ENOTDIR'
-        ? 'if this is a copy of a bucket, move its file head to head/1'
-        : 'check the permissions and the free space of the folder'
+    const remedy = remedyFor(result.reason as NodeJS.ErrnoException)
     throw new Error(`${messageOf(result.reason)}: ${remedy}`, { cause: result.reason })
   }
+}
+
+function remedyFor({ code = '', syscall }: NodeJS.ErrnoException): string {
+  if (code === 'ENOTDIR') return 'if this is a copy of a bucket, move its file head to head/1'
+  return syscall === 'link' && /^(ENOTSUP|ENOSYS|EPERM)$/.test(code)
+    ? 'the folder needs hard links. For a mounted bucket, use its s3://, gs:// or az:// URL instead'
+    : 'check the permissions and the free space of the folder'
 }
 
 function orMissing<T>(value: T): (error: unknown) => T {

@@ -27,6 +27,12 @@ export class MemoryPlace implements Place {
     )
   }
 
+  async folders(folder: string): Promise<string[]> {
+    const keys = [...this.objects.keys()].filter((key) => key.startsWith(folder))
+    const paths = keys.map((key) => key.slice(folder.length).split('/'))
+    return [...new Set(paths.flatMap(([name = '', below]) => (below === undefined ? [] : name)))]
+  }
+
   async delete(key: string): Promise<void> {
     this.objects.delete(key)
   }

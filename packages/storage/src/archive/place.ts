@@ -34,6 +34,8 @@ export interface Place {
   ): Promise<string | null>
   /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
   list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
+  /** Lists the names of the folders directly below a folder, in any order. They may be empty. */
+  folders(folder: string, signal?: AbortSignal): Promise<string[]>
   /** Deletes an object, if it exists. */
   delete(key: string, signal?: AbortSignal): Promise<void>
   /** Frees its connections. */

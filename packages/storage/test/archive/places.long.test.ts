@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { chown, mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Archive, FolderPlace, MemoryPlace, type Place } from '@conclave/storage'
@@ -65,3 +65,18 @@ test('each replica probes with a key of its own, which retention deletes', async
 
   expect(place.objects.size).toBe(0)
 })
+
+test.runIf(process.geteuid?.() === 0)(
+  "what root writes into a folder belongs to the service's user",
+  async () => {
+    const folder = await newFolder()
+    const place = new FolderPlace(folder)
+    await place.put('chains/a/1', bytesOf(''))
+    await chown(join(folder, 'chains'), 1_234, 5_678)
+
+    await place.swap('head', bytesOf(''), null)
+
+    for (const path of ['head', 'head/1'])
+      expect(await stat(join(folder, path))).toMatchObject({ uid: 1_234, gid: 5_678 })
+  },
+)

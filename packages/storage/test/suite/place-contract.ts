@@ -21,6 +21,14 @@ export const placeContract: Readonly<Record<string, (place: Place) => Promise<vo
     assert.deepEqual(Buffer.from((await place.get('chains/b/2'))!), bytesOf('two!'))
   },
 
+  async 'lists folders without their content'(place) {
+    for (const key of ['chains/a/1', 'chains/a/2', 'chains/b/c/3', 'chains/4', 'other/d/5'])
+      await place.put(key, bytesOf(key))
+
+    assert.deepEqual((await place.folders('chains/')).sort(), ['a', 'b'])
+    assert.deepEqual(await place.folders('missing/'), [])
+  },
+
   async 'returns a large object byte for byte'(place) {
     const view = new Uint8Array(randomBytes(3_000_000)).subarray(7, -7)
     await place.put('chains/a/part.gz', view)

@@ -43,6 +43,7 @@ export class Bucket {
     return {
       get: (key) => this.#request(pod, 'read', () => place.get(key)),
       list: (folder) => this.#request(pod, 'read', () => place.list(folder)),
+      folders: (folder) => this.#request(pod, 'read', () => place.folders(folder)),
       put: async (key, bytes) => {
         if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
         await this.#request(pod, 'write', () => place.put(key, bytes))

@@ -3,6 +3,7 @@ import type { BackupHistory } from 'conclave/backup'
 import { UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand } from '../../frame/command.ts'
+import type { Screen } from '../../frame/screen.ts'
 import { jsonLine, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { saveBackup } from './backup-file.ts'
@@ -33,7 +34,7 @@ export const backups = defineCommand({
   },
   details: `URL is the option backup of the service. list shows the times that it has kept. rewind makes the data of TIME the
 newest, and reset an empty tree; the replicas then restore that. export writes a file for conclave restore.
-TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d.`,
+TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d. Without a zone, it is local time.`,
   examples: [
     'backups list s3://bucket/shop',
     'backups rewind s3://bucket/shop 15m',
@@ -63,10 +64,10 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
       const history = await library.listBackups(url, { signal })
       await screen.write(isJson ? jsonLine(history) : historyText(history))
     } else if (action === 'export') {
-      const at = flags.at === undefined ? undefined : timeIn(flags.at)
+      const at = flags.at === undefined ? undefined : timeIn(flags.at, screen)
       await saveBackup(library.exportBackup(url, { at, signal }), value ?? '', invocation)
     } else if (action === 'rewind') {
-      const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? ''), change)
+      const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? '', screen), change)
       const text = `The backup now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`
       await screen.write(isJson ? jsonLine({ upTo, zxid: zxidText(zxid) }) : text)
     } else {
@@ -79,14 +80,19 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
   },
 })
 
-function timeIn(text: string): Date {
+function timeIn(text: string, screen: Screen): Date {
   const [, count, unit] = /^(\d+)([smhd])$/.exec(text) ?? []
   const isDated = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/.test(text)
   const time = new Date(
     isDated ? text : wallMs() - Number(count) * unitMs[unit as keyof typeof unitMs],
   )
-  if (!Number.isNaN(time.getTime())) return time
-  throw new UsageError(`${text} is no time: write 2027-01-31T14:30Z, or how long ago, such as 15m`)
+  if (Number.isNaN(time.getTime()))
+    throw new UsageError(
+      `${text} is no time: write 2027-01-31T14:30Z, or how long ago, such as 15m`,
+    )
+  if (/^[\d-]+[T ][\d:.]+$/.test(text))
+    screen.note(`${text} has no zone, so it is local time: ${time.toISOString()} in UTC`)
+  return time
 }
 
 function historyText({ state, spans }: BackupHistory): string {

@@ -39,7 +39,7 @@ async function checkData(archive: Archive): Promise<void> {
       'objects of its newest data were deleted or archived: remove any rule that expires them, or moves them to offline storage',
     )
   // No list shows the archive tiers of Intelligent-Tiering, or a key of KMS that is gone.
-  const [chain] = await archive.chains(head.chain.id)
+  const chain = await archive.chain(head.chain.id)
   const [oldest] = chain?.snapshot?.parts ?? []
   if (oldest !== undefined) await archive.place.get(oldest.key)
 }

@@ -23,7 +23,6 @@ import {
   tryLoad,
   type Archive,
   type LoadedChain,
-  type StoredChain,
 } from '@conclave/storage'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { usingArchive } from './using-archive.ts'
@@ -69,21 +68,27 @@ export interface Rewound {
 
 /** Stands for the timeout of the sessions if the head is lost. */
 const unknownSessionMs = 60_000
+/** A time from another machine's log may be this far ahead. */
+const maxClockSkewMs = 60_000
 
 /** Lists the spans of time that `backup`, a URL as for `open`, has kept. Rejects with `STORAGE_FAILED` if it is unreachable. */
 export function listBackups(backup: string, call?: Call): Promise<BackupHistory> {
   return usingArchive('listBackups()', backup, call, async (archive) => {
-    const [{ head }, chains] = [await findHead(archive), await archive.chains()]
-    const spans = chains
-      .filter(({ snapshot }) => snapshot !== null)
-      .map((chain) => ({
+    const { head } = await findHead(archive)
+    const spans: BackupSpan[] = []
+    let isEmpty = true
+    for await (const chain of archive.chains()) {
+      isEmpty = false
+      if (chain.snapshot === null) continue
+      spans.unshift({
         id: chain.id,
         from: new Date(chain.fromMs),
         to: new Date(runsUpTo(chain).at(-1)?.atMs ?? chain.fromMs),
         bytes: chain.objects.reduce((sum, { bytes }) => sum + bytes, 0),
         isCurrent: chain.id === head?.chain?.id,
-      }))
-    if (head === null) return { state: chains.length === 0 ? 'empty' : 'broken', spans }
+      })
+    }
+    if (head === null) return { state: isEmpty ? 'empty' : 'broken', spans }
     if (head.chain !== null && !(await archive.isComplete(head.chain)))
       return { state: 'incomplete', spans }
     return { state: head.isClosed ? 'closed' : 'open', spans }
@@ -118,7 +123,8 @@ export async function* exportBackup(
 
 /**
  * Makes the data that `backup` had at a time its newest data. A running ensemble stops serving within 10 s, and then
- * restores it, as empty replicas do. Nothing is deleted, so another call can undo this. Rejects like `exportBackup`.
+ * restores it, as empty replicas do. Nothing is deleted, so another call can undo this. Rejects like `exportBackup`,
+ * and with `BAD_OPTION` for a time in the future.
  */
 export function rewindBackup(
   backup: string,
@@ -126,7 +132,7 @@ export function rewindBackup(
   options: RewindOptions = {},
 ): Promise<Rewound> {
   return withName('rewindBackup()', backup, options, async (archive, name) => {
-    const { chain, replica, upToMs } = intact(await loadAt(archive, timeOption(to, 'to')))
+    const { chain, replica, upToMs } = intact(await loadAt(archive, pastTime(to)))
     const { id, generation } = chain
     await replaceHead(archive, name, async () => ({
       id,
@@ -171,6 +177,16 @@ function timeOption(time: unknown, name: string): number {
   throw badOption(name, time, 'expected a Date')
 }
 
+/** A rewind to the future would undo nothing, but stop the service and lose its last writes. */
+function pastTime(to: Date): number {
+  const [toMs, nowMs] = [timeOption(to, 'to'), systemClock.wallMs()]
+  if (toMs <= nowMs + maxClockSkewMs) return toMs
+  throw new CoordinationError(
+    'BAD_OPTION',
+    `cannot rewind to ${to.toISOString()}, which is in the future: it is ${new Date(nowMs).toISOString()} now. End a time in UTC with Z`,
+  )
+}
+
 /** Reads the head. It is `null` if it is missing or corrupt. */
 async function findHead(
   archive: Archive,
@@ -186,22 +202,22 @@ async function findHead(
 
 /** Loads the data of a time from the last chain that had begun by then. */
 async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
-  const chains = (await archive.chains()).filter(({ snapshot }) => snapshot !== null)
-  const chain = chains.findLast(({ fromMs }) => fromMs <= atMs)
-  if (chain === undefined) {
-    const [first] = chains
-    const why =
-      first === undefined
-        ? 'it has no data'
-        : `its oldest data is from ${new Date(first.fromMs).toISOString()}: choose a later time`
-    throw new CoordinationError('BAD_BACKUP', why)
+  for await (const chain of archive.chains(({ fromMs }) => fromMs <= atMs)) {
+    if (chain.snapshot === null) continue
+    const loaded = await tryLoad(archive, chain, { upToMs: atMs })
+    if (typeof loaded !== 'string')
+      return atMs > loaded.upToMs ? loaded : { ...loaded, damage: null }
+    throw new CoordinationError(
+      'BAD_BACKUP',
+      `${loaded}: choose a time before ${new Date(chain.fromMs).toISOString()}`,
+    )
   }
-  const loaded = await tryLoad(archive, chain, { upToMs: atMs })
-  if (typeof loaded !== 'string') return atMs > loaded.upToMs ? loaded : { ...loaded, damage: null }
-  throw new CoordinationError(
-    'BAD_BACKUP',
-    `${loaded}: choose a time before ${new Date(chain.fromMs).toISOString()}`,
-  )
+  let why = 'it has no data'
+  for await (const { snapshot, fromMs } of archive.chains()) {
+    if (snapshot !== null)
+      why = `its oldest data is from ${new Date(fromMs).toISOString()}: choose a later time`
+  }
+  throw new CoordinationError('BAD_BACKUP', why)
 }
 
 function intact(loaded: LoadedChain): LoadedChain {
@@ -235,15 +251,15 @@ async function replaceHead(
 
 /** Returns a substitute for a head that is lost, which is at least as new as all chains. */
 async function guessHead(archive: Archive): Promise<Head> {
-  const chains = await archive.chains()
-  const lastOf = ({ snapshot, runs }: StoredChain): Zxid =>
-    runs.at(-1)?.last ?? snapshot?.last ?? makeZxid(1, 1)
+  const chains: { readonly generation: number; readonly last: Zxid }[] = []
   let service: number | undefined
-  for (const chain of chains.toReversed()) {
+  for await (const chain of archive.chains()) {
+    const { generation, snapshot, runs } = chain
+    chains.push({ generation, last: runs.at(-1)?.last ?? snapshot?.last ?? makeZxid(1, 1) })
+    if (service !== undefined) continue
     const loaded = await tryLoad(archive, chain, { upTo: 0 })
     if (typeof loaded !== 'string')
       service = decodeMarker(loaded.replica.tree.get(markerPath)?.data)?.service
-    if (service !== undefined) break
   }
   return {
     service: service ?? systemEntropy.seed(),
@@ -252,7 +268,7 @@ async function guessHead(archive: Archive): Promise<Head> {
     generation: 1 + Math.max(0, ...chains.map(({ generation }) => generation)),
     counter: 0,
     lineage: [],
-    epoch: Math.max(0, ...chains.map((one) => epochOf(lastOf(one)))),
+    epoch: Math.max(0, ...chains.map(({ last }) => epochOf(last))),
     claimant: 0,
     sessionMs: chains.length === 0 ? 0 : unknownSessionMs,
     isClosed: chains.length === 0,

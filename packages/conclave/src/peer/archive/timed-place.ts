@@ -61,6 +61,10 @@ export class TimedPlace implements Place {
     )
   }
 
+  folders(folder: string): Promise<string[]> {
+    return this.#within(transferMs, (signal) => this.#place.folders(folder, signal))
+  }
+
   delete(key: string): Promise<void> {
     return this.#within(briefMs, (signal) => this.#place.delete(key, signal))
   }

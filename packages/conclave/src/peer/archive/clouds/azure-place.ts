@@ -1,4 +1,5 @@
 /** A place in a container of Azure Blob Storage. It uses Azure's SDK, an optional dependency. The version of a blob is its ETag. */
+import { posix } from 'node:path'
 import { env } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type * as Identity from '@azure/identity'
@@ -79,6 +80,16 @@ export class AzurePlace implements Place {
       }
     })
     return objects
+  }
+
+  async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
+    const names: string[] = []
+    const options = { prefix: this.#container.prefix + folder, ...cancelledBy(signal) }
+    await this.#request('List Blobs', [], async () => {
+      for await (const { kind, name } of this.#client.listBlobsByHierarchy('/', options))
+        if (kind === 'prefix') names.push(posix.basename(name))
+    })
+    return names
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {

@@ -2,6 +2,7 @@
  * A place in a bucket of Google Cloud Storage, through its JSON API. The version of an object is its generation. Google's
  * library, an optional dependency, finds the Application Default Credentials.
  */
+import { posix } from 'node:path'
 import type { Place, StoredObject } from '@conclave/storage'
 import type * as Sdk from 'google-auth-library'
 import type { ArchivePlace } from '../../../options/archive-options.ts'
@@ -27,6 +28,7 @@ interface Answer {
 
 interface ListPage {
   readonly items?: readonly { readonly name: string; readonly size?: string }[]
+  readonly prefixes?: readonly string[]
   readonly nextPageToken?: string
 }
 
@@ -73,22 +75,21 @@ export class GooglePlace implements Place {
   async list(folder: string, maxCount = Infinity, signal?: AbortSignal): Promise<StoredObject[]> {
     const { prefix } = this.#bucket
     const objects: StoredObject[] = []
-    let pageToken: string | undefined
-    do {
-      const query = {
-        prefix: prefix + folder,
-        maxResults: String(Math.min(maxCount, 1_000)),
-        fields: 'items(name,size),nextPageToken',
-        ...(pageToken && { pageToken }),
-      }
-      const page = jsonIn(
-        (await this.#send({ method: 'GET', query }, signal)) as Answer,
-      ) as ListPage
-      for (const { name, size = 0 } of page.items ?? [])
+    const query = { prefix: prefix + folder, maxResults: String(Math.min(maxCount, 1_000)) }
+    for await (const { items = [] } of this.#pages(query, signal)) {
+      for (const { name, size = 0 } of items)
         objects.push({ key: name.slice(prefix.length), bytes: Number(size) })
-      pageToken = page.nextPageToken
-    } while (pageToken && objects.length < maxCount)
+      if (objects.length >= maxCount) break
+    }
     return objects
+  }
+
+  async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
+    const names: string[] = []
+    const query = { prefix: this.#bucket.prefix + folder, delimiter: '/' }
+    for await (const { prefixes = [] } of this.#pages(query, signal))
+      names.push(...prefixes.map((one) => posix.basename(one)))
+    return names
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
@@ -97,6 +98,18 @@ export class GooglePlace implements Place {
 
   close(): void {
     // The idle connections of `fetch` keep no process alive.
+  }
+
+  async *#pages(given: Request['query'], signal?: AbortSignal): AsyncGenerator<ListPage> {
+    const fields = 'items(name,size),prefixes,nextPageToken'
+    let pageToken: string | undefined
+    do {
+      const query = { ...given, fields, ...(pageToken && { pageToken }) }
+      const answer = await this.#send({ method: 'GET', query }, signal)
+      const page = jsonIn(answer as Answer) as ListPage
+      yield page
+      pageToken = page.nextPageToken
+    } while (pageToken)
   }
 
   #uploadTo(key: string): Record<string, string> {

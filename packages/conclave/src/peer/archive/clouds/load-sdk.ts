@@ -1,33 +1,52 @@
-/** Loads the SDK of a cloud, which is an optional dependency, in a way that bundlers do not follow. */
-import { realpathSync } from 'node:fs'
+/** Loads the SDK of a cloud, which is an optional dependency: the application's, or else the one beside Conclave. */
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { argv } from 'node:process'
 import { CoordinationError } from '@conclave/core/internal'
 
-/** The files beside which the SDK may be installed. A global command is a link, and pnpm links the SDK beside Conclave. */
-const origins: readonly (() => string)[] = [
-  () => argv[1] ?? '',
-  () => 'package.json',
-  () => realpathSync(argv[1] ?? ''),
-  // This throws in an ES module.
-  () => __filename,
-]
+type SdkName =
+  | '@aws-sdk/client-s3'
+  | '@azure/identity'
+  | '@azure/storage-blob'
+  | 'google-auth-library'
 
 /** Throws `BAD_OPTION` if the package is missing. `user` says what needs it. */
-export function loadSdk(name: string, user: string): unknown {
-  for (const origin of origins) {
-    let require: NodeJS.Require
-    try {
-      require = createRequire(resolve(origin()))
-      require.resolve(name)
-    } catch {
-      continue
-    }
-    return require(name)
-  }
+export function loadSdk(name: SdkName, user: string): unknown {
+  const file = findFrom(argv[1] ?? '', name) ?? findFrom('package.json', name)
+  const sdk: unknown = file === undefined ? loadBeside(name) : createRequire(file)(file)
+  if (sdk !== undefined) return sdk
   throw new CoordinationError(
     'BAD_OPTION',
     `${user} needs the package ${name}: run \`npm install ${name}\``,
   )
+}
+
+function findFrom(origin: string, name: SdkName): string | undefined {
+  try {
+    return createRequire(resolve(origin)).resolve(name)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Loads the SDK of a global command, which is started through a link, or that of the single executable. The names are
+ * literals within a `try`, so that Next.js and bundlers take the SDKs that are installed, and do not miss the others.
+ */
+function loadBeside(name: SdkName): unknown {
+  // oxlint-disable typescript/no-require-imports
+  try {
+    switch (name) {
+      case '@aws-sdk/client-s3':
+        return require('@aws-sdk/client-s3')
+      case '@azure/identity':
+        return require('@azure/identity')
+      case '@azure/storage-blob':
+        return require('@azure/storage-blob')
+      case 'google-auth-library':
+        return require('google-auth-library')
+    }
+  } catch {
+    return undefined
+  }
 }

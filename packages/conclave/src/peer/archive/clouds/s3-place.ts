@@ -3,6 +3,7 @@
  * its credentials: variables, profiles, and the roles of ECS and EKS.
  */
 import { createHash } from 'node:crypto'
+import { posix } from 'node:path'
 import { env } from 'node:process'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { systemClock } from '@conclave/runtime'
@@ -77,28 +78,27 @@ export class S3Place implements Place {
   }
 
   async list(folder: string, maxCount = Infinity, signal?: AbortSignal): Promise<StoredObject[]> {
-    const { bucket: Bucket, prefix } = this.#bucket
+    const { prefix } = this.#bucket
     const objects: StoredObject[] = []
-    let ContinuationToken: string | undefined
-    do {
-      const command = new this.#sdk.ListObjectsV2Command({
-        Bucket,
-        Prefix: prefix + folder,
-        MaxKeys: Math.min(maxCount, 1_000),
-        ContinuationToken,
-      })
-      const page = await this.#request('ListBucket', signal, [], (options) =>
-        this.#client.send(command, options),
-      )
-      for (const { Key = '', Size = 0, StorageClass } of page?.Contents ?? []) {
+    const query = { Prefix: prefix + folder, MaxKeys: Math.min(maxCount, 1_000) }
+    for await (const { Contents = [] } of this.#pages(query, signal)) {
+      for (const { Key = '', Size = 0, StorageClass } of Contents) {
         const object = { key: Key.slice(prefix.length), bytes: Size }
         objects.push(
           offlineClasses.includes(StorageClass) ? { ...object, isOffline: true } : object,
         )
       }
-      ContinuationToken = page?.IsTruncated === true ? page.NextContinuationToken : undefined
-    } while (ContinuationToken !== undefined && objects.length < maxCount)
+      if (objects.length >= maxCount) break
+    }
     return objects
+  }
+
+  async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
+    const names: string[] = []
+    const query = { Prefix: this.#bucket.prefix + folder, Delimiter: '/' }
+    for await (const { CommonPrefixes = [] } of this.#pages(query, signal))
+      names.push(...CommonPrefixes.map(({ Prefix = '' }) => posix.basename(Prefix)))
+    return names
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
@@ -126,6 +126,21 @@ export class S3Place implements Place {
       responseChecksumValidation: 'WHEN_REQUIRED',
       ...changes,
     })
+  }
+
+  async *#pages(
+    query: Omit<Sdk.ListObjectsV2Request, 'Bucket'>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Sdk.ListObjectsV2Output> {
+    let ContinuationToken: string | undefined
+    do {
+      const input = { Bucket: this.#bucket.bucket, ...query, ContinuationToken }
+      const page = await this.#request('ListBucket', signal, [], (options) =>
+        this.#client.send(new this.#sdk.ListObjectsV2Command(input), options),
+      )
+      yield page ?? {}
+      ContinuationToken = page?.IsTruncated === true ? page.NextContinuationToken : undefined
+    } while (ContinuationToken !== undefined)
   }
 
   /** Returns the ETag, or `null` if the condition does not hold. */
