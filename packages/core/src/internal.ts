@@ -251,6 +251,8 @@ export type {
   Head,
   HeadReading,
   Seed,
+  WatchRecord,
 } from './step/archive.ts'
+export { restoreCause } from './formation/recovery/manual.ts'
 export { isOutdated } from './formation/archive/own-data.ts'
 export { rewoundHead } from './formation/archive/rewind.ts'

@@ -1,5 +1,6 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
 import { losses } from './backup/losses.ts'
+import { upheavals, type Upheaved } from './backup/upheavals.ts'
 import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
@@ -10,7 +11,7 @@ import { replaceAfterMs, World, type Replica } from './world.ts'
  * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
  * ensembles of replicas that could not discover each other, which all report it.
  */
-export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed | 'restored'
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed | Upheaved
 
 export interface Result {
   readonly ending: Ending | undefined
@@ -25,7 +26,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
- * `backup`: it has a bucket, which fails too, and loses all replicas.
+ * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
  */
 export const runKinds = [
   'faults',
@@ -49,7 +50,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     healing: disasters,
     interruptions,
     setbacks,
-    backup: losses,
+    backup: seed % 4 === 0 ? upheavals : losses,
   }
   try {
     const ending = await runs[kind](world)

@@ -28,6 +28,8 @@ export interface Policy extends Omit<EnsembleDiscovery, 'discover'> {
   /** Replicas of different services share the network, and must never mix. Default: `shop`. */
   readonly service?: string
   readonly backup?: string | undefined
+  /** Only the archive tells secrets apart: the network in memory has no handshake. */
+  readonly secret?: readonly string[] | undefined
 }
 
 /** Fewer heartbeats than by default, which makes a run faster. */
@@ -133,13 +135,16 @@ export class World {
 
   /** Starts a replica with an empty disk, by default at a port that none has had. */
   async add(
-    { service = 'shop', backup, ...policy }: Policy = {},
+    { service = 'shop', backup, secret, ...policy }: Policy = {},
     port = this.#names.size + 1,
     adapt?: MemberDependencies['adapt'],
   ): Promise<Replica> {
     const recorder = this.#recorders.get(service) ?? new Recorder(this.#time)
     this.#recorders.set(service, recorder)
-    const options = replicaOptions({ replaceAfterMs, ...policy }, { timing: this.timing, backup })
+    const options = replicaOptions(
+      { replaceAfterMs, ...policy },
+      { timing: this.timing, backup, secret },
+    )
     const discovery = options.discovery && { ...options.discovery, maxId: this.#maxId }
     const parts = {
       seed: this.#seed,

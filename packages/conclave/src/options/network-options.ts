@@ -134,6 +134,15 @@ function listenOption({ listen }: Bag): Partial<MemberAddress> {
   }
 }
 
+/** Returns the secrets of a standalone peer, for which an invalid value is no error. */
+export function ignoredSecretsIn({ secret }: Bag): readonly Uint8Array[] | undefined {
+  try {
+    return secretOption(secret) ?? undefined
+  } catch {
+    return undefined
+  }
+}
+
 /** Checks the secret. Errors do not show its value: they end up in logs. */
 function secretOption(value: unknown): readonly Uint8Array[] | null {
   if (value === undefined) return null

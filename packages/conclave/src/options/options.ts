@@ -31,6 +31,7 @@ import {
 import { ensembleOption, peerIdOption, type EnsembleMember } from './member-options.ts'
 import {
   discoveredNetwork,
+  ignoredSecretsIn,
   listedNetwork,
   refuseNetworkOptions,
   type NetworkOptions,
@@ -148,6 +149,8 @@ export interface PeerOptions {
   readonly maxMemoryBytes: number | undefined
   /** The option `backup`. */
   readonly archive: ArchiveLocation | null
+  /** The option `secret` of a standalone peer. It only shows that the peer belongs to the ensemble in its archive. */
+  readonly ignoredSecrets?: readonly Uint8Array[] | undefined
   /** `null` without a port for ZooKeeper clients. */
   readonly zookeeper: ZooKeeperPort | null
   /** `null` if only calls with their own handler report why they wait. */
@@ -219,7 +222,7 @@ export function resolveOptions(given: unknown): PeerOptions {
 /** Checks `id` and `ensemble`, and the options of the network that they need. */
 function membershipOptions(
   bag: Bag,
-): Pick<PeerOptions, 'id' | 'members' | 'discovery' | 'network'> {
+): Pick<PeerOptions, 'id' | 'members' | 'discovery' | 'network' | 'ignoredSecrets'> {
   const { id: givenId, ensemble } = bag
   // With an id, an array is meant as a list of members.
   if (usesDiscovery(ensemble) && !(Array.isArray(ensemble) && givenId !== undefined)) {
@@ -232,7 +235,13 @@ function membershipOptions(
   if (ensemble === 'standalone') {
     const id = givenId === undefined ? 1 : peerIdOption(givenId, 'id')
     refuseNetworkOptions(bag)
-    return { id, members: [{ id, role: 'voter' }], discovery: null, network: null }
+    return {
+      id,
+      members: [{ id, role: 'voter' }],
+      discovery: null,
+      network: null,
+      ignoredSecrets: ignoredSecretsIn(bag),
+    }
   }
   const listed = ensembleOption(ensemble, givenId)
   const id = peerIdOption(givenId, 'id')

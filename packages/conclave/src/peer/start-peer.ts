@@ -21,11 +21,13 @@ import {
   type Page,
   type PageEnd,
   type Reopening,
+  type WatchRecord,
 } from '@conclave/core/internal'
 import type { Identity, Transport, TransportListener } from '@conclave/net'
 import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
+import { fingerprinter } from './archive/fingerprints.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
 import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
@@ -33,6 +35,7 @@ import { formationWork, type Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { ApplicationPeer } from './application-peer.ts'
 import { LocalBackend } from './local-backend.ts'
+import type { ArchiveLocation } from '../options/archive-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 
 /** Lets a store build a replica from its snapshot. */
@@ -111,7 +114,10 @@ export async function startPeer<S extends Store<Replica>>(
       maxSilentPeerMs,
       minEpoch,
       formation,
-      archive: archiveOptions(options),
+      archive:
+        options.archive === null
+          ? undefined
+          : archiveOptions(options, options.archive, await store.readWatch()),
     }
     const core = new PeerCore(
       { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
@@ -198,14 +204,21 @@ function formationOptions(
 }
 
 /** Returns the core's options for `backup`. Members that keep their disks neither depend on it nor yield to it. */
-function archiveOptions({ archive, discovery, network }: PeerOptions): ArchiveOptions | undefined {
-  if (archive === null) return undefined
+function archiveOptions(
+  { discovery, network, ignoredSecrets }: PeerOptions,
+  archive: ArchiveLocation,
+  watched: WatchRecord | undefined,
+): ArchiveOptions {
   const isStandalone = network === null
   return {
     label: archive.label,
+    formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,
+    fingerprintsFor: fingerprinter(network?.secret ?? ignoredSecrets ?? []),
+    publishesFingerprints: !isStandalone,
+    watched,
   }
 }
 

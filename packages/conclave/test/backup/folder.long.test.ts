@@ -10,9 +10,10 @@ import {
   listBackups,
   recover,
   resetBackup,
+  restore,
   rewindBackup,
 } from 'conclave/backup'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 class Shop {
@@ -70,6 +71,29 @@ class Shop {
 const newShop = async (): Promise<Shop> => new Shop(await temporaryFolder())
 const cutShort = async (file: string): Promise<void> =>
   truncate(file, (await readFile(file)).length - 9)
+
+/** Returns the messages of the warnings with this code, from now until the test ends. */
+function warningsWith(code: string): string[] {
+  const messages: string[] = []
+  const listener = (warning: Error & { code?: string }): void => {
+    if (warning.code === code) messages.push(warning.message)
+  }
+  process.on('warning', listener)
+  onTestFinished(() => void process.off('warning', listener))
+  return messages
+}
+
+test('a start on an unused prefix says once that it begins empty', async () => {
+  const [shop, dir] = [await newShop(), await temporaryFolder()]
+  const warnings = warningsWith('CONCLAVE_BOOTSTRAP')
+  await shop.create('/a', dir)
+  await shop.create('/b', dir)
+  await shop.create('/c')
+
+  expect(warnings).toEqual([
+    expect.stringContaining(`begins empty, because the backup at ${shop.backup}`),
+  ])
+})
 
 test('a standalone peer keeps its data without its directory, and its tokens rise', async () => {
   const shop = await newShop()
@@ -136,7 +160,7 @@ describe('a standalone peer with a corrupt log', () => {
 
     expect(await shop.restored(dir)).toEqual([
       ['a'],
-      expect.stringMatching(/corrupt store.* after 2/),
+      expect.stringMatching(/corrupt store.* last write that it has is from 2/),
     ])
     const kept = (await readdir(dir)).find((name) => name.startsWith('damaged-'))!
     expect(await readdir(join(dir, kept))).toEqual(['log', 'reason.txt', 'snapshot'])
@@ -252,6 +276,27 @@ describe('an operator', () => {
 
     expect((await shop.restored())[0]).toEqual(['a', 'b'])
     await expect(rewindBackup(shop.backup, new Date(0))).rejects.toThrow('its oldest data is from')
+  })
+
+  async function exported(shop: Shop): Promise<string> {
+    const dir = await temporaryFolder()
+    await restore(exportBackup(shop.backup), { dir, id: 1, ensemble: 'standalone' })
+    return dir
+  }
+
+  test('is warned only of a file that lacks writes, and undoes that as the warning says', async () => {
+    const shop = await newShop()
+    const warnings = warningsWith('CONCLAVE_RESTARTED')
+    await shop.create('/a')
+    await shop.restored(await exported(shop))
+    expect(warnings).toEqual([])
+    const dir = await exported(shop)
+    await shop.create('/b')
+    expect((await shop.restored(dir))[0]).toEqual(['a'])
+    const [, url, time] = /`conclave backups rewind (\S+) (\S+)`/.exec(warnings[0]!)!
+    await rewindBackup(url!, new Date(time!))
+
+    expect((await shop.restored())[0]).toEqual(['a', 'b'])
   })
 
   test('starts afresh, also on the old directory, with higher tokens', async () => {

@@ -59,7 +59,8 @@ export class ArchiveLink {
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   reasonFor(obstacle: Obstacle): string | null {
     const reason = this.#applicant.reason
-    if (obstacle.type === 'bootstrap-pending') return reason
+    if (obstacle.type === 'bootstrap-pending')
+      return reason ?? (this.#applicant.hasSeenChain ? describePendingRestore(0) : null)
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')
       return reason && `${describe(obstacle)}; ${reason}`
     if (obstacle.type !== 'recovery-pending') return null

@@ -126,10 +126,13 @@ export class Formation {
       if (options[mark]) this.#marks.set(mark, true)
     }
     const voterCount = options.voters ?? defaultVoterCount
+    const applicant = parts.archiver?.applicant
     this.#phase = this.#hasData
       ? { type: 'joining' }
-      : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
-    const applicant = parts.archiver?.applicant
+      : {
+          type: 'searching',
+          search: new Search({ discovered, neighbours, random, voterCount, applicant }),
+        }
     this.#autoRecovery =
       options.volumes === false
         ? new AutoRecovery({ ...parts, applicant, options, discovered, voterCount })
@@ -356,16 +359,14 @@ export class Formation {
       )
       if (isFounder) {
         this.#bootstrappedAtMs = this.#wallMs
-        outbox.add(bootstrapWarning(ensembleId, this.#options.volumes))
+        outbox.add(
+          bootstrapWarning(ensembleId, this.#options.volumes, this.#parts.archiver?.view.label),
+        )
       }
       return null
     }
     if (this.#parts.zab.role !== 'looking') return null
-    const wanted = search.choose(
-      this.announcement,
-      nowMs,
-      this.#parts.archiver?.applicant.hasSeenClosedHead === true,
-    )
+    const wanted = search.choose(this.announcement, nowMs)
     const choice = this.#archive?.clearChoice(wanted) ?? wanted
     if (choice.type === 'bootstrap') this.#chosen.switchTo(choice.configuration)
     else this.#chosen.id = choice.type === 'join' ? choice.ensembleId : 0

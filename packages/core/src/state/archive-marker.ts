@@ -22,6 +22,11 @@ export interface ArchiveMarker {
   readonly ensembleId: EnsembleId
   /** The last zxid that may be a write of a session, if the marker is closed. Otherwise `null`. */
   readonly closedAt: Zxid | null
+  /**
+   * Where an operator has taken the data from, until its ensemble owns the head. A `drill` is a backup `file` whose
+   * ensemble has seen the owner alive (B11).
+   */
+  readonly origin?: 'survivor' | 'file' | 'drill' | undefined
 }
 
 /** Returns the data of the znode: JSON, which has only ASCII. */
@@ -30,8 +35,9 @@ export function encodeMarker({
   generation,
   ensembleId,
   closedAt,
+  origin,
 }: ArchiveMarker): Uint8Array {
-  const text = JSON.stringify({ service, generation, ensembleId, closedAt })
+  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin })
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0))
 }
 

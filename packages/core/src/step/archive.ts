@@ -44,6 +44,31 @@ export interface Head {
   readonly chain: Chain | null
   /** The ensemble that has last extended or replaced the chain, or 0. */
   readonly uploader: EnsembleId
+  /** Read it with `profileOf`: it may be stale. */
+  readonly profile?: OwnerProfile | undefined
+}
+
+/** What the owner says about itself. Version 0.6.0 keeps this field without updating it, so it holds only in its epoch. */
+export interface OwnerProfile {
+  readonly epoch: number
+  /** The members that have not left. */
+  readonly replicaCount: number
+  /** One for each secret, salted with the id of the service. */
+  readonly fingerprints: readonly string[]
+}
+
+/** What a peer that waits has observed of the head. Its directory keeps this across restarts. */
+export interface WatchRecord {
+  readonly service: number
+  readonly version: string
+  /** How long the head has certainly had this version, while the peer could both read and write (B3). */
+  readonly unchangedMs: number
+  /** The id in this peer's last claim, or 0. */
+  readonly claimant: EnsembleId
+  /** The last owner that the peer has seen write the head, or 0. */
+  readonly liveOwner: EnsembleId
+  /** How long the peer has watched since that owner's last write. */
+  readonly ownerSilentMs: number
 }
 
 /** The result of reading or writing the head. `version` identifies it for the next compare-and-swap. */
@@ -97,9 +122,17 @@ export type ArchiveEvent =
 export interface ArchiveOptions {
   /** The URL, for messages. */
   readonly label: string
+  /** Formats a time for messages, as `conclave backups rewind` reads it. */
+  readonly formatTime: (wallMs: number) => string
   readonly name: string | null
   /** Whether the last leader closes the head. If not, the ensemble restarts from its disks, without the archive. */
   readonly closes: boolean
   /** Whether a newer chain may replace the data of a directory. */
   readonly replacesData: boolean
+  /** Returns a fingerprint of each of the peer's secrets. A pure function. */
+  readonly fingerprintsFor: (service: number) => readonly string[]
+  /** False for a standalone peer: a secret does not protect it, and may change at any time. */
+  readonly publishesFingerprints: boolean
+  /** From the peer's last run. */
+  readonly watched: WatchRecord | undefined
 }

@@ -14,7 +14,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from './events.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import type { ArchiveEffect } from './archive.ts'
+import type { ArchiveEffect, WatchRecord } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
 import type { HoldRecord } from './recovered-state.ts'
 import type { Reopening } from './reopening.ts'
@@ -199,6 +199,8 @@ export type FormationEffect =
   | { readonly type: 'persist-leader-time'; readonly wallMs: number }
   /** Try to record this in the data directory (`held`). Not answered. */
   | { readonly type: 'persist-hold'; readonly record: HoldRecord }
+  /** Try to record this in the data directory (`watched`). Not answered. */
+  | { readonly type: 'persist-watch'; readonly record: WatchRecord }
   /** Emit a warning for the operator. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** Stop this peer in this step, replace its store, and start it again. Not answered. */

@@ -38,7 +38,15 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
     )
   }
   if (format !== headFormat || !isHead(head)) throw new CorruptHead(version)
-  return head
+  // The profile only shortens or lengthens waits, so a head is usable without it.
+  const { profile, ...rest } = head
+  return isProfile(profile) ? head : rest
+}
+
+function isProfile(profile: unknown): boolean {
+  if (!isRecord(profile)) return false
+  const { epoch, replicaCount, fingerprints } = profile
+  return [epoch, replicaCount].every(Number.isSafeInteger) && Array.isArray(fingerprints)
 }
 
 function isHead({

@@ -3,10 +3,11 @@
  * The file is not synced, and errors are ignored: without it the wait begins again, and it only shortens the wait if
  * every replica has such a record. Like `led-at`, it is separate from `conclave.json`, because it changes often.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { HoldRecord } from '@conclave/core/internal'
 import type { Directory } from './directory.ts'
+import { replaceHint } from './hints.ts'
 
 const name = 'held-for'
 
@@ -28,12 +29,5 @@ export async function readHeldFor({ path, identity }: Directory): Promise<HoldRe
 export async function writeHeldFor(directory: Directory, record: HoldRecord): Promise<void> {
   const { view, heldMs, heardEpoch, addresses } = record
   const fields = [directory.identity.directoryId, view, heldMs, heardEpoch, ...addresses]
-  const path = join(directory.path, name)
-  try {
-    if (!directory.isInPlace()) return
-    await writeFile(`${path}.new`, `${fields.join(' ')}\n`, { mode: 0o600 })
-    await rename(`${path}.new`, path)
-  } catch {
-    // The earlier record stays.
-  }
+  await replaceHint(directory, name, `${fields.join(' ')}\n`)
 }

@@ -2,7 +2,7 @@
  * The store in memory, for peers without a disk: log and snapshot survive a restart of the peer inside
  * this object. Switches to a received snapshot as the store on disk does.
  */
-import type { DirectoryId, DirectoryMark, PageEnd } from '@conclave/core/internal'
+import type { DirectoryId, DirectoryMark, PageEnd, WatchRecord } from '@conclave/core/internal'
 import type { LogListener } from '../wal/log.ts'
 import { MemoryLog } from './memory-log.ts'
 import { MemorySnapshot } from './memory-snapshot.ts'
@@ -26,6 +26,7 @@ export class MemoryStore<T> {
   readonly snapshot: MemorySnapshot<T>
   readonly #options: MemoryStoreOptions<T>
   #hasCrashed = false
+  #watched: WatchRecord | undefined
   #identity: StoredIdentity | null = null
 
   constructor(options: MemoryStoreOptions<T>) {
@@ -68,6 +69,10 @@ export class MemoryStore<T> {
       noteHold: (held) => {
         this.#identity &&= { ...this.#identity, held }
       },
+      noteWatch: (record) => {
+        this.#watched = record
+      },
+      readWatch: async () => this.#watched,
       log,
       snapshot,
       recovered,

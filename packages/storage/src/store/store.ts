@@ -29,6 +29,7 @@ import {
   type PageEnd,
   type PeerId,
   type RecoveredState,
+  type WatchRecord,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { finishQuarantine, forgetCorruption, quarantine } from './quarantine.ts'
@@ -40,6 +41,8 @@ import {
   type DirectoryIdentity,
   type RestartNote,
 } from '../directory/directory.ts'
+import { readHeadWatch, writeHeadWatch } from '../directory/head-watch.ts'
+import { HintWriter } from '../directory/hints.ts'
 import { readHeldFor, writeHeldFor } from '../directory/held-for.ts'
 import { readLedAt, writeLedAt } from '../directory/led-at.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
@@ -102,6 +105,9 @@ export interface Store<T> {
   noteLed(wallMs: number): void
   /** Stores, in the background, the progress of a hold. */
   noteHold(record: HoldRecord): void
+  /** Stores, in the background, what the peer has observed of its archive's head. */
+  noteWatch(record: WatchRecord): void
+  readWatch(): Promise<WatchRecord | undefined>
   readonly log: Log
   readonly snapshot: Snapshot<T>
   readonly recovered: RecoveredState<T>
@@ -338,9 +344,10 @@ class OpenStore<T> implements DiskStore<T> {
   /** The part of the identity that is not in `conclave.json`. */
   readonly #recoveryFacts: Partial<StoredIdentity>
   #writingLedAt: Promise<void> | null = null
-  #writingHold = Promise.resolve()
-  /** The record that waits for the write in flight. A later one replaces it. */
-  #nextHold: HoldRecord | undefined
+  readonly #holds = new HintWriter<HoldRecord>((record) => writeHeldFor(this.#directory, record))
+  readonly #watches = new HintWriter<WatchRecord>((record) =>
+    writeHeadWatch(this.#directory, record),
+  )
   #closed: Promise<void> | null = null
 
   constructor(
@@ -390,15 +397,15 @@ class OpenStore<T> implements DiskStore<T> {
   }
 
   noteHold(record: HoldRecord): void {
-    if (this.#closed !== null) return
-    const isQueued = this.#nextHold !== undefined
-    this.#nextHold = record
-    if (isQueued) return
-    this.#writingHold = this.#writingHold.then(() => {
-      const latest = this.#nextHold ?? record
-      this.#nextHold = undefined
-      return writeHeldFor(this.#directory, latest)
-    })
+    if (this.#closed === null) this.#holds.note(record)
+  }
+
+  noteWatch(record: WatchRecord): void {
+    if (this.#closed === null) this.#watches.note(record)
+  }
+
+  readWatch(): Promise<WatchRecord | undefined> {
+    return readHeadWatch(this.#directory)
   }
 
   get restart(): RestartNote | null {
@@ -430,7 +437,7 @@ class OpenStore<T> implements DiskStore<T> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
-      await Promise.all([this.#writingLedAt, this.#writingHold])
+      await Promise.all([this.#writingLedAt, this.#holds.written, this.#watches.written])
       await this.snapshot.close()
       return await work()
     } finally {

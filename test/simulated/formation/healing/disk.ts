@@ -16,7 +16,11 @@ const noObserver = { onApplying: () => false, onChanged() {}, onApplied() {} }
 const deaf: LogListener = { onSynced() {}, onFailed() {}, onPurged() {} }
 
 /** A decision of the core, or an operator's `recover`. */
-export type Order = Reopening & { readonly isManual?: boolean }
+export type Order = Reopening & {
+  readonly isManual?: boolean
+  /** The data has gone through a backup file, and this ensemble was restored from that. */
+  readonly fileEnsembleId?: number
+}
 
 export class Disk {
   /** What the next start does first. To drop it is a crash before the switch of the stores. */
@@ -92,7 +96,13 @@ export class Disk {
   }
 
   async #seed(
-    { ensembleId, epoch, marker, isManual = false }: Order & { readonly type: 'recover' },
+    {
+      ensembleId,
+      epoch,
+      marker,
+      isManual = false,
+      fileEnsembleId,
+    }: Order & { readonly type: 'recover' },
     directoryId: DirectoryId,
   ): Promise<MemoryStore<Replica>> {
     const former = await this.#store.open(deaf)
@@ -106,7 +116,9 @@ export class Disk {
       version: 1,
       members: [{ id: 1, role: 'voter', directoryId }],
       cause: recoveryCause(last!.ensembleId, replica.end.last, isManual),
-      supersedes: [...(last!.supersedes ?? []), last!.ensembleId],
+      supersedes: fileEnsembleId
+        ? [fileEnsembleId]
+        : [...(last!.supersedes ?? []), last!.ensembleId],
     }
     const seed = this.#newStore()
     let onSynced = (): void => undefined

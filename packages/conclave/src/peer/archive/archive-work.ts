@@ -3,6 +3,7 @@ import {
   formatZxid,
   markerPath,
   messageOf,
+  restoreCause,
   type ArchiveEffect,
   type ArchiveEvent,
   type Chain,
@@ -181,7 +182,10 @@ export class ArchiveWork {
     const loss = lossOf(head, loaded, location.label, core.inspect().status.damaged)
     const bytes = backupOfReplica(replica, loaded.upToMs)
     const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterDamage)
-    const lineage = { cause: 'restored from the backup', supersedes }
+    const lineage = {
+      cause: restoreCause(new Date(loaded.upToMs).toISOString(), head.isClosed),
+      supersedes,
+    }
     const backup = await BackupReader.open(this.#untilClosed(bytes))
     try {
       await prepareStore({
@@ -227,5 +231,5 @@ function lossOf(
         : isClosed
           ? `The previous ensemble has closed in order, so only writes that were made without the option backup ${since} are lost`
           : `The previous ensemble did not close, so its writes ${since} may be lost, even acknowledged ones`
-  return `${restored}. ${what}`
+  return `${restored}. ${what}. The last write that it has is from ${new Date(upToMs).toISOString()}`
 }

@@ -21,7 +21,7 @@ export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {
   readonly transport: Transport | null
-  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed' | 'noteHold'>
+  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed' | 'noteHold' | 'noteWatch'>
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly warn: Warn | undefined
   /** Stops the peer at once, and replaces its store. */
@@ -36,7 +36,8 @@ export function formationWork({
   reopen,
 }: FormationParts): FormationWork {
   return async (effect) => {
-    // With an archive, a standalone peer also warns and reopens.
+    // With an archive, a standalone peer also warns, reopens, and watches the head.
+    if (effect.type === 'persist-watch') store.noteWatch(effect.record)
     if (effect.type === 'warn') warn?.(effect.code, effect.message)
     if (effect.type === 'reopen') reopen?.(effect.reopening)
     if (transport === null) return null
@@ -63,6 +64,7 @@ export function formationWork({
       case 'persist-hold':
         store.noteHold(effect.record)
         return null
+      case 'persist-watch':
       case 'warn':
       case 'reopen':
         return null

@@ -4,8 +4,16 @@
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Seed } from '../../step/archive.ts'
+import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
 import type { Claimant } from './claim.ts'
-import { closedMarkerOf, isForeign, loggedData, replacesCorrupt, type OwnData } from './own-data.ts'
+import {
+  closedMarkerOf,
+  isForeign,
+  loggedData,
+  profileOf,
+  replacesCorrupt,
+  type OwnData,
+} from './own-data.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
 import type { TenureParts } from './tenure.ts'
 import { headHoldMs, pollMs } from './timing.ts'
@@ -33,7 +41,15 @@ export class Applicant {
 
   /** True if the peer has read a head that names data. A bootstrap then becomes a restore. */
   get hasSeenChain(): boolean {
-    return Boolean(this.#parts.access.reading?.head?.chain)
+    return Boolean(this.#parts.watch.head?.chain)
+  }
+
+  /** A failed request leaves the terms as they are, since no claim follows before the head is read again. */
+  get terms(): RestoreTerms {
+    const { head, holdsClaim } = this.#parts.watch
+    if (!head?.chain || !this.#parts.options.replacesData) return noRestore
+    const enoughCount = head.isClosed ? 1 : (profileOf(head)?.replicaCount ?? Infinity)
+    return { enoughCount, isClosed: head.isClosed, holdsClaim }
   }
 
   /** The ensembles that have owned the head. */
@@ -43,7 +59,7 @@ export class Applicant {
 
   /** Returns true if the head can replace a corrupt store of this ensemble. */
   replacesCorrupt(ensembleId: EnsembleId): boolean {
-    return replacesCorrupt(this.#parts.access.reading?.head ?? null, ensembleId)
+    return replacesCorrupt(this.#parts.watch.head ?? null, ensembleId)
   }
 
   /** Why a bootstrap or a recovery would have to wait for the archive now. */
@@ -64,7 +80,7 @@ export class Applicant {
    * Otherwise returns what the new ensemble must begin with.
    */
   clear(intent: Intent): Partial<Seed> | null {
-    const { state, access, claim, options } = this.#parts
+    const { state, access, watch, claim, options } = this.#parts
     const claimant = this.#claimantOf(intent)
     const { data } = claimant
     const head = access.reading?.head ?? null
@@ -73,7 +89,7 @@ export class Applicant {
     if (head !== null && hasData && isForeign(head, data, options.name)) return {}
     if (intent.isClosing) {
       // The last copy cannot wait for a claim. Its ensemble will, with a closed marker.
-      if (state.nowMs - access.changedMs < headHoldMs) return null
+      if (state.nowMs - watch.changedMs < headHoldMs) return null
       const known = head ?? (data.marker && { ...data.marker, lineage: [] })
       return known === null
         ? {}

@@ -8,11 +8,12 @@
  *   applicant.ts      what a peer without a leader does
  *   claim.ts          how an ensemble becomes the head's owner, and restores
  *   uploads.ts        when to upload what
- *   head-access.ts    the requests for the head, and how long it has not changed
+ *   head-access.ts    the requests for the head
+ *   head-watch.ts     how long the head has not changed, and whether its owner was alive
  *   marker-access.ts  the marker in the tree
  *   own-data.ts       whether the own data or the chain is newer
  *
- * Invariants B1 to B8: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B11: docs/internals/PROTOCOL.md.
  */
 import type { ArchiveEvent } from '../../step/archive.ts'
 import type { CoreStatus } from '../../step/effects.ts'
@@ -20,6 +21,7 @@ import { defaultCloseMs } from '../support/timing.ts'
 import { Applicant } from './applicant.ts'
 import { Claim } from './claim.ts'
 import { HeadAccess } from './head-access.ts'
+import { HeadWatch } from './head-watch.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
 import { hasPause, type Contact } from './pauses.ts'
 import { describeBlocker } from './reasons.ts'
@@ -29,7 +31,7 @@ import { Uploads } from './uploads.ts'
 
 export type ArchiverParts = Omit<
   TenureParts,
-  'access' | 'claim' | 'uploads' | 'marker' | 'wallMs'
+  'access' | 'watch' | 'claim' | 'uploads' | 'marker' | 'wallMs'
 > &
   MarkerParts
 
@@ -55,7 +57,13 @@ export class Archiver {
   #warnedMs = -Infinity
 
   constructor(given: ArchiverParts) {
-    const parts = { ...given, access: new HeadAccess(given.state), wallMs: () => this.#wallMs }
+    const watch = new HeadWatch(given.state, given.options.watched)
+    const parts = {
+      ...given,
+      watch,
+      access: new HeadAccess(given.state, watch),
+      wallMs: () => this.#wallMs,
+    }
     const marker = new MarkerAccess(given)
     this.#parts = { ...parts, claim: new Claim(parts), uploads: new Uploads(parts), marker }
     this.applicant = new Applicant(this.#parts)
@@ -174,11 +182,12 @@ export class Archiver {
   }
 
   #stepTenure(): void {
-    const { state, zab, access } = this.#parts
+    const { state, zab, access, watch } = this.#parts
     if (zab.servedLearners === null) {
       if (zab.isFollowing) {
         if (this.#contact === 'none') this.#contact = 'made'
         access.forget()
+        watch.clear()
       }
       this.#tenure = null
       return

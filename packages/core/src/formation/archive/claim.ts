@@ -6,7 +6,8 @@
  * removes it with its next renewal.
  *
  * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and only after
- * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store.
+ * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
+ * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
@@ -15,6 +16,7 @@ import type { ZabState } from '../../zab/state.ts'
 import { recoveredIdOf } from '../recovery/epochs.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
+import type { HeadWatch } from './head-watch.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -23,16 +25,20 @@ import {
   isChainNewer,
   isForeign,
   joinLineages,
+  originOf,
+  ownerOf,
+  profileOf,
   replacesCorrupt,
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
-import { backoffMs, headHoldMs, pollMs, renewMs } from './timing.ts'
+import { backoffMs, headHoldMs, pollMs, renewMs, strangerHoldMs } from './timing.ts'
 
 export interface ClaimParts {
   readonly state: ZabState
   readonly options: ArchiveOptions
   readonly access: HeadAccess
+  readonly watch: HeadWatch
   readonly random: Random
   readonly wallMs: () => number
 }
@@ -105,14 +111,38 @@ export class Claim {
       return { type: 'foreign', name: head.name }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
     if (head === null) return null
+    if (this.isDrill(head, data)) return { type: 'drill' }
     if (isChainNewer(head, data) && !mayRestore) return { type: 'data-is-older' }
-    const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId]
+    return this.#waitFor(head, data, ensembleId)
+  }
+
+  /** Returns true if the data is from a backup file, and its ensemble has seen another owner alive. */
+  isDrill(head: Head, data: OwnData): boolean {
+    const origin = originOf(data, head)
+    return origin === 'drill' || (origin === 'file' && this.#parts.watch.hasSeenOwnerAlive)
+  }
+
+  /** Returns the blocker that only time removes, if there is one. */
+  #waitFor(head: Head, data: OwnData, ensembleId: EnsembleId): ArchiveBlocker | null {
+    const { unchangedMs, claimant, ownerSilentMs } = this.#parts.watch.record
+    const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, claimant]
     if (head.claimant !== 0 && ownIds.includes(head.claimant)) return null
+    if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
+      return { type: 'other-secret' }
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
     const holdMs =
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
-    if (access.unchangedMs >= holdMs) return null
+    if (unchangedMs >= holdMs) return null
     return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
+  }
+
+  /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */
+  #isStranger(head: Head, data: OwnData): boolean {
+    const { watch, options } = this.#parts
+    const owners = profileOf(head)?.fingerprints ?? []
+    if (!watch.hasSeenOwnerAlive || owners.length === 0 || data.lineage.includes(ownerOf(head)))
+      return false
+    return !options.fingerprintsFor(head.service).some((one) => owners.includes(one))
   }
 
   /**

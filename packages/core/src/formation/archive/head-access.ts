@@ -1,12 +1,12 @@
 /**
- * Reads and writes the head of the archive, one request at a time, and measures how long the head has stayed unchanged.
+ * Reads and writes the head of the archive, one request at a time, and reports each result to head-watch.ts.
  *
  * After a write that has failed, the head is read again, and only its content counts. So a lost answer needs no case
  * of its own.
  */
 import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
-import { maxPollGapMs } from './timing.ts'
+import type { HeadWatch } from './head-watch.ts'
 
 export class HeadAccess {
   /** `undefined` until the head is read, and after a request that has failed. */
@@ -15,8 +15,7 @@ export class HeadAccess {
   failure: string | undefined
   /** When this peer's last write that succeeded was sent. */
   writtenMs = -Infinity
-  /** When a read has last shown that another peer has written the head. */
-  changedMs = -Infinity
+  readonly #watch: HeadWatch
   readonly #state: ZabState
   #request: {
     readonly kind: 'read' | 'probe' | 'write'
@@ -25,10 +24,9 @@ export class HeadAccess {
   } | null = null
   #answeredMs = -Infinity
   #hasWriteFailed = false
-  /** From the answer of the first probing read that showed this version, to the request of the last one. */
-  #unchanged: { readonly version: string; readonly fromMs: number; upToMs: number } | null = null
 
-  constructor(state: ZabState) {
+  constructor(state: ZabState, watch: HeadWatch) {
+    this.#watch = watch
     this.#state = state
   }
 
@@ -36,15 +34,9 @@ export class HeadAccess {
     return this.#request !== null
   }
 
-  /** How long the head has certainly not changed, while this peer could both read and write (B3). */
-  get unchangedMs(): number {
-    return this.#unchanged === null ? 0 : this.#unchanged.upToMs - this.#unchanged.fromMs
-  }
-
   /** Forgets the head, and the answer to a request in flight. */
   forget(): void {
     this.reading = undefined
-    this.#unchanged = null
     this.#answeredMs = -Infinity
     if (this.#request !== null) this.#request.isStale = true
   }
@@ -79,13 +71,8 @@ export class HeadAccess {
     // A conflict is no failure, so read again at once.
     this.#answeredMs = reading === undefined && failure === undefined ? -Infinity : nowMs
     this.reading = reading
-    const before = this.#unchanged
-    if (kind !== 'probe' || !reading?.head) this.#unchanged = null
-    else if (before?.version === reading.version && sentMs - before.upToMs < maxPollGapMs)
-      before.upToMs = sentMs
-    else {
-      if (before !== null && before.version !== reading.version) this.changedMs = nowMs
-      this.#unchanged = { version: reading.version, fromMs: nowMs, upToMs: nowMs }
-    }
+    if (reading === undefined) this.#watch.onFailed()
+    else if (kind === 'write') this.#watch.onWritten(reading)
+    else this.#watch.onRead(reading, kind === 'probe', sentMs)
   }
 }

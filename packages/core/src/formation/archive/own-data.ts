@@ -8,9 +8,9 @@ import type { Configuration } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
 import { decodeMarker, markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
 import type { Replica } from '../../state/replica.ts'
-import type { Head } from '../../step/archive.ts'
+import type { Head, OwnerProfile } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
-import type { Zxid } from '../../zxid.ts'
+import { epochOf, type Zxid } from '../../zxid.ts'
 import { maxSuperseded } from '../recovery/manual.ts'
 import { epochsSkippedAfterCrash } from './timing.ts'
 
@@ -67,6 +67,11 @@ export function ownerOf({ lineage }: Head): EnsembleId {
   return lineage.at(-1) ?? 0
 }
 
+/** Returns what the owner says about itself, unless an older version has led since. */
+export function profileOf({ profile, epoch }: Head): OwnerProfile | undefined {
+  return profile?.epoch === epoch ? profile : undefined
+}
+
 /** Returns true if the head is that of another service. Without data, only the `name` can tell. */
 export function isForeign(head: Head, data: OwnData, name: string | null): boolean {
   if (data.isCorrupt) return !head.lineage.includes(data.ensembleId)
@@ -84,6 +89,15 @@ export function replacesCorrupt(head: Head | null, ensembleId: EnsembleId): bool
 /** Returns true if `conclave recover` or a restore from a file has begun the ensemble, and it has written no marker yet. */
 export function isFromOperator({ marker, ensembleId }: OwnData): boolean {
   return marker !== null && marker.ensembleId !== ensembleId
+}
+
+/** Returns where an operator has taken the data from, unless the ensemble has owned the head since. */
+export function originOf(data: OwnData, head: Pick<Head, 'lineage'>): ArchiveMarker['origin'] {
+  const { marker, lineage, ensembleId } = data
+  if (marker === null || head.lineage.includes(ensembleId)) return undefined
+  if (!isFromOperator(data)) return marker.origin
+  // A file has the marker, but not the lineage of the ensemble that has written it.
+  return lineage.includes(marker.ensembleId) ? (marker.origin ?? 'survivor') : 'file'
 }
 
 /** Returns true if `conclave recover` has begun the ensemble from the data of the head's owner. */
@@ -110,7 +124,7 @@ export function closedMarkerOf(
   const isCurrent = isOwner || isFromOperator(data) || data.isPristine
   const generation = isCurrent ? head.generation : (marker?.generation ?? firstGeneration)
   const closedAt = isCurrent ? last : (marker?.closedAt ?? last)
-  return { service: head.service, generation, ensembleId, closedAt }
+  return { service: head.service, generation, ensembleId, closedAt, origin: originOf(data, head) }
 }
 
 /** Returns true if the head's chain must replace the data. */
@@ -154,6 +168,20 @@ export function comparableLastOf(data: OwnData, head: Head): number {
   const isRewound = head.chain?.generation !== head.generation
   const isSameHistory = !isRewound && [head.generation, outdatedGeneration].includes(generation)
   return isSameHistory && !data.isPristine && !data.isCorrupt ? closedAt : 0
+}
+
+/**
+ * Returns true if an operator's data may lack writes of the chain. Its log starts where the operator has taken it. A start
+ * in a much later epoch is from a snapshot of the new ensemble, and proves nothing.
+ */
+export function discardsWrites(head: Head, data: OwnData, logStart: Zxid): boolean {
+  if (
+    head.chain === null ||
+    head.uploader === data.ensembleId ||
+    originOf(data, head) === undefined
+  )
+    return false
+  return logStart < head.chain.end.last || epochOf(logStart) >= head.epoch + epochsSkippedAfterCrash
 }
 
 /** Returns the lowest epoch whose fencing tokens are above all those of the head's owner (B4). */

@@ -6,7 +6,7 @@ export type ArchiveBlocker =
   | {
       readonly type: 'head-missing' | 'in-use' | 'claimed' | 'data-is-older' | 'nothing-to-restore'
     }
-  | { readonly type: 'no-replacement' }
+  | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'foreign'; readonly name: string | null }
 
 /** `label` is the URL of the archive. */
@@ -35,6 +35,10 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${backup} is empty, and bootstrap is false`
     case 'no-replacement':
       return `${backup} cannot replace the corrupt store, because it has no data of that ensemble: check the prefix. To continue with whatever it has, start on an empty directory`
+    case 'other-secret':
+      return `another ensemble uses ${backup}, or has done so lately, and has another secret. Its replicas go first: this one continues five minutes after its last write. If this is not that service, give it its own prefix`
+    case 'drill':
+      return `this data was restored from a file, and another ensemble uses ${backup}, or has done so since. To test the file, start without the option backup. To replace the data of that service, stop it, and then run \`conclave restore\` again, into an empty directory`
     case 'foreign': {
       const name =
         blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`

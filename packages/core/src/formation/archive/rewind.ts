@@ -1,7 +1,7 @@
 /** The head with which an operator goes back in time, or starts afresh. */
 import type { EnsembleId } from '../../ids.ts'
 import type { Chain, Head } from '../../step/archive.ts'
-import { joinLineages } from './own-data.ts'
+import { joinLineages, profileOf } from './own-data.ts'
 import { epochsSkippedAfterCrash } from './timing.ts'
 
 /**
@@ -9,13 +9,16 @@ import { epochsSkippedAfterCrash } from './timing.ts'
  * running ensemble stops serving at its next renewal, and a head that was open is only claimed after the hold.
  */
 export function rewoundHead(head: Head, chain: Chain, operatorId: EnsembleId): Head {
+  // Topics recognize lost messages by a jump of the epoch.
+  const epoch = head.epoch + epochsSkippedAfterCrash
+  const profile = profileOf(head)
   return {
     ...head,
     generation: head.generation + 1,
     counter: head.counter + 1,
     lineage: joinLineages(head.lineage, [operatorId]),
-    // Topics recognize lost messages by a jump of the epoch.
-    epoch: head.epoch + epochsSkippedAfterCrash,
+    epoch,
+    profile: profile && { ...profile, epoch },
     claimant: 0,
     isClosed: head.isClosed && head.claimant === 0,
     chain,

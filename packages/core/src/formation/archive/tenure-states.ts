@@ -16,6 +16,8 @@ export interface TenureFacts {
   readonly isInUse?: boolean
   /** `conclave recover` has declared the owner lost. */
   readonly isHeir?: boolean
+  /** The data is from a backup file, and its ensemble has seen another owner alive. */
+  readonly isDrill?: boolean
   /** The chain has writes of this very ensemble that its disks lack. */
   readonly isOlderCopy?: boolean
   /** Another replica has claimed the head without the hold, and counts on this ensemble's closed marker. */
@@ -45,6 +47,7 @@ const transitions = [
     when: (facts) => facts.head === 'deleted' && facts.isInUse,
   },
   { to: 'outdated', service: 'stopped', when: (facts) => facts.isOlderCopy },
+  { to: 'staying-out', service: 'stopped', when: (facts) => facts.isDrill },
   {
     to: 'taking-over',
     service: 'as-before',

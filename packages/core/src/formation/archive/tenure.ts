@@ -15,9 +15,11 @@ import { epochOf, type Zxid } from '../../zxid.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { Claim, ClaimParts } from './claim.ts'
 import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
+import { emptyStartWarning, replacedChainWarning } from './notices.ts'
 import {
   appliedData,
   closedMarkerOf,
+  discardsWrites,
   firstEpochAfter,
   hasOwnMarker,
   isForeign,
@@ -65,6 +67,7 @@ export class Tenure {
   #service: 'stopped' | 'by-marker' = 'by-marker'
   /** An open head proves the ownership only if this leader has sent it at or after this time. */
   #confirmAfterMs: number
+  #hasWarnedOfLoss = false
 
   constructor(parts: TenureParts) {
     this.#parts = parts
@@ -110,7 +113,7 @@ export class Tenure {
   }
 
   #factsOf(data: OwnData, isPaused: boolean): TenureFacts {
-    const { access, options } = this.#parts
+    const { access, claim, options } = this.#parts
     const { reading } = access
     if (reading === undefined) return { head: 'unread' }
     const { head } = reading
@@ -120,7 +123,7 @@ export class Tenure {
     }
     if (isForeign(head, data, options.name)) return { head: 'foreign' }
     if (ownerOf(head) !== data.ensembleId || head.epoch > this.epoch)
-      return { head: 'other-owner', isHeir: isHeir(head, data) }
+      return { head: 'other-owner', isHeir: isHeir(head, data), isDrill: claim.isDrill(head, data) }
     const hasRival = head.claimant !== 0 && head.claimant !== data.ensembleId
     return {
       head: 'own',
@@ -171,6 +174,8 @@ export class Tenure {
         return this.#repair(data)
       case 'outdated':
         return this.#giveUpData(head(), data)
+      case 'staying-out':
+        return this.#stayOut(head(), data)
       case 'taking-over':
         return this.#takeOver(head(), data, found === null ? 0 : firstEpochAfter(found))
       case 'claiming':
@@ -222,6 +227,14 @@ export class Tenure {
     this.#claim(head, { ...data, marker })
   }
 
+  /** Marks the data as that of a drill, so that no later leader claims the head either (B11). */
+  #stayOut(head: Head, data: OwnData): void {
+    const isMarked = data.marker?.origin === 'drill' && !isFromOperator(data)
+    if (!isMarked) this.#parts.marker.propose({ ...closedMarkerOf(data, head), origin: 'drill' })
+    this.blocker = { type: 'drill' }
+    this.hasEnded = isMarked
+  }
+
   /** Closes the marker, so that later leaders do not serve either, and tries to win the head. */
   #claim(head: Head | null, data: OwnData): void {
     const { claim, uploads, marker, options, mayRestore } = this.#parts
@@ -250,11 +263,20 @@ export class Tenure {
         : { type: 'failing', failure: access.failure }
     uploads.forget()
     if (this.epoch >= firstEpoch) {
+      this.#maybeWarnOfLoss(head, data)
       const lineage = joinLineages(head.lineage, data.lineage)
       return access.write({ ...this.#renewed(head), lineage, isClosed: false })
     }
     state.claimedEpoch = firstEpoch - 1
     zab.endEpoch()
+  }
+
+  /** Warns before the write that replaces the chain, whose answer may be lost. */
+  #maybeWarnOfLoss(head: Head, data: OwnData): void {
+    const { state, options } = this.#parts
+    if (this.#hasWarnedOfLoss || head.chain === null) return
+    this.#hasWarnedOfLoss = discardsWrites(head, data, state.history.start.last)
+    if (this.#hasWarnedOfLoss) state.outbox.add(replacedChainWarning(options, head.chain))
   }
 
   /** Keeps the marker, the chain and the head up to date. */
@@ -279,8 +301,12 @@ export class Tenure {
 
   #maybeMark(head: Head, data: OwnData, closedAt: Zxid | null): void {
     if (hasOwnMarker(head, data) && isClosedMarker(data.marker) === (closedAt !== null)) return
+    const { state, marker, options } = this.#parts
+    // With discovery, the warning of the bootstrap has said this.
+    if (data.isPristine && marker.proposed === null && state.options.formation === undefined)
+      state.outbox.add(emptyStartWarning(options.label))
     const { service, generation } = head
-    this.#parts.marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt })
+    marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt })
   }
 
   #maybeUpload(head: Head, data: OwnData): void {
@@ -306,12 +332,17 @@ export class Tenure {
     access.write(next)
   }
 
-  /** Returns the head with this leader's epoch and sessions, and without a claim. */
+  /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */
   #renewed(head: Head): Head {
-    const { replica, options } = this.#parts
+    const { state, replica, options } = this.#parts
     let sessionMs = 0
     for (const { timeoutMs } of replica().sessions.sessions())
       sessionMs = Math.max(sessionMs, timeoutMs)
-    return { ...head, name: options.name, epoch: this.epoch, claimant: 0, sessionMs }
+    const profile = {
+      epoch: this.epoch,
+      replicaCount: state.members.filter(({ hasLeft }) => hasLeft === undefined).length,
+      fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
+    }
+    return { ...head, name: options.name, epoch: this.epoch, claimant: 0, sessionMs, profile }
   }
 }

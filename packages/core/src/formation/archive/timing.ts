@@ -4,6 +4,8 @@
 export const renewMs = 10_000
 /** How long an open head must stay unchanged before it can be claimed. */
 export const headHoldMs = 30_000
+/** How long after the owner's last write a replica without its secret lets others go first. It outlasts a usual deploy. */
+export const strangerHoldMs = 300_000
 /** The interval at which a peer that waits reads the head, and after which a leader that waits repeats a request. */
 export const pollMs = 2_000
 /** The delay after a failure while the ensemble serves. */

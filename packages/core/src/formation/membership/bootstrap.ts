@@ -13,6 +13,7 @@ import type { Announcement } from '../../step/announcement.ts'
 import type { DiscoveryProblem, SearchObstacle } from '../support/obstacle.ts'
 import { oddUpTo, memberAt, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
+import { isExcused, type RestoreTerms } from '../support/restore-terms.ts'
 import { freshProbeMs } from '../support/timing.ts'
 
 /** The `cause` recorded in the first configuration of a bootstrapped ensemble. */
@@ -78,11 +79,12 @@ export function survey(
   own: Announcement,
   discovered: DiscoveredPeers,
   nowMs: number,
+  terms: RestoreTerms,
 ): Answer[] | DiscoveryProblem {
   if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
   if (discovered.lookupCount === 0) return { type: 'awaiting-lookup' }
   const { answers, problems } = collectAnswers(own, discovered, nowMs)
-  return problems[0]?.problem ?? answers
+  return problems.find(({ problem }) => !isExcused(problem, terms))?.problem ?? answers
 }
 
 /** Returns a view: a non-zero hash of the peers' directory ids. The ids are random, so a sum is enough. */
@@ -93,9 +95,14 @@ export function viewOf(answers: readonly Announcement[]): number {
 }
 
 /** Returns why this peer must not bootstrap with the surveyed peers yet, or `null` if they all agree. */
-export function disagreement(own: Announcement, answers: readonly Answer[]): SearchObstacle | null {
-  if (answers.length < own.founderCount) {
-    return { type: 'too-few-to-bootstrap', found: answers.length, needed: own.founderCount }
+export function disagreement(
+  own: Announcement,
+  answers: readonly Answer[],
+  terms: RestoreTerms,
+): SearchObstacle | null {
+  const needed = Math.min(own.founderCount, terms.enoughCount)
+  if (answers.length < needed) {
+    return { type: 'too-few-to-bootstrap', found: answers.length, needed }
   }
   if (!answers.some(({ boot }) => boot === own.boot)) return { type: 'self-not-listed' }
   const mismatched = answers.find(({ founderCount }) => founderCount !== own.founderCount)

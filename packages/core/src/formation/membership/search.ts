@@ -11,6 +11,7 @@ import {
   awaitsIntroduction,
   bestEnsembles,
   bootstrapCause,
+  collectAnswers,
   disagreement,
   foundersAmong,
   survey,
@@ -19,7 +20,8 @@ import {
 import type { Neighbours } from '../discovery/neighbours.ts'
 import type { SearchObstacle } from '../support/obstacle.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
-import { agreementMs } from '../support/timing.ts'
+import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
+import { agreementMs, silentAgreementMs } from '../support/timing.ts'
 
 /** What a peer without data does next. */
 export type Choice =
@@ -32,6 +34,10 @@ export interface SearchParts {
   readonly neighbours: Neighbours
   readonly random: Random
   readonly voterCount: number
+  /** Only with the option `backup`. A closed head proves that the ensemble which the peers may have seen has stopped. */
+  readonly applicant:
+    | { readonly hasSeenClosedHead: boolean; readonly terms: RestoreTerms }
+    | undefined
 }
 
 /** How many lookups must confirm the agreement. `ofFew` applies if fewer replicas than `voterCount` may bootstrap. */
@@ -54,16 +60,15 @@ export class Search {
     this.#parts = parts
   }
 
-  /** Chooses an ensemble to join, preferring the one whose configuration the peer has stored, or bootstraps one. `hasEnded` is
-   * true if the archive proves that the ensemble which the peers may have seen has stopped. */
-  choose(own: Announcement, nowMs: number, hasEnded = false): Choice {
+  /** Chooses an ensemble to join, preferring the one whose configuration the peer has stored, or bootstraps one. */
+  choose(own: Announcement, nowMs: number): Choice {
     const before = this.#agreement
     this.view = 0
     this.#agreement = null
     const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
-    if (first === undefined) return this.#bootstrap(own, before, nowMs, hasEnded)
+    if (first === undefined) return this.#bootstrap(own, before, nowMs)
     if (best.length === 1) return { type: 'join', ensembleId: first }
     return waitFor({ type: 'several-ensembles', ensembleIds: best })
   }
@@ -71,16 +76,14 @@ export class Search {
   /**
    * Bootstraps an ensemble, or returns why the peer must wait. Bootstrapping must be enabled (`founderCount` > 0), no
    * peer may have seen data, and all listed peers must answer with the same view for `agreementMs` and further lookups.
-   * Then only the peer with the lowest directory id bootstraps, and the others join it.
+   * Then only the peer with the lowest directory id bootstraps, and the others join it. A restore has easier terms.
    */
-  #bootstrap(
-    own: Announcement,
-    before: Agreement | null,
-    nowMs: number,
-    hasEnded: boolean,
-  ): Choice {
-    const { discovered, neighbours, random, voterCount } = this.#parts
-    const answers = survey(own, discovered, nowMs)
+  #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
+    const { discovered, neighbours, random, voterCount, applicant } = this.#parts
+    const hasEnded = applicant?.hasSeenClosedHead === true
+    const someKeepDisks = discovered.introduced.some(({ healing }) => healing === undefined)
+    const terms = applicant === undefined || someKeepDisks ? noRestore : applicant.terms
+    const answers = survey(own, discovered, nowMs, terms)
     const allAnswered = Array.isArray(answers)
     if (allAnswered) this.view = viewOf(answers)
     if (own.founderCount === 0) {
@@ -93,16 +96,22 @@ export class Search {
       })
     }
     if (!allAnswered) return waitFor(answers)
-    const obstacle = disagreement(own, answers)
+    const obstacle = disagreement(own, answers, terms)
     if (obstacle !== null) return waitFor(obstacle)
     const { view } = this
     const { lookupCount } = discovered
     const agreement = before?.view === view ? before : { view, sinceMs: nowMs, lookupCount }
     this.#agreement = agreement
-    const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual
+    const isAnySilent = collectAnswers(own, discovered, nowMs).problems.length > 0
+    const neededMs = isAnySilent && !terms.holdsClaim ? silentAgreementMs : agreementMs
+    const needed =
+      Math.min(own.founderCount, answers.length) < voterCount
+        ? confirmations.ofFew
+        : confirmations.usual
     const hasLasted =
-      nowMs - agreement.sinceMs >= agreementMs && lookupCount - agreement.lookupCount >= needed
-    if (!hasLasted || answers[0]?.boot !== own.boot || awaitsIntroduction(discovered, nowMs)) {
+      nowMs - agreement.sinceMs >= neededMs && lookupCount - agreement.lookupCount >= needed
+    const isActor = answers[0]?.boot === own.boot || terms.holdsClaim
+    if (!hasLasted || !isActor || awaitsIntroduction(discovered, nowMs)) {
       return waitFor({ type: 'bootstrap-pending', count: answers.length })
     }
     const members = foundersAmong(answers, voterCount)

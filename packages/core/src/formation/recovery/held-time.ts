@@ -47,9 +47,9 @@ export class HeldTime {
 
   /**
    * Forgets the time if a replica with data answers, a lookup fails, or an unknown listed address does not answer. With an
-   * archive, a corrupt store is no data (B8).
+   * archive, a corrupt store is no data (B8), and a closed head needs no answer (B9).
    */
-  review(hasArchive: boolean): void {
+  review(hasArchive: boolean, isHeadClosed: boolean): void {
     if (this.#record === undefined) return
     const { addresses } = this.#record
     const { introduced, listed, lookupProblem } = this.#discovered
@@ -57,9 +57,11 @@ export class HeldTime {
     const hasData = introduced
       .filter((one) => !hasArchive || one.isDamaged !== true)
       .some((one) => one.hasData && nowMs - one.atMs <= freshProbeMs)
-    const mayHaveData = listed.some(
-      (address) => this.#hasFailed(address) && !addresses.includes(formatAddress(address)),
-    )
+    const mayHaveData =
+      !isHeadClosed &&
+      listed.some(
+        (address) => this.#hasFailed(address) && !addresses.includes(formatAddress(address)),
+      )
     if (hasData || mayHaveData || lookupProblem !== null) this.clear()
   }
 

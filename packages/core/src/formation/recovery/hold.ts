@@ -23,9 +23,10 @@ import type { Announcement } from '../../step/announcement.ts'
 import type { FormationOptions } from '../../step/recovered-state.ts'
 import type { ZabState } from '../../zab/state.ts'
 import { Absences } from './absences.ts'
-import { collectAnswers, type Answer } from '../membership/bootstrap.ts'
+import { collectAnswers, type Answer, type ProbeSummary } from '../membership/bootstrap.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import type { RecoveryBlocker } from '../support/obstacle.ts'
+import { isExcused, noRestore, type RestoreTerms } from '../support/restore-terms.ts'
 import { HeldTime } from './held-time.ts'
 import {
   agreementMs,
@@ -44,7 +45,11 @@ export interface HoldParts {
   readonly options: FormationOptions
   /** Only with the option `backup`. */
   readonly applicant:
-    | { readonly hasSeenChain: boolean; replacesCorrupt(ensembleId: EnsembleId): boolean }
+    | {
+        readonly hasSeenChain: boolean
+        readonly terms: RestoreTerms
+        replacesCorrupt(ensembleId: EnsembleId): boolean
+      }
     | undefined
 }
 
@@ -109,12 +114,13 @@ export class Hold {
     // A peer that was paused has not seen what happened meanwhile.
     if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
     this.#lastStepMs = nowMs
-    this.#held.review(applicant !== undefined)
+    const terms = applicant?.terms ?? noRestore
+    this.#held.review(applicant !== undefined, terms.isClosed)
     const { lookupProblem, lookupCount } = discovered
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
     if (lookupCount === 0) return { type: 'awaiting-lookup' }
-    const { answers: listed, problems } = collectAnswers(own, discovered, nowMs)
+    const { answers: listed, problems } = this.#survey(own, terms)
     const { restarting, delay, reset } = this.#absences.classify(problems, isEmpty(own))
     if (reset !== undefined) return this.#resetFor(reset)
     const others = this.#collectOthers(own, listed).filter(
@@ -135,6 +141,7 @@ export class Hold {
       quorum,
       voterCount,
       restorer,
+      enoughCount: terms.enoughCount,
     })
     if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
       return this.#resetFor(delay ?? plan)
@@ -152,7 +159,8 @@ export class Hold {
     if (dissenting[0] !== undefined)
       return { type: 'replica-disagrees', address: dissenting[0].address }
     this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
-    const isRenewal = !someHaveData && replicas.some((one) => one.hasSeenData || one.hasData)
+    const isRenewal =
+      !someHaveData && (terms.isClosed || replicas.some((one) => one.hasSeenData || one.hasData))
     if (isRenewal && problems.length === 0)
       this.#held.note(replicas, this.#earlierMs + nowMs - this.#agreedSinceMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
@@ -168,6 +176,17 @@ export class Hold {
     if (inMs === 0 && plan.actor === own && !hasFreshLookup) discovered.lookUp(nowMs, 0)
     const isConfirmed = hasFreshLookup && others.every(({ healing }) => healing?.hasAgreed === true)
     return { ...plan, inMs, listed, isConfirmed }
+  }
+
+  /** Returns the results of the probes, without the addresses that a restore does not wait for (B9). */
+  #survey(own: Announcement, terms: RestoreTerms): ProbeSummary {
+    const { state, discovered } = this.#parts
+    const { answers, problems } = collectAnswers(own, discovered, state.nowMs)
+    const isRestore = [own, ...discovered.heard].every(isEmpty)
+    return {
+      answers,
+      problems: problems.filter(({ problem }) => !isRestore || !isExcused(problem, terms)),
+    }
   }
 
   /** Returns the replica that replaces its corrupt store by the archive, unless an intact store is among them. */

@@ -19,10 +19,16 @@ import { compareLogs, votersAwaitedBy, type Announcement } from '../../step/anno
 export const maxSuperseded = 16
 
 const manualSuffix = ', by an operator'
+const closedSuffix = ', after an orderly stop'
 
 /** Returns the cause of the first configuration of a recovered ensemble. */
 export function recoveryCause(formerId: EnsembleId, last: Zxid, isManual: boolean): string {
   return `recovered from ensemble ${String(formerId)} at ${formatZxid(last)}${isManual ? manualSuffix : ''}`
+}
+
+/** The same for an ensemble that is restored from the archive. */
+export function restoreCause(lastWriteTime: string, isClosed: boolean): string {
+  return `restored from the backup, with its last write at ${lastWriteTime}${isClosed ? closedSuffix : ''}`
 }
 
 /** Returns true for the first configuration of a recovered ensemble. Its only member is the seed. */
@@ -34,6 +40,11 @@ export function isSeed(configuration: Configuration | null): boolean {
 /** Returns true for the first configuration after `conclave recover`. */
 export function isManualSeed(configuration: Configuration | null): boolean {
   return isSeed(configuration) && configuration?.cause?.endsWith(manualSuffix) === true
+}
+
+/** Returns true for the first configuration after the restore of a closed head. */
+export function isSeedOfClosedHead(configuration: Configuration | null): boolean {
+  return isSeed(configuration) && configuration?.cause?.endsWith(closedSuffix) === true
 }
 
 /** What is in the directory of the survivor. */

@@ -34,6 +34,8 @@ export interface RecoveryCandidates {
   readonly voterCount: number
   /** The replica that restores the archive, if only corrupt stores are left and the archive can replace them (B8). */
   readonly restorer: Announcement | undefined
+  /** The number of replicas that is enough to restore the archive (B9). */
+  readonly enoughCount: number
 }
 
 /** Plans a recovery if any replica has data, otherwise a bootstrap. Returns the reason if neither is allowed. */
@@ -96,6 +98,7 @@ function planBootstrap({
   restartingCount,
   listed,
   restorer,
+  enoughCount,
 }: RecoveryCandidates): RecoveryPlan | RecoveryBlocker {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
   if (leaving !== undefined) return { type: 'replica-closing', address: leaving.address }
@@ -103,8 +106,9 @@ function planBootstrap({
   const actor = restorer ?? listed[0]
   if (founderCount === 0) return { type: 'bootstrap-off', problem: null }
   const found = listed.length + restartingCount
-  if (actor === undefined || found < founderCount) {
-    return { type: 'too-few-to-bootstrap', found, needed: founderCount }
+  const needed = Math.min(founderCount, enoughCount)
+  if (actor === undefined || needed > found) {
+    return { type: 'too-few-to-bootstrap', found, needed }
   }
   const mismatched = listed.find((one) => one.founderCount !== founderCount)
   if (mismatched !== undefined) return { type: 'settings-mismatch', address: mismatched.address }

@@ -11,7 +11,7 @@ import type { DiscoveredPeers, Heard } from '../discovery/discovered-peers.ts'
 import type { VoteBlocker } from '../support/obstacle.ts'
 import { freshProbeMs } from '../support/timing.ts'
 import { beats } from './lineage.ts'
-import { isManualSeed } from './manual.ts'
+import { isManualSeed, isSeedOfClosedHead } from './manual.ts'
 
 /** A period during which a peer does not vote. */
 export interface Abstention {
@@ -63,6 +63,8 @@ export function voteBlockerOf(
     if (last === null || last.askedMs < sinceMs) return { type: 'awaiting-answer', address }
     const { result } = last
     if (!('failure' in result) || result.isVacant || !discovered.isInLastLookup(address)) continue
+    // Nobody served when this seed claimed the head, and it serves only once it owns the head (B9).
+    if (isSeedOfClosedHead(own.configuration)) continue
     // An operator can run `conclave recover` on a member at any time, so even a brief stop may have missed that.
     const isMember = members.some((one) => sameAddress(one.address, address))
     const mayHideSuccessor = !isManuallyRecovered && (isMember || !followsBriefStop)

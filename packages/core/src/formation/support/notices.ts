@@ -3,14 +3,23 @@ import { formatAddress, type MemberAddress } from '../../ensemble/configuration.
 import type { EnsembleId } from '../../ids.ts'
 import type { FormationEffect } from '../../step/effects.ts'
 
-type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
+export type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
 
-export function bootstrapWarning(ensembleId: EnsembleId, volumes: boolean | undefined): Warning {
+/** `backup` is the URL of the archive, if there is one. */
+export function bootstrapWarning(
+  ensembleId: EnsembleId,
+  volumes: boolean | undefined,
+  backup: string | undefined,
+): Warning {
   const tokens =
     volumes === false
       ? 'rise only if the clock has passed its last epoch, so set minToken if a database refuses them'
       : 'start low again'
-  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens ${tokens}: bootstrap=false makes the replicas wait instead`
+  const unused =
+    backup === undefined
+      ? ''
+      : `. It begins empty because the backup at ${backup} has no data: if it should have some, check that URL`
+  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens ${tokens}: bootstrap=false makes the replicas wait instead${unused}`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 

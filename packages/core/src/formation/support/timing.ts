@@ -47,6 +47,8 @@ export const freshRequestMs = 20 * probeMs.urgent
 
 /** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
 export const agreementMs = 2 * lookupMs.searching
+/** The same before a restore beside addresses that do not answer. The network of a new pod may need some seconds. */
+export const silentAgreementMs = 10_000
 /** The time allowed for an election. An older announcement is stale. */
 export const leaderlessMs = 3_000
 /** A leader usually reaches a newcomer within this time. */

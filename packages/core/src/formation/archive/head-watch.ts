@@ -1,0 +1,122 @@
+/**
+ * What a peer that waits has observed of the head: how long it has not changed, whether its owner was alive, and the
+ * peer's own claim. That outlasts restarts, which a liveness probe may cause more often than one hold takes.
+ *
+ * Only the time between two probing reads of one run counts, so no wall clock is involved.
+ *
+ * Invariant B3: the time of the hold is that of one version of the head, without a failed request.
+ */
+import type { EnsembleId } from '../../ids.ts'
+import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import { ownerOf } from './own-data.ts'
+import { maxPollGapMs } from './timing.ts'
+
+const blank: WatchRecord = {
+  service: 0,
+  version: '',
+  unchangedMs: 0,
+  claimant: 0,
+  liveOwner: 0,
+  ownerSilentMs: 0,
+}
+
+export class HeadWatch {
+  /** The last head that this run has seen, even if a request has failed since. `null` if it was missing. */
+  head: Head | null | undefined
+  /** When a read has last shown that another peer has written the head. */
+  changedMs = -Infinity
+  readonly #state: ZabState
+  #record: WatchRecord
+  /** The end of the time that is counted; `null` unless the last request was a probing read. */
+  #countedUpToMs: number | null = null
+
+  constructor(state: ZabState, stored: WatchRecord | undefined) {
+    this.#state = state
+    this.#record = stored ?? blank
+  }
+
+  get record(): WatchRecord {
+    return this.#record
+  }
+
+  /** True if this peer has seen the current owner write the head. */
+  get hasSeenOwnerAlive(): boolean {
+    const { liveOwner } = this.#record
+    return liveOwner !== 0 && this.head?.lineage.at(-1) === liveOwner
+  }
+
+  get holdsClaim(): boolean {
+    const { claimant } = this.#record
+    return claimant !== 0 && this.head?.claimant === claimant
+  }
+
+  /** Forgets everything, because the peer follows a leader. */
+  clear(): void {
+    this.head = undefined
+    this.#countedUpToMs = null
+    this.#note(blank)
+  }
+
+  onFailed(): void {
+    this.#countedUpToMs = null
+    this.#note({ ...this.#record, unchangedMs: 0 })
+  }
+
+  onWritten({ head }: HeadReading): void {
+    this.head = head
+    this.#countedUpToMs = null
+    if (head === null || head.claimant === 0) return this.#note(blank)
+    this.#note({ ...this.#record, service: head.service, unchangedMs: 0, claimant: head.claimant })
+  }
+
+  onRead(reading: HeadReading, isProbe: boolean, sentMs: number): void {
+    if (reading.head === null) {
+      this.clear()
+      this.head = null
+      return
+    }
+    const { nowMs } = this.#state
+    const { head, version } = reading
+    const before = this.#record.service === head.service ? this.#record : blank
+    const isSame = before.version === version
+    const gapMs = isProbe && this.#countedUpToMs !== null ? sentMs - this.#countedUpToMs : null
+    const wasPaused = gapMs !== null && gapMs >= maxPollGapMs
+    const isCounting = gapMs !== null && isSame && !wasPaused
+    const watchedMs = isCounting ? gapMs : 0
+    if (gapMs !== null && !isSame) this.changedMs = nowMs
+    this.#note({
+      service: head.service,
+      version,
+      unchangedMs: isSame && !wasPaused ? before.unchangedMs + watchedMs : 0,
+      claimant: before.claimant,
+      liveOwner: this.#liveOwnerIn(head, before.liveOwner),
+      ownerSilentMs: isSame || head.claimant !== 0 ? before.ownerSilentMs + watchedMs : 0,
+    })
+    this.head = head
+    // A version is certain only from the answer of its first read to the request of its last one.
+    this.#countedUpToMs = isCounting ? sentMs : isProbe ? nowMs : null
+  }
+
+  /** Compares only the heads of one run: a change during a stop may be long ago. */
+  #liveOwnerIn(head: Head, known: EnsembleId): EnsembleId {
+    const before = this.head
+    if (before === undefined || before?.counter === head.counter) return known
+    if (before === null) return ownerOf(head)
+    // A rewind puts an operator in the owner's place, and is no sign of life.
+    if (before.generation !== head.generation) return this.hasSeenOwnerAlive ? ownerOf(head) : known
+    const isOnlyClaimed =
+      head.claimant !== 0 && head.epoch === before.epoch && head.isClosed === before.isClosed
+    return isOnlyClaimed ? known : ownerOf(head)
+  }
+
+  #note(record: WatchRecord): void {
+    if (isWorthKeeping(record) || isWorthKeeping(this.#record))
+      this.#state.outbox.add({ type: 'persist-watch', record })
+    this.#record = record
+  }
+}
+
+function isWorthKeeping({ unchangedMs, claimant, liveOwner }: WatchRecord): boolean {
+  return unchangedMs > 0 || claimant !== 0 || liveOwner !== 0
+}

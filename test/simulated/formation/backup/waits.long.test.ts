@@ -1,0 +1,119 @@
+/** B9: a bucket causes no endless wait. The auditor checks B1 to B6 in all scenarios. */
+import { describe, expect, test } from 'vitest'
+import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { allWaitFor, reopeningsIn } from '../healing/steps.ts'
+import { newWorld } from '../steps.ts'
+import { Bucket } from './bucket.ts'
+import { backedUp, loseAll, stopAll, type Backed } from './steps.ts'
+import { heals, type Upheaval } from './upheavals.ts'
+
+describe('the service continues', () => {
+  function survives(plan: Partial<Upheaval>): Promise<boolean> {
+    const world = newWorld()
+    const usual = { scaledTo: 3, ending: 'close', gapMs: 3_000, replacedBy: 3 } as const
+    return heals(world, { ...usual, ...plan }, new Bucket(world))
+  }
+
+  test('with one replica after an orderly stop', async () => {
+    expect(await survives({ replacedBy: 1 })).toBe(true)
+  })
+
+  test('with as many replicas as it had before a crash', async () => {
+    expect(await survives({ scaledTo: 1, ending: 'crash', replacedBy: 1 })).toBe(true)
+  })
+
+  test('beside a dead address after an orderly stop', async () => {
+    expect(await survives({ hasDeadAddress: true })).toBe(true)
+  })
+
+  test('although a probe restarts its replicas within the hold', async () => {
+    expect(await survives({ ending: 'crash', upMs: 20_000 })).toBe(true)
+  })
+})
+
+describe('one empty replica', () => {
+  async function stopped(): Promise<Backed> {
+    const service = await backedUp()
+    for (const pod of await stopAll(service)) service.lose(pod)
+    return service
+  }
+
+  test('ignores a number of replicas that an older version has left in the head', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    loseAll(service)
+    const profile = { epoch: bucket.head!.epoch - 1, replicaCount: 1, fingerprints: [] }
+    await bucket.place.put(headKey, encodeHead({ ...bucket.head!, profile }))
+    await service.add()
+    await world.advance(40_000)
+
+    allWaitFor(service, 'finds 1 of 3')
+  })
+
+  test('waits for the others without volumes=false', async () => {
+    const service = await stopped()
+    await service.add({ volumes: undefined })
+    await service.world.advance(20_000)
+
+    allWaitFor(service, 'finds 1 of 3')
+  })
+
+  test('joins a service that has run without the option, even if that answers late', async () => {
+    const service = await backedUp()
+    const { world } = service
+    world.oracle.onWritten = () => undefined
+    for (const pod of await stopAll(service)) {
+      Object.assign(pod.replica.inside.options, { archive: null })
+      await service.start(pod)
+    }
+    await world.settle()
+    world.cutOff([(await service.add()).replica])
+    await world.advance(9_500)
+    world.heal()
+    await world.settle()
+
+    expect(reopeningsIn(service)).toEqual([])
+  })
+
+  test('continues its restore when others start', async () => {
+    const service = await stopped()
+    const { world, bucket } = service
+    const { disk } = await service.add()
+    const prepare = disk.prepare.bind(disk)
+    disk.prepare = (restore) => world.sleep(5_000).then(() => prepare(restore))
+    await world.until('its claim', () => bucket.head?.claimant !== 0)
+    await service.addMany(5)
+
+    expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
+  })
+
+  test('takes up its own claim after a restart', async () => {
+    const service = await stopped()
+    const { world, bucket } = service
+    const pod = await service.add()
+    service.onReopening = () => false
+    await world.until('its claim', () => bucket.head?.claimant !== 0 && !pod.replica.isRunning)
+    service.onReopening = () => true
+    pod.disk.order = null
+    await service.start(pod)
+
+    expect(await service.timeToWrite(60_000)).toBeLessThan(10_000)
+  })
+
+  test.each(['a failed request', 'a change'])('begins its hold again after %s', async (event) => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    loseAll(service)
+    const pod = await service.add({ bootstrap: 1 })
+    await world.advance(22_000)
+    if (event === 'a failed request') bucket.outageOf = () => 'refuses'
+    await world.advance(3_000)
+    service.crash(pod)
+    bucket.outageOf = () => undefined
+    if (event === 'a change')
+      await bucket.place.put(headKey, encodeHead({ ...bucket.head!, counter: 99 }))
+    await service.start(pod)
+
+    expect(await service.timeToWrite(40_000)).toBeGreaterThan(30_000)
+  })
+})
