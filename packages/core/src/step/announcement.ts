@@ -133,6 +133,8 @@ export type ProbeResult =
       readonly failure: string
       /** True if something has answered, but the handshake has failed. */
       readonly isRefused: boolean
+      /** True if the handshake has failed only by its timeout, as with a proxy in front of a dead machine. */
+      readonly isTimedOut?: boolean
       /** True if the remote host reported that nothing listens on the port. */
       readonly isVacant: boolean
     }

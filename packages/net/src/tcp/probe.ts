@@ -71,7 +71,8 @@ export class Prober {
     if ('code' in reached) {
       const isRefused = reached.code !== 'UNREACHABLE'
       const isVacant = !isRefused && reached.systemError === 'ECONNREFUSED'
-      return { failure: describeRefusal(reached, at), isRefused, isVacant }
+      const isTimedOut = reached.code === 'HANDSHAKE_TIMEOUT'
+      return { failure: describeRefusal(reached, at), isRefused, isVacant, isTimedOut }
     }
     const { connection, localHost } = reached
     const theirs = await this.#run<Announcement | string>((resolve) => {

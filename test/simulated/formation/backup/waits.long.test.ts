@@ -75,6 +75,21 @@ describe('one empty replica', () => {
     expect(reopeningsIn(service)).toEqual([])
   })
 
+  test('finds the head still closed if it answers just as the last voters go', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const stopping = stopAll(service)
+    while (bucket.head?.isClosed !== true) await world.sleep(1)
+    // The leader now hands over to a voter that stops as well.
+    await world.sleep(20)
+    await service.add()
+    await stopping
+    await world.advance(1_000)
+
+    expect(bucket.head.isClosed).toBe(true)
+    await service.timeToWrite(30_000)
+  })
+
   test('continues its restore when others start', async () => {
     const service = await stopped()
     const { world, bucket } = service

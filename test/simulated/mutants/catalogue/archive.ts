@@ -385,6 +385,22 @@ const rows: readonly Row[] = [
     'false',
     'replaces the newer chain',
   ],
+  [
+    'B9',
+    'a late successor opens the head of an ensemble that has ended',
+    '../membership/reconciler',
+    '!hasEnded &&',
+    '',
+    'just as the last voters go',
+  ],
+  [
+    'B9',
+    'a leader that stops opens the head that its predecessor has closed',
+    'tenure-states',
+    'facts.isClosing && facts.wasClosed',
+    'false',
+    'just as the last voters go',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

@@ -4,7 +4,8 @@
  *
  * Only the time between two probing reads of one run counts, so no wall clock is involved.
  *
- * Invariant B3: the time of the hold is that of one version of the head, without a failed request.
+ * Invariants: B3 the time of the hold is that of one version of the head, without a failed request; B9 restarts cause no
+ * endless wait.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'

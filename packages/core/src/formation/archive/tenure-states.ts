@@ -28,6 +28,8 @@ export interface TenureFacts {
   readonly isClosing?: boolean
   /** The marker is closed, and the chain reaches it. */
   readonly isChainFinal?: boolean
+  /** An earlier leader has closed the head and the marker, and this one has opened neither. */
+  readonly wasClosed?: boolean
 }
 
 interface Transition {
@@ -54,6 +56,7 @@ const transitions = [
     when: (facts) => facts.head === 'unused' || facts.isHeir,
   },
   { to: 'claiming', service: 'stopped', when: (facts) => facts.head !== 'own' || facts.mustYield },
+  { to: 'left-closed', service: 'as-before', when: (facts) => facts.isClosing && facts.wasClosed },
   { to: 'closed', service: 'as-before', when: (facts) => facts.isClosing && facts.isChainFinal },
   { to: 'opening', service: 'as-before', when: (facts) => !facts.isConfirmed },
   { to: 'closing', service: 'by-marker', when: (facts) => facts.isClosing },

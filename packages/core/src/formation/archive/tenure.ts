@@ -133,6 +133,8 @@ export class Tenure {
         this.#hasWritten(head) && !head.isClosed && access.writtenMs >= this.#confirmAfterMs,
       isClosing: this.#isClosing,
       isChainFinal: this.#isChainFinal(head, data),
+      wasClosed:
+        head.isClosed && head.epoch < this.epoch && isClosedMarker(data.marker) && !access.isBusy,
     }
   }
 
@@ -180,6 +182,10 @@ export class Tenure {
         return this.#takeOver(head(), data, found === null ? 0 : firstEpochAfter(found))
       case 'claiming':
         return this.#claim(found, data)
+      case 'left-closed':
+        this.blocker = null
+        this.hasEnded = true
+        return
       case 'opening':
       case 'owning':
       case 'closing':

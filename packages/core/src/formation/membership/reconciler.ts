@@ -15,6 +15,7 @@ import type { Zab } from '../../zab/zab.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { Neighbours } from '../discovery/neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
+import { departureResultOf } from './departure.ts'
 import type { Heard, DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import {
   freshRequestMs,
@@ -139,8 +140,10 @@ export class Reconciler {
     const others = members.filter(({ id }) => id !== state.id)
     const conditions = new Map(others.map((one) => [one.id, this.#conditionOf(one, learners)]))
     const conditionOf = ({ id }: Member): Condition => conditions.get(id) ?? ownCondition
+    const archived = this.#endArchive(configuration, own, conditionOf)
     const applicants = discovered.heard.filter(
       ({ joins, directoryId, atMs }) =>
+        archived !== 'none' &&
         joins === ensembleId &&
         state.nowMs - atMs < freshRequestMs &&
         // Ignore requests from before this epoch: the applicant may have joined and left under a former leader.
@@ -153,8 +156,7 @@ export class Reconciler {
     const next = planMembers({
       ...{ configuration, leader: state.id, conditionOf, applicants, hasSessions },
       ...{ voterCount, shrink, replaceAfterMs, maxId },
-      successor:
-        this.#endArchive(configuration, own, conditionOf) ?? this.#expectedSuccessor(configuration),
+      successor: archived ?? this.#expectedSuccessor(configuration),
       sinceSpreadMs: state.nowMs - this.#spreadMs,
     })
     if (next?.spreads === true) this.#spreadMs = state.nowMs
@@ -177,12 +179,13 @@ export class Reconciler {
    * made a successor needless, and `coming` while the last voters must wait for the upload.
    */
   #endArchive(
-    { members, ensembleId }: Configuration,
+    configuration: Configuration,
     own: Announcement,
     conditionOf: (member: Member) => Condition,
   ): Situation['successor'] | undefined {
     const { archiver, discovered, state } = this.#parts
     if (archiver === undefined) return undefined
+    const { members, ensembleId } = configuration
     const lacksArchive = (one: Member): boolean => {
       const { claims } = conditionOf(one)
       return (
@@ -190,12 +193,16 @@ export class Reconciler {
       )
     }
     this.votersWithoutArchive = members.filter(lacksArchive).map(({ id }) => id)
+    // Voters that are marked as left stop at any moment. Opening the head for a successor would leave it open (B9).
+    const hasEnded = departureResultOf(own, configuration) === 'last'
     const stays = (one: Member): boolean => {
+      if (hasEnded && one.hasLeft === true) return false
       const { leaving, silentMs } = conditionOf(one)
       return one.id !== state.id && leaving === null && silentMs === 0
     }
     // A successor that has answered gets the data faster from this leader.
     const isSuccessorThere =
+      !hasEnded &&
       own.isNearDeadline !== true &&
       discovered.introduced.some((one) => this.#isFreshSuccessor(one, ensembleId))
     const isLast =

@@ -21,6 +21,8 @@ export type DiscoveryProblem =
       readonly failure: string
       /** True if a process accepted the connection, but the handshake failed, as with a wrong secret. */
       readonly isRefused: boolean
+      /** True if the handshake has failed only by its timeout. */
+      readonly isTimedOut?: boolean
       /** True if nothing listens on the port (ECONNREFUSED), so no replica runs there. */
       readonly isVacant: boolean
     }

@@ -20,5 +20,6 @@ export const noRestore: RestoreTerms = { enoughCount: Infinity, isClosed: false,
 
 /** Returns true if a restore does not wait for this address. One that refuses the handshake runs, and may have data. */
 export function isExcused(problem: DiscoveryProblem, { isClosed }: RestoreTerms): boolean {
-  return isClosed && problem.type === 'probe-failed' && !problem.isRefused
+  if (problem.type !== 'probe-failed') return false
+  return isClosed && (!problem.isRefused || problem.isTimedOut === true)
 }
