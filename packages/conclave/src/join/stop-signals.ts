@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:os'
 import process from 'node:process'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
@@ -16,6 +16,8 @@ const signals = ['SIGTERM', 'SIGINT'] as const
  * Signals within this time count as one: a terminal sends Ctrl-C to the whole process group, and npm forwards it too.
  */
 const duplicateSignalMs = 100
+/** How long the application's other listeners may work after one of them has raised the signal at once. */
+const otherListenersMs = 10_000
 /** The error codes with which a shutdown rejects pending calls. */
 const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
@@ -24,8 +26,12 @@ type Close = (hasListener: boolean) => Promise<void>
 
 const closers = new Set<Close>()
 let signalledMs: number | undefined
+/** True during the turn of the event loop that has the first signal. A throttled container can stall in it. */
+let isFirstTurn = true
 let hasFailed = false
 let hasClosed = false
+/** The application's listeners for the first signal that have not raised it again. */
+let unfinishedCount = 0
 /** Set once `process.exit` has been replaced. */
 let heldExit:
   | { readonly original: typeof process.exit; readonly callbacks: (() => void)[] }
@@ -37,7 +43,7 @@ const raised: NodeJS.Signals[] = []
 
 /** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
 export function onStopSignal(close: Close): () => void {
-  // Run first: the application's `once` listeners would otherwise be removed before `hasOwnListener` counts them.
+  // Run first: the application's `once` listeners would otherwise be removed before `ownListenerCount` counts them.
   if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
   closers.add(close)
   return () => {
@@ -85,22 +91,35 @@ function observeRaisedSignals(): void {
 function onRaised(signal: NodeJS.Signals): void {
   if (!process.listeners(signal).includes(onSignal)) return
   raised.push(signal)
-  const hasListener = hasOwnListener(signal)
+  unfinishedCount -= 1
+  const [hasListener, isAtOnce] = [ownListenerCount(signal) > 0, isFirstTurn || isDuplicate()]
   // One listener may forward the first signal to another, which then decides when the process ends.
-  if (hasListener && isDuplicate()) return
-  exitRequest ??= { code: exitCodeOf(signal) }
+  if (hasListener && isAtOnce) return
+  // A `once` listener is gone, but may still work.
+  if (unfinishedCount > 0 && isAtOnce) return void exitLater()
+  // A duplicate does not change the exit code. A supervisor may take 143 for a failure.
+  exitRequest ??= { code: isAtOnce ? undefined : exitCodeOf(signal) }
   // A remaining listener may still be draining, such as that of a second server.
   if (!hasListener) for (const callback of heldExit?.callbacks ?? []) callback()
+}
+
+/** Ends a process that does not end by itself, for example because of a database pool. */
+async function exitLater(): Promise<void> {
+  await sleep(otherListenersMs, undefined, { ref: false })
+  if (hasClosed) exit(process.exitCode)
+  exitRequest ??= { code: undefined }
 }
 
 /** Closes all apps at the first signal, and exits at once at a second one from outside. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
-    void closeAll(hasOwnListener(signal))
+    void nextTurn().then(() => (isFirstTurn = false))
+    unfinishedCount = ownListenerCount(signal)
+    void closeAll(unfinishedCount > 0)
   } else if (raised.includes(signal)) {
     raised.splice(raised.indexOf(signal), 1)
-    if (hasClosed && exitRequest !== undefined) exit(exitRequest.code)
+    if (hasClosed && exitRequest !== undefined) exit(exitRequest.code ?? process.exitCode)
   } else if (!isDuplicate()) {
     process.off('exit', onEarlyExit)
     exit(exitCodeOf(signal))
@@ -169,10 +188,10 @@ function onUncaught(error: unknown): void {
 }
 
 /**
- * Returns true if the application listens for the signal too. Ignores the listeners of `signal-exit`, which many
+ * Counts the application's listeners for the signal. Ignores those of `signal-exit`, which many
  * libraries load, and which only acts if there is no other listener.
  */
-function hasOwnListener(signal: NodeJS.Signals): boolean {
+function ownListenerCount(signal: NodeJS.Signals): number {
   const emitters: unknown[] = [
     Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
     Reflect.get(process, '__signal_exit_emitter__'),
@@ -181,5 +200,5 @@ function hasOwnListener(signal: NodeJS.Signals): boolean {
     (sum, one) => sum + ((one as { readonly count?: number } | undefined)?.count ?? 0),
     0,
   )
-  return process.listenerCount(signal) > 1 + passiveCount
+  return process.listenerCount(signal) - 1 - passiveCount
 }

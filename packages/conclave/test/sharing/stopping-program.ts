@@ -23,6 +23,13 @@ function framework(drain: () => Promise<unknown>, raised: string | number = 'SIG
   process.on('SIGTERM', listener)
 }
 
+async function finishWork(): Promise<void> {
+  say(await pay())
+  await app.close()
+  await sleep(200)
+  say('flushed')
+}
+
 function serve(given: Server): CloseOnSignalsOptions {
   server = given
   return { drain: () => given.close() }
@@ -40,6 +47,11 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
   'at once': () => {
     framework(async () => undefined)
     return {}
+  },
+  'at once, while a `once` listener drains': () => {
+    framework(async () => undefined)
+    process.once('SIGTERM', () => void finishWork())
+    return { drain: 'listener' }
   },
   'by its number': () => {
     framework(() => sleep(150), 15)

@@ -22,7 +22,6 @@ async function started(kind: string): Promise<{ service: ServiceProcess; port: n
 }
 
 test.each([
-  ['at once', ''],
   ['by its number', ''],
   ['after the close', ''],
   ['after a drain', 'paid\n'],
@@ -34,6 +33,16 @@ test.each([
 
   expect(await service.ended).toBe(143)
   expect(service.text).toBe(`ready 0\n${drained}resigned\n`)
+})
+
+test.each([
+  ['at once', 'resigned\n'],
+  ['at once, while a `once` listener drains', 'paid\nresigned\nflushed\n'],
+])('a signal that is raised %s cuts no work, and the process ends with 0', async (kind, said) => {
+  const { service } = await started(kind)
+  service.signal('SIGTERM')
+
+  expect([await service.ended, service.text]).toEqual([0, `ready 0\n${said}`])
 })
 
 test('a second signal from outside ends the process, even if the listener is gone', async () => {
