@@ -1,5 +1,5 @@
 /** `salvage`, on stores in which deleted znodes are back. */
-import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SessionId } from '@conclave/core/internal'
 import { plantRecords, session as sessionRecord, znode } from '@conclave/storage/suite'
@@ -95,4 +95,39 @@ test('without the snapshot, only a complete log is salvaged', async () => {
   expect((await salvage('--allow-incomplete')).notes).toContain('cannot be salvaged')
   expect((await run(['salvage', file, '--dir', origin])).code).toBe(0)
   expect(await childrenIn(file)).toEqual(['old', 'zookeeper'])
+})
+
+test('a log that has lost its end does not replace the snapshot that is ahead of it', async () => {
+  const { origin: dir, file } = await storeWith()
+  const [log, earlier] = [join(dir, 'log'), `${dir}-log`]
+  cpSync(log, earlier, { recursive: true })
+  const peer = await open({ ...alone, dir })
+  await (await peer.session()).create('/new')
+  await inspectBackup(peer.backup())
+  await peer.close()
+  rmSync(log, { recursive: true })
+  renameSync(earlier, log)
+
+  const { notes } = await run(['salvage', file, '--dir', dir, '--allow-incomplete'])
+
+  expect(await childrenIn(file)).toEqual(['new', 'old', 'zookeeper'])
+  expect(notes).toContain('the log does not continue')
+})
+
+test('a quarantined store does not pass for all the data once the peer has a newer one', async () => {
+  const { origin, dir, salvage } = await storeWith('/one')
+  renameSync(origin, join(dir, 'damaged-earlier'))
+
+  const { code, notes } = await salvage()
+
+  expect(code).toBe(1)
+  expect(notes).toContain('has another store by now')
+})
+
+test('a store that was moved back from its quarantine is found', async () => {
+  const { dir, file, digest, salvage } = await storeWith('/one')
+  mkdirSync(join(dir, 'damaged-earlier'))
+
+  expect((await salvage()).code).toBe(0)
+  expect(await inspectBackup(file)).toMatchObject({ digest })
 })

@@ -12,9 +12,9 @@ import {
 } from '@conclave/core/internal'
 import { applyPage, StoppedStore, type StoppedLog } from '../backup/stopped-store.ts'
 import { readIdentity } from '../directory/directory.ts'
-import { pooledFiles } from '../files/files.ts'
-import { snapshotNumbersIn } from '../snapshot/level-snapshot.ts'
+import { snapshotNumbersIn, type LevelSnapshot } from '../snapshot/level-snapshot.ts'
 import { CorruptionError, type SnapshotSink } from '../snapshot/snapshot.ts'
+import { findQuarantined } from '../store/quarantine.ts'
 import { pagesAfter } from '../store/recovered-store.ts'
 import { isComplete } from '../store/replayed-log.ts'
 import { Inventory, keyOf } from './revived-records.ts'
@@ -34,14 +34,15 @@ export interface SalvagedStore {
  * nor the snapshot yields a tree.
  */
 export async function salvageStore(dir: string): Promise<SalvagedStore> {
-  const store = await openCorrupt(resolve(dir))
+  const doubts: string[] = []
+  const store = await openCorrupt(resolve(dir), doubts)
   try {
-    const doubts: string[] = []
     const log = await logOf(store, doubts)
+    const snapshot = await neededSnapshot(store, log)
     const { replica, removed } =
-      log !== null && isComplete(log.recovered)
+      snapshot === null
         ? { replica: Replica.empty(), removed: [] }
-        : await salvageSnapshot(store, log, doubts)
+        : await salvageSnapshot(snapshot, log, doubts)
     if (log !== null) await replay(log, replica, doubts)
     return { source: store.path, replica, removed, doubts }
   } finally {
@@ -50,12 +51,16 @@ export async function salvageStore(dir: string): Promise<SalvagedStore> {
 }
 
 /** A quarantined store needs no lock, so its peer may be running. */
-async function openCorrupt(path: string): Promise<StoppedStore> {
+async function openCorrupt(path: string, doubts: string[]): Promise<StoppedStore> {
   const identity = await readIdentity(path)
-  const folder = (await pooledFiles.list(path)).find((name) => name.startsWith('damaged-'))
-  return identity === null || folder === undefined
-    ? StoppedStore.open(path)
-    : new StoppedStore(join(path, folder), identity)
+  const folder = await findQuarantined(path)
+  if (identity === null || folder === undefined) return StoppedStore.open(path)
+  if (!identity.unhealed) {
+    doubts.push(
+      `the peer has another store by now, whose writes are missing here. To salvage that one, move the quarantined folder out of ${path}`,
+    )
+  }
+  return new StoppedStore(folder, identity)
 }
 
 async function logOf(store: StoppedStore, doubts: string[]): Promise<StoppedLog | null> {
@@ -70,14 +75,27 @@ async function logOf(store: StoppedStore, doubts: string[]): Promise<StoppedLog 
   }
 }
 
-async function salvageSnapshot(
+/** Opens the snapshot. Returns `null` if the log alone has all writes. */
+async function neededSnapshot(
   store: StoppedStore,
+  log: StoppedLog | null,
+): Promise<LevelSnapshot<Replica> | null> {
+  // Without the log, take the oldest database. A later one may be an unfinished transfer.
+  const [oldest = 1] = await snapshotNumbersIn(join(store.path, 'snapshot'))
+  try {
+    const snapshot = await store.openSnapshot(log?.recovered.snapshotDirectory ?? String(oldest))
+    return log !== null && isComplete(log.recovered, snapshot.readEnd()) ? null : snapshot
+  } catch (error) {
+    if (error instanceof CorruptionError && log !== null && isComplete(log.recovered)) return null
+    throw error
+  }
+}
+
+async function salvageSnapshot(
+  snapshot: LevelSnapshot<Replica>,
   log: StoppedLog | null,
   doubts: string[],
 ): Promise<Pick<SalvagedStore, 'replica' | 'removed'>> {
-  // Without the log, take the oldest database. A later one may be an unfinished transfer.
-  const [oldest = 1] = await snapshotNumbersIn(join(store.path, 'snapshot'))
-  const snapshot = await store.openSnapshot(log?.recovered.snapshotDirectory ?? String(oldest))
   const inventory = new Inventory()
   const summary = await snapshot.loadInto(inventory)
   if (summary === null) throw new CorruptionError('its snapshot is empty, and its log incomplete')

@@ -1,6 +1,11 @@
 /** Loads a snapshot from LevelDB, and verifies that it is complete and intact (D2). Can also read a single znode. */
 import { setImmediate } from 'node:timers/promises'
-import { CoordinationError, type SnapshotRecord, type ZnodeRecord } from '@conclave/core/internal'
+import {
+  CoordinationError,
+  type PageEnd,
+  type SnapshotRecord,
+  type ZnodeRecord,
+} from '@conclave/core/internal'
 import type { Database } from './database.ts'
 import {
   emptyZnode,
@@ -15,7 +20,7 @@ import {
   type KeyspaceEntry,
 } from './keyspace.ts'
 import { checkedEntry, corruptionIn, orCorruption, type NamedDatabase } from './corruption.ts'
-import type { SnapshotReader, SnapshotSink } from './snapshot.ts'
+import { CorruptionError, type SnapshotReader, type SnapshotSink } from './snapshot.ts'
 import { ChunkUnpacker, type PackedEntries } from './snapshot-transfer.ts'
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
 
@@ -71,6 +76,18 @@ export function znodeIn(database: Database, path: string): ZnodeRecord | undefin
   const entry = value && checkedEntry(database, key, value)
   const record = entry?.type === 'record' ? entry.record : undefined
   return record?.type === 'znode' ? record.znode : undefined
+}
+
+/** Returns the position in the summary, or `undefined` if that is missing or corrupt. Verifies no other record. */
+export function endIn(database: Database): PageEnd | undefined {
+  try {
+    const value = database.getSync(firstTransferredKey)
+    const entry = value && checkedEntry(database, firstTransferredKey, value)
+    return entry?.type === 'summary' ? entry.summary.end : undefined
+  } catch (error) {
+    if (error instanceof CorruptionError) return undefined
+    throw error
+  }
 }
 
 /**

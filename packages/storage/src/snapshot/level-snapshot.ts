@@ -30,7 +30,7 @@ import {
 import { formatChange, summaryChange } from './keyspace.ts'
 import { fillSlice, putChange, sliceRecords } from './level-changes.ts'
 import { LevelInstaller } from './level-installer.ts'
-import { loadSnapshot, readZnodeIn, znodeIn } from './level-loading.ts'
+import { endIn, loadSnapshot, readZnodeIn, znodeIn } from './level-loading.ts'
 import { finishRebuild, switchToRebuilt, writeRebuilt } from './level-rebuild.ts'
 import type { StoreDirectory } from '../files/place.ts'
 import type {
@@ -124,6 +124,11 @@ export class LevelSnapshot<T> implements Snapshot<T> {
 
   loadInto<R>(sink: SnapshotSink<R>): Promise<R | null> {
     return loadSnapshot(this.#database, sink, this.#options.readerThreads)
+  }
+
+  /** Reads the position of the last checkpoint, which even a corrupt snapshot may still have. */
+  readEnd(): PageEnd | undefined {
+    return endIn(this.#database)
   }
 
   /** Reads one znode, without loading the others. Returns `undefined` if the snapshot does not have it. */

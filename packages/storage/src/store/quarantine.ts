@@ -27,9 +27,7 @@ export async function quarantine(
   clock: Pick<Clock, 'wallMs'>,
 ): Promise<void> {
   const names = await pooledFiles.list(directory.path)
-  const to = (await hasEarlierQuarantine(directory, names))
-    ? null
-    : folderName('damaged', names, clock)
+  const to = (await hasEarlierQuarantine(directory)) ? null : folderName('damaged', names, clock)
   await directory.change({ settingAside: { reason, to } })
   await finishQuarantine(directory)
 }
@@ -39,16 +37,18 @@ export async function quarantine(
  * replacement yet. The quarantined store then has more data, so it is kept and the current one is deleted. Returns
  * false if a user has moved the quarantined store back.
  */
-async function hasEarlierQuarantine(
-  directory: Directory,
-  names: readonly string[],
-): Promise<boolean> {
-  if (!directory.identity.unhealed) return false
+async function hasEarlierQuarantine(directory: Directory): Promise<boolean> {
+  return directory.identity.unhealed && (await findQuarantined(directory.path)) !== undefined
+}
+
+/** Returns the path of the quarantined store in a data directory, if there is one. */
+export async function findQuarantined(path: string): Promise<string | undefined> {
+  const names = await pooledFiles.list(path)
   for (const name of names.filter((one) => one.startsWith('damaged-'))) {
-    const kept = await pooledFiles.list(join(directory.path, name))
-    if (storeParts.some((part) => kept.includes(part))) return true
+    const kept = await pooledFiles.list(join(path, name))
+    if (storeParts.some((part) => kept.includes(part))) return join(path, name)
   }
-  return false
+  return undefined
 }
 
 /**

@@ -3,7 +3,7 @@
  * checkpoint: the peer has forgotten no write and no promise, so it needs no quarantine.
  */
 import { join } from 'node:path'
-import { noPage, samePageEnd } from '@conclave/core/internal'
+import { noPage, samePageEnd, type PageEnd } from '@conclave/core/internal'
 import { pooledFiles, removeDirectory, rename, syncDirectory } from '../files/files.ts'
 import { createLevelSnapshot } from '../snapshot/level-snapshot.ts'
 import type { RecoveredLog } from '../wal/log.ts'
@@ -11,8 +11,12 @@ import type { RecoveredLog } from '../wal/log.ts'
 /** The folder that keeps the last such snapshot for inspection. */
 export const corruptSnapshotName = 'corrupt-snapshot'
 
-/** Returns true if the log alone yields the whole state. */
-export function isComplete({ start, installed, pageEnds }: RecoveredLog): boolean {
+/** Returns true if the log alone yields the whole state. A log that lacks `snapshotEnd` has lost writes. */
+export function isComplete(
+  { start, installed, pageEnds }: RecoveredLog,
+  snapshotEnd: PageEnd = noPage,
+): boolean {
+  if (![start, ...pageEnds].some((one) => samePageEnd(one, snapshotEnd))) return false
   return samePageEnd(start, noPage) && installed === null && pageEnds.length > 0
 }
 

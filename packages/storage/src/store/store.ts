@@ -267,11 +267,12 @@ async function loadOrReplay<T>(
   { recovered }: Log,
   options: StoreOptions<T>,
 ): Promise<LoadedSnapshot<T>> {
+  let end: PageEnd | undefined
   try {
-    return await load(directory, name, options)
+    return await load(directory, name, options, (snapshot) => (end = snapshot.readEnd()))
   } catch (error) {
     const fits = recovered.pageBytes <= (options.maxReplayedBytes ?? Infinity)
-    if (!(error instanceof CorruptionError && isComplete(recovered) && fits)) throw error
+    if (!(error instanceof CorruptionError && isComplete(recovered, end) && fits)) throw error
     await resetSnapshot(directory.path)
     options.onReplay?.(
       `this peer has found its snapshot corrupt, and replays its log instead, which has all writes. No data is lost, and you can delete ${join(directory.path, corruptSnapshotName)}. The cause: ${error.message}`,
@@ -284,6 +285,7 @@ async function load<T>(
   directory: Directory,
   name: string,
   { sinkFactory, readerThreads }: StoreOptions<T>,
+  onOpened?: (snapshot: LevelSnapshot<T>) => void,
 ): Promise<LoadedSnapshot<T>> {
   const snapshot = await LevelSnapshot.open({
     directory: join(directory.path, 'snapshot'),
@@ -293,6 +295,7 @@ async function load<T>(
     ...(readerThreads === undefined ? {} : { readerThreads }),
   })
   try {
+    onOpened?.(snapshot)
     return { snapshot, replica: await snapshot.load() }
   } catch (error) {
     await snapshot.close()

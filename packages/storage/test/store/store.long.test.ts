@@ -12,8 +12,9 @@ import { join } from 'node:path'
 import { CoordinationError, noPage, type Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { pooledFiles } from '../../src/files/files.ts'
+import { plantRecords } from '../snapshot/planted-faults.ts'
 import { History } from '../suite/history.ts'
-import { MapReplica } from '../suite/replica.ts'
+import { MapReplica, znode } from '../suite/replica.ts'
 import { founding, liveABit, openTestStore } from '../open-store.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
@@ -277,6 +278,23 @@ describe('corruption', () => {
 
     expect(again.store.recovered.damaged).toMatch(/the snapshot is at 1:2, but the log ends at 1:1/)
     await again.store.close()
+  })
+
+  test('Z19: a log that ends before a corrupt snapshot does not replace it', async () => {
+    const dir = temporaryDirectory()
+    const { store, addPages } = await openTestStore(dir)
+    const history = new History()
+    await addPages(history.page())
+    const replica = new MapReplica()
+    replica.end = endOf(history.page())
+    await store.snapshot.write(replica.freeze())
+    await store.close()
+    await plantRecords(join(dir, 'snapshot/1'), { type: 'znode', znode: znode('/deleted') })
+
+    const again = await openTestStore(dir)
+    await again.store.close()
+
+    expect(damagedIn(dir)).toHaveLength(1)
   })
 
   test('a snapshot of another history is corruption', async () => {
