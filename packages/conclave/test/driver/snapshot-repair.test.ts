@@ -35,3 +35,22 @@ test('D2: a peer that cannot rebuild its snapshot serves on, and writes only ful
   const { tree } = builder.finish(checkpoints[2]!.summary)
   expect(tree.childrenOf('/')).toEqual(['first', 'second', 'third', 'zookeeper'])
 })
+
+test('a close tries a failed rebuild once more, without waiting for its delay', async () => {
+  const world = new HeldWorld({ limits: { checkpointZnodes: 1 } })
+  const [session] = await Promise.all([world.peer.session(), world.run()])
+  const failures = [new CorruptionError('a bad block'), new Error('no space')]
+  const written: Checkpoint[] = []
+  world.snapshot.write = async (checkpoint) => {
+    const failure = failures.shift()
+    if (failure !== undefined) throw failure
+    checkpoint.take(Infinity)
+    written.push(checkpoint)
+  }
+  await Promise.all([session.create('/only-in-memory'), world.run()])
+  expect([failures, written]).toEqual([[], []])
+
+  await Promise.all([world.peer.close(), world.run()])
+
+  expect(written[0]?.isFull).toBe(true)
+})

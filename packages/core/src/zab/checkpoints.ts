@@ -93,7 +93,7 @@ export class Checkpoints {
   }
 
   onCorrupted(): void {
-    this.#rebuildAtMs ??= this.#state.nowMs
+    this.#rebuildAtMs = this.#state.nowMs
   }
 
   /** Gives up the checkpoint. Its changes are no longer marked, so only a full one can follow. */

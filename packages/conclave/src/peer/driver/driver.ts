@@ -244,6 +244,7 @@ export class Driver implements SessionHost {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {
       // A corrupt snapshot can be rebuilt only while the tree is there.
+      this.#snapshot?.retryNow()
       this.#onHandedOver = () => resolve(this.#snapshot?.rebuilding)
       this.#enqueue({ type: 'close-requested', stays, withinMs, overtimeMs }, 'session')
     })

@@ -17,7 +17,7 @@ export const snapshotWarning = 'CONCLAVE_SNAPSHOT_CORRUPT'
 
 type Condition =
   | { readonly type: 'intact' }
-  /** The first attempt, for which readers wait. */
+  /** The first attempt, or that of a close, for which readers wait. */
   | { readonly type: 'rebuilding'; readonly ended: Promise<void>; readonly end: () => void }
   /** Readers get this error until a later attempt succeeds. */
   | { readonly type: 'unusable'; readonly error: Error }
@@ -34,7 +34,7 @@ export class SnapshotRepair {
     this.#warn = warn
   }
 
-  /** Resolves when the first attempt of a rebuild has ended; `undefined` if there is none. */
+  /** Resolves when the attempt for which readers wait has ended; `undefined` if there is none. */
   get rebuilding(): Promise<void> | undefined {
     return this.#condition.type === 'rebuilding' ? this.#condition.ended : undefined
   }
@@ -81,6 +81,11 @@ export class SnapshotRepair {
     return this.#snapshot.beginInstall()
   }
 
+  /** Repeats a failed rebuild before a close: the operator may have freed space since the last attempt. */
+  retryNow(): void {
+    if (this.#condition.type === 'unusable') this.#beginRebuild()
+  }
+
   /** Ends all waits, because the peer has stopped. The store still completes a rebuild that has begun. */
   stop(error: Error): void {
     this.#become({ type: 'unusable', error })
@@ -88,14 +93,18 @@ export class SnapshotRepair {
 
   #onCorruption({ message }: CorruptionError): void {
     if (this.#condition.type !== 'intact') return
-    let end!: () => void
-    const ended = new Promise<void>((resolve) => (end = resolve))
-    this.#become({ type: 'rebuilding', ended, end })
-    this.#onEvent({ type: 'snapshot-corrupted' })
+    this.#beginRebuild()
     this.#warn?.(
       snapshotWarning,
       `this peer has found its snapshot on disk corrupt, and writes it again from memory. No data is lost. If this happens again, check the disk. The cause: ${message}`,
     )
+  }
+
+  #beginRebuild(): void {
+    let end!: () => void
+    const ended = new Promise<void>((resolve) => (end = resolve))
+    this.#become({ type: 'rebuilding', ended, end })
+    this.#onEvent({ type: 'snapshot-corrupted' })
   }
 
   #onRebuildFailed(cause: unknown): void {
