@@ -5,7 +5,7 @@ export { loadCurrent, tryLoad, type LoadedChain } from './archive/chain-reader.t
 export { FolderPlace } from './archive/folder-place.ts'
 export { CorruptHead } from './archive/head-file.ts'
 export { MemoryPlace } from './archive/memory-place.ts'
-export { ThrottledError, type Place, type StoredObject } from './archive/place.ts'
+export { TransientError, type Place, type StoredObject } from './archive/place.ts'
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'

@@ -7,8 +7,8 @@ export interface StoredObject {
   readonly isOffline?: boolean
 }
 
-/** The place has refused a request for its rate, and may accept it a second later. */
-export class ThrottledError extends Error {}
+/** A request has failed, but may succeed a second later, for example because it was throttled. */
+export class TransientError extends Error {}
 
 /** Every method rejects with an error whose message says what has failed, and what to do. A missing place is a failure.
  * `signal` cancels a request, if the place can. */

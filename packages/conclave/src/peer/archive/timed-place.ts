@@ -1,9 +1,9 @@
 /**
  * Gives every request to a place a time limit, and ends all of them at `close()`. Within that limit, it repeats a request
- * that was throttled, and a download that has failed in any way, which would otherwise begin a whole restore again.
+ * after a transient failure, and a download after any failure, which would otherwise begin a whole restore again.
  */
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { ThrottledError, type Place, type StoredObject } from '@conclave/storage'
+import { TransientError, type Place, type StoredObject } from '@conclave/storage'
 
 /** A renewal of the head that hangs must leave time for others within the hold. */
 const briefMs = 5_000
@@ -79,7 +79,7 @@ export class TimedPlace implements Place {
   #within<T>(
     ms: number,
     request: (signal: AbortSignal) => Promise<T>,
-    isTransient = (error: unknown): boolean => error instanceof ThrottledError,
+    isTransient = (error: unknown): boolean => error instanceof TransientError,
   ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {

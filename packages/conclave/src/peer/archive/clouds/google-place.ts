@@ -3,7 +3,7 @@
  * library, an optional dependency, finds the Application Default Credentials.
  */
 import { posix } from 'node:path'
-import type { Place, StoredObject } from '@conclave/storage'
+import { TransientError, type Place, type StoredObject } from '@conclave/storage'
 import type * as Sdk from 'google-auth-library'
 import type { ArchivePlace } from '../../../options/archive-options.ts'
 import { failure, unknownFailure } from './failure.ts'
@@ -131,7 +131,7 @@ export class GooglePlace implements Place {
     const headers = await this.#authorization()
     if (body !== null) headers.set('content-type', 'application/octet-stream')
     const onBroken = (error: unknown): never => {
-      throw failure(unknownFailure(method, undefined), error)
+      throw new TransientError(failure(unknownFailure(method, undefined), error).message)
     }
     const response = await fetch(this.#urlOf(request), { method, headers, body, signal }).catch(
       onBroken,
@@ -144,7 +144,9 @@ export class GooglePlace implements Place {
     if (ok) return answer
     if (status === expected) return null
     if (status === 401) this.#auth = undefined
-    throw failure(this.#adviceFor(method, status), messageIn(answer), status)
+    const error = failure(this.#adviceFor(method, status), messageIn(answer), status)
+    // The SDKs of the other clouds repeat such requests themselves.
+    throw status === 408 || status >= 500 ? new TransientError(error.message) : error
   }
 
   async #authorization(): Promise<Headers> {
