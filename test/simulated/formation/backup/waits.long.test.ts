@@ -1,6 +1,7 @@
 /** B9: a bucket causes no endless wait. The auditor checks B1 to B6 in all scenarios. */
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { factsOf } from '../healing/referee.ts'
 import { allWaitFor, reopeningsIn } from '../healing/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Bucket } from './bucket.ts'
@@ -28,6 +29,45 @@ describe('the service continues', () => {
 
   test('although a probe restarts its replicas within the hold', async () => {
     expect(await survives({ ending: 'crash', upMs: 20_000 })).toBe(true)
+  })
+})
+
+describe('a closed head stays closed', () => {
+  async function scaledToOne(): Promise<Backed> {
+    const service = await backedUp()
+    await Promise.all(service.running.slice(1).map((pod) => service.close(pod)))
+    await service.world.advance(1_000)
+    return service
+  }
+
+  test('if a successor answers just as the last voters go', async () => {
+    const service = await scaledToOne()
+    const { world, bucket } = service
+    const last = service.running[0]!
+    // A slow disk keeps the voter for a moment after it is marked as left.
+    world.stall(last.replica, 400)
+    const stopping = stopAll(service)
+    await world.until('its departure', () =>
+      factsOf(last).configuration!.members.every(({ hasLeft }) => hasLeft),
+    )
+    await service.add()
+    await stopping
+
+    expect(bucket.head?.isClosed).toBe(true)
+  })
+
+  test('under a later leader that stops before it has served', async () => {
+    const service = await scaledToOne()
+    const { world, bucket } = service
+    const [last] = await stopAll(service)
+    const { head } = bucket
+    bucket.outageOf = () => 'refuses'
+    await service.start(last!)
+    await world.advance(3_000)
+    bucket.outageOf = () => undefined
+    await service.close(last!)
+
+    expect(bucket.head).toEqual({ ...head, isClosed: true })
   })
 })
 
@@ -73,21 +113,6 @@ describe('one empty replica', () => {
     await world.settle()
 
     expect(reopeningsIn(service)).toEqual([])
-  })
-
-  test('finds the head still closed if it answers just as the last voters go', async () => {
-    const service = await backedUp()
-    const { world, bucket } = service
-    const stopping = stopAll(service)
-    while (bucket.head?.isClosed !== true) await world.sleep(1)
-    // The leader now hands over to a voter that stops as well.
-    await world.sleep(20)
-    await service.add()
-    await stopping
-    await world.advance(1_000)
-
-    expect(bucket.head.isClosed).toBe(true)
-    await service.timeToWrite(30_000)
   })
 
   test('continues its restore when others start', async () => {

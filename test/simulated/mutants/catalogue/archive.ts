@@ -399,7 +399,7 @@ const rows: readonly Row[] = [
     'tenure-states',
     'facts.isClosing && facts.wasClosed',
     'false',
-    'just as the last voters go',
+    'stops before it has served',
   ],
 ]
 
