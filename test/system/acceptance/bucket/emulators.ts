@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -14,9 +14,33 @@ import { text } from 'node:stream/consumers'
 import { BlobServiceClient, StorageSharedKeyCredential } from '@azure/storage-blob'
 import { bucketName, secrets, type Vendor } from './vendor.ts'
 
-function assertIsolated(): void {
+export function assertIsolated(): void {
   const advice = 'run this in a network namespace of its own, as `.ci/run clouds` does'
   assert.deepEqual(Object.keys(networkInterfaces()), ['lo'], advice)
+}
+
+/** Returns the variables with which Google's library exchanges `secret` for a token of this server. */
+export function googleCredentials(
+  folder: string,
+  secret: string,
+  tokens: Server,
+): Record<string, string> {
+  const token = join(mkdtempSync(join(folder, 'credentials-')), 'token')
+  const file = `${token}.json`
+  const account = {
+    type: 'external_account',
+    audience: 'test',
+    subject_token_type: 'urn:ietf:params:oauth:token-type:jwt',
+    token_url: `http://127.0.0.1:${(tokens.address() as AddressInfo).port}`,
+    credential_source: { file: token },
+  }
+  writeFileSync(token, secret)
+  writeFileSync(file, JSON.stringify(account))
+  return {
+    GOOGLE_APPLICATION_CREDENTIALS: file,
+    GOOGLE_CLOUD_PROJECT: 'test',
+    METADATA_SERVER_DETECTION: 'none',
+  }
 }
 
 export async function fakeGcs(folder: string, port: number): Promise<Vendor> {
@@ -38,24 +62,7 @@ export async function fakeGcs(folder: string, port: number): Promise<Vendor> {
   return {
     child: spawn('fake-gcs-server', args.split(' '), { stdio: 'ignore' }),
     urlOf: (path, endpoint) => `gs://${path}?endpoint=${endpoint}`,
-    credentialsOf(secret) {
-      const token = join(mkdtempSync(join(folder, 'credentials-')), 'token')
-      const file = `${token}.json`
-      const account = {
-        type: 'external_account',
-        audience: 'test',
-        subject_token_type: 'urn:ietf:params:oauth:token-type:jwt',
-        token_url: `http://127.0.0.1:${(tokens.address() as AddressInfo).port}`,
-        credential_source: { file: token },
-      }
-      writeFileSync(token, secret)
-      writeFileSync(file, JSON.stringify(account))
-      return {
-        GOOGLE_APPLICATION_CREDENTIALS: file,
-        GOOGLE_CLOUD_PROJECT: 'test',
-        METADATA_SERVER_DETECTION: 'none',
-      }
-    },
+    credentialsOf: (secret) => googleCredentials(folder, secret, tokens),
     async createBucket() {
       const body = JSON.stringify({ name: bucketName })
       assert.ok((await fetch(`http://${address}/storage/v1/b`, { method: 'POST', body })).ok)

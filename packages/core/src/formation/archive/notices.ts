@@ -12,6 +12,6 @@ export function replacedChainWarning(
   { upToMs }: Chain,
 ): Warning {
   const time = formatTime(upToMs)
-  const message = `the data that an operator has restored or recovered replaces the backup at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\``
+  const message = `the data that an operator has restored or recovered replaces the backup at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\`, and add any settings of the option backup to that URL`
   return { type: 'warn', code: 'CONCLAVE_RESTARTED', message }
 }

@@ -2,7 +2,9 @@
  * A place in a bucket of Google Cloud Storage, through its JSON API. The version of an object is its generation. Google's
  * library, an optional dependency, finds the Application Default Credentials.
  */
+import { existsSync } from 'node:fs'
 import { posix } from 'node:path'
+import { env } from 'node:process'
 import { TransientError, type Place, type StoredObject } from '@conclave/storage'
 import type * as Sdk from 'google-auth-library'
 import type { ArchivePlace } from '../../../options/archive-options.ts'
@@ -128,7 +130,7 @@ export class GooglePlace implements Place {
 
   async #send(request: Request, signal: AbortSignal | null = null): Promise<Answer | null> {
     const { method, body = null, expected } = request
-    const headers = await this.#authorization()
+    const headers = await this.#authorization(signal)
     if (body !== null) headers.set('content-type', 'application/octet-stream')
     const onBroken = (error: unknown): never => {
       throw new TransientError(failure(unknownFailure(method, undefined), error).message)
@@ -149,15 +151,26 @@ export class GooglePlace implements Place {
     throw status === 408 || status >= 500 ? new TransientError(error.message) : error
   }
 
-  async #authorization(): Promise<Headers> {
+  async #authorization(signal: AbortSignal | null): Promise<Headers> {
+    const file = env['GOOGLE_APPLICATION_CREDENTIALS']
+    // The library would print the value, which is often the key itself.
+    if (this.#auth === undefined && file && !existsSync(file))
+      throw new Error(
+        'GOOGLE_APPLICATION_CREDENTIALS names no file: set it to the path of the key file, not to its content',
+      )
+    // The library has no time limit, and lets all later calls wait for a request that hangs.
+    const dropAuth = (): void => void (this.#auth = undefined)
+    signal?.addEventListener('abort', dropAuth)
     try {
       this.#auth ??= new this.#sdk.GoogleAuth({ scopes })
       return new Headers(await this.#auth.getRequestHeaders())
     } catch (error) {
-      this.#auth = undefined
+      dropAuth()
       // The library remembers for ever that the metadata server was not up yet, as in the first seconds of a pod.
       this.#sdk.gcpMetadata.resetIsAvailableCache()
       throw failure(`the credentials are refused or missing: ${credentialsAdvice}`, error)
+    } finally {
+      signal?.removeEventListener('abort', dropAuth)
     }
   }
 
