@@ -1,6 +1,6 @@
 /**
  * A program for any release: `churn.ts DIR WRITES [slow-backups]` replaces random znodes, and prints the digests that the
- * peer had before and after. Long paths make it likely that a table ends with a tombstone.
+ * peer had before and after. Long paths and short values make it likely that a table ends with a tombstone.
  */
 import { randomBytes, randomInt } from 'node:crypto'
 import { open } from 'conclave'
@@ -18,7 +18,7 @@ function write(): Promise<unknown> {
     return session.delete(`/${names.splice(randomInt(names.length), 1).join()}`)
   const name = randomBytes(400).toString('hex')
   names.push(name)
-  return session.create(`/${name}`, randomBytes(200))
+  return session.create(`/${name}`, randomBytes(16))
 }
 
 const backup = slowBackups === undefined ? undefined : peer.backup()[Symbol.asyncIterator]()

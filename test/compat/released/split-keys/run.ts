@@ -27,10 +27,10 @@ function churn(version: keyof typeof programs, ...args: string[]) {
 
 /** Changes copies of a directory until one is intact and has split keys, and returns their number. */
 async function writeSplitKeys(filled: string, dir: string): Promise<number> {
-  for (let round = 1; round <= 100; round += 1) {
+  for (let round = 1; round <= 20; round += 1) {
     rmSync(dir, { recursive: true, force: true })
     cpSync(filled, dir, { recursive: true })
-    churn('0.5.0', dir, String(16_000 + (round % 3) * 4_000), 'slow-backups')
+    churn('0.5.0', dir, '32000', 'slow-backups')
     const count = await countSplitKeys(join(dir, 'snapshot', '1'))
     // 0.5.0 may already have brought a znode back.
     const isIntact = (await checkDirectory(dir)).ok
