@@ -61,12 +61,8 @@ export async function openHere(
   const emitWarning = application?.warn ?? warn
   const limitsTree = !options.givenLimits.includes('maxTreeBytes')
   const container = containerMemory(options.maxMemoryBytes)
-  const memory = new MemoryWatch({
-    container,
-    shared: sharedMemory(),
-    limitsTree,
-    warn: emitWarning,
-  })
+  const shared = sharedMemory()
+  const memory = new MemoryWatch({ container, shared, limitsTree, warn: emitWarning })
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
   const archive = options.archive && openArchive(options.archive)
