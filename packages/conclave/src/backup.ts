@@ -32,7 +32,7 @@ export {
   type StoredZnode,
 } from './admin/backup/read-directory.ts'
 export { orderRecovery, recover, type RecoverOptions } from './admin/backup/recover.ts'
-export type { Recovered } from './peer/recovery.ts'
+export type { Recovered } from './peer/opening/recovery.ts'
 export { importZooKeeper, type ImportOptions } from './admin/import/import-zookeeper.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'
 export { salvageDirectory, type Salvaged } from './admin/backup/salvage.ts'

@@ -12,7 +12,7 @@ export type {
   SharedPeer,
   SharedSessionOptions,
   SharedStatus,
-} from './peer/shared-peer.ts'
+} from './peer/api/shared-peer.ts'
 export { withDefaultAcl } from './session/default-acl.ts'
 export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'
@@ -26,7 +26,7 @@ export type {
 } from './options/zookeeper-options.ts'
 export type { JaasFile } from './options/jaas-file.ts'
 export type { SaslCredentials, SaslUserList } from './options/sasl-options.ts'
-export type { HandOverOptions } from './peer/hand-over.ts'
+export type { HandOverOptions } from './peer/api/hand-over.ts'
 export type {
   LostSession,
   Member,
@@ -40,10 +40,10 @@ export type {
   Restart,
   Role,
   Status,
-} from './peer/peer.ts'
+} from './peer/api/peer.ts'
 export type { SessionOptions } from './options/session-options.ts'
 export type { WaitOptions } from './options/wait-options.ts'
-export type { MemberChange, Reconfigured, ReconfigureOptions } from './peer/reconfiguration.ts'
+export type { MemberChange, Reconfigured, ReconfigureOptions } from './peer/api/reconfiguration.ts'
 export type { Limits, Timing } from '@conclave/core/internal'
 export {
   CoordinationError,

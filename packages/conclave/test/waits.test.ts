@@ -4,7 +4,7 @@ import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '@conclave/runtime'
-import { waitReasonsOf } from '../src/peer/wait-reasons.ts'
+import { waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
 import { ensembleOptions, freePorts, openPeer } from './workspace.ts'
 

@@ -1,6 +1,6 @@
 /** The ways in which other systems have formed two clusters or lost a quorum, and the scenarios of docs/discovery.md. */
 import { describe, expect, test } from 'vitest'
-import { inspected } from '../../../packages/conclave/src/peer/inspection.ts'
+import { inspected } from '../../../packages/conclave/src/peer/monitoring/inspection.ts'
 import { viewOf } from './oracle.ts'
 import { runKinds, runSeed } from './random-runs.ts'
 import {

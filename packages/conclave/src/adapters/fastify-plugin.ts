@@ -2,8 +2,8 @@
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { FastifyPluginAsync } from 'fastify'
-import type { Peer } from '../peer/peer.ts'
-import type { SharedPeer } from '../peer/shared-peer.ts'
+import type { Peer } from '../peer/api/peer.ts'
+import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { hostedAppKeys, startApp, type AdapterOptions } from './hosted-app.ts'
 
 /** Options of the plugin. */

@@ -1,6 +1,6 @@
 /** The metrics of the jobs of an `App`. prom-client.ts and open-telemetry.ts report them. */
 import type { App, JobStats } from '@conclave/recipes'
-import type { MetricDefinition } from '../peer/metrics.ts'
+import type { MetricDefinition } from '../peer/monitoring/metrics.ts'
 
 /** A metric with one value for each job; none if `read` returns `undefined`. */
 export interface JobMetric extends MetricDefinition {

@@ -7,10 +7,14 @@ import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '
 import type { App } from '@conclave/recipes'
 import { refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
-import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts'
-import type { Peer } from '../peer/peer.ts'
-import type { SharedPeer } from '../peer/shared-peer.ts'
-import { metricDefinitions, type MetricDefinition, type Metrics } from '../peer/metrics.ts'
+import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
+import type { Peer } from '../peer/api/peer.ts'
+import type { SharedPeer } from '../peer/api/shared-peer.ts'
+import {
+  metricDefinitions,
+  type MetricDefinition,
+  type Metrics,
+} from '../peer/monitoring/metrics.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from './require-app.ts'

@@ -4,16 +4,16 @@
  */
 import type { App } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
-import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts'
-import type { Peer } from '../peer/peer.ts'
-import { isShared, type SharedPeer } from '../peer/shared-peer.ts'
+import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
+import type { Peer } from '../peer/api/peer.ts'
+import { isShared, type SharedPeer } from '../peer/api/shared-peer.ts'
 import {
   lockTimeouts,
   lockWaits,
   metricDefinitions,
   type MetricDefinition,
   type Metrics,
-} from '../peer/metrics.ts'
+} from '../peer/monitoring/metrics.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'

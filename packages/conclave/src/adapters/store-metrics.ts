@@ -1,6 +1,6 @@
 /** The metrics of the topics, maps and limiters of an `App`. prom-client.ts and open-telemetry.ts report them. */
 import type { App, StoreState } from '@conclave/recipes'
-import type { MetricDefinition } from '../peer/metrics.ts'
+import type { MetricDefinition } from '../peer/monitoring/metrics.ts'
 
 /** A scrape continues without the sizes after this time. */
 const timeoutMs = 1_000

@@ -24,7 +24,7 @@ import {
   systemClock,
 } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
-import type { SharedPeer } from '../peer/shared-peer.ts'
+import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
 import { connect } from '../session/remote/connect.ts'

@@ -3,8 +3,8 @@ import type { OwnedPeer } from '@conclave/recipes'
 import { isRecord, planPeerClose, systemClock, voterWorkMs } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
-import type { Peer } from '../peer/peer.ts'
-import type { SharedPeer } from '../peer/shared-peer.ts'
+import type { Peer } from '../peer/api/peer.ts'
+import type { SharedPeer } from '../peer/api/shared-peer.ts'
 
 /** Returns true if the source of `join` is the options of `share()`. */
 export function isPeerOptions(source: unknown): source is OpenOptions | ReplicaOptions {

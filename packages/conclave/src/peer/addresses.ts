@@ -16,7 +16,7 @@ import {
 } from '@conclave/core/internal'
 import type { PeerAddress, Transport } from '@conclave/net'
 import type { PeerOptions } from '../options/options.ts'
-import type { Member as ShownMember } from './peer.ts'
+import type { Member as ShownMember } from './api/peer.ts'
 
 /** The configurations and the role of a peer, as far as they decide which peers it connects to. */
 interface KnownMembership {

@@ -15,17 +15,17 @@ import { ApplicationSession } from '../session/application-session.ts'
 import type { LocalSession } from '../session/local/local-session.ts'
 import { openSession } from '../session/local/session-opening.ts'
 import { closeBudgetOf, closeTimeoutMs } from './close-budget.ts'
-import { splitHandOver, type HandOverOptions } from './hand-over.ts'
-import type { InspectedPeer, Query, QueryResults } from './inspection.ts'
+import { splitHandOver, type HandOverOptions } from './api/hand-over.ts'
+import type { InspectedPeer, Query, QueryResults } from './monitoring/inspection.ts'
 import { wrapChunkWaits, type BackupChunks, type PeerBackend } from './peer-backend.ts'
-import type { Peer, PeerEvents, Role, Status } from './peer.ts'
+import type { Peer, PeerEvents, Role, Status } from './api/peer.ts'
 import {
   checkReconfigureOptions,
   type Reconfigured,
   type ReconfigureOptions,
-} from './reconfiguration.ts'
+} from './api/reconfiguration.ts'
 import { Reopener } from './reopener.ts'
-import { waitReasonsOf } from './wait-reasons.ts'
+import { waitReasonsOf } from './monitoring/wait-reasons.ts'
 
 export class ApplicationPeer implements Peer, InspectedPeer {
   readonly closed: Promise<CoordinationError | undefined>

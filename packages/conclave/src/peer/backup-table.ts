@@ -4,7 +4,7 @@
  */
 import type { Call } from '@conclave/core'
 import { isBytes } from '@conclave/core/internal'
-import type { Peer } from './peer.ts'
+import type { Peer } from './api/peer.ts'
 
 export class BackupTable {
   readonly #peer: Pick<Peer, 'backup'>

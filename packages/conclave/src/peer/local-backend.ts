@@ -25,21 +25,29 @@ import { electionChannel, peerChannel } from '../platform/diagnostics.ts'
 import type { Driver } from './driver/driver.ts'
 import type { DriverListener } from './driver/driver-listener.ts'
 import type { Entropy } from '../platform/entropy.ts'
-import { ExceededQuotas } from './exceeded-quotas.ts'
-import { checkSuccessor } from './hand-over.ts'
-import { describeHungDisk, isLeftBehind } from './hung-disk.ts'
-import { answerQuery, type QueryResults, type Query } from './inspection.ts'
+import { ExceededQuotas } from './monitoring/exceeded-quotas.ts'
+import { checkSuccessor } from './api/hand-over.ts'
+import { describeHungDisk, isLeftBehind } from './monitoring/hung-disk.ts'
+import { answerQuery, type QueryResults, type Query } from './monitoring/inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
 import { hasDeparture, type PeerOptions } from '../options/options.ts'
 import { openSession, type SessionOpener } from '../session/local/session-opening.ts'
-import { lostSessionsIn, OtherPeers, type OwnReport } from './other-peers.ts'
+import { lostSessionsIn, OtherPeers, type OwnReport } from './monitoring/other-peers.ts'
 import type { BackupChunks, PeerBackend } from './peer-backend.ts'
-import type { BackupStatus, Member, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
-import { ReadyWaits } from './ready-waits.ts'
-import { changeMembers, type Reconfigured, type ReconfigureOptions } from './reconfiguration.ts'
+import type {
+  BackupStatus,
+  Member,
+  PeerEvents,
+  PeerReport,
+  Restart,
+  Role,
+  Status,
+} from './api/peer.ts'
+import { ReadyWaits } from './monitoring/ready-waits.ts'
+import { changeMembers, type Reconfigured, type ReconfigureOptions } from './api/reconfiguration.ts'
 import { closeTimeoutMs, type CloseBudget } from './close-budget.ts'
-import { RefusedLinks } from './refused-links.ts'
+import { RefusedLinks } from './monitoring/refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
 /** The running parts of a peer. */

@@ -6,8 +6,8 @@ import type { EventEmitter } from 'node:events'
 import type { Call, CoordinationError } from '@conclave/core'
 import type { SessionOpener } from '../session/local/session-opening.ts'
 import type { CloseBudget } from './close-budget.ts'
-import type { InspectedPeer } from './inspection.ts'
-import type { Peer, PeerEvents } from './peer.ts'
+import type { InspectedPeer } from './monitoring/inspection.ts'
+import type { Peer, PeerEvents } from './api/peer.ts'
 
 /** The part of a backend that a `Reopener` takes over, because it must outlast the replacement of the backend. */
 export interface PeerLifecycle extends InspectedPeer, Pick<Peer, 'status' | 'renewCertificates'> {

@@ -18,9 +18,9 @@ import {
   type Health,
   type Query,
   type QueryResults,
-} from './inspection.ts'
+} from './monitoring/inspection.ts'
 import type { PeerBackend, PeerLifecycle } from './peer-backend.ts'
-import type { PeerEvents, Status } from './peer.ts'
+import type { PeerEvents, Status } from './api/peer.ts'
 
 export interface Reopening {
   /** Opens the next backend. Rejects like `open()`. */

@@ -20,17 +20,17 @@ import {
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
 import { assertWanted } from '../peer/backups.ts'
-import { splitHandOver, type HandOverOptions } from '../peer/hand-over.ts'
-import type { QueryResults, InspectedPeer, Query } from '../peer/inspection.ts'
+import { splitHandOver, type HandOverOptions } from '../peer/api/hand-over.ts'
+import type { QueryResults, InspectedPeer, Query } from '../peer/monitoring/inspection.ts'
 import {
   checkReconfigureOptions,
   type Reconfigured,
   type ReconfigureOptions,
-} from '../peer/reconfiguration.ts'
-import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/shared-peer.ts'
+} from '../peer/api/reconfiguration.ts'
+import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/api/shared-peer.ts'
 import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-budget.ts'
-import { noteSession } from '../peer/sharer-sessions.ts'
-import { waitReasonsOf } from '../peer/wait-reasons.ts'
+import { noteSession } from '../peer/ports/sharer-sessions.ts'
+import { waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { warn } from '../platform/warning.ts'

@@ -5,9 +5,14 @@
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { healthOfEnded, isOutOfService, type Health, type Query } from '../peer/inspection.ts'
-import type { Status } from '../peer/peer.ts'
-import type { Metrics } from '../peer/metrics.ts'
+import {
+  healthOfEnded,
+  isOutOfService,
+  type Health,
+  type Query,
+} from '../peer/monitoring/inspection.ts'
+import type { Status } from '../peer/api/peer.ts'
+import type { Metrics } from '../peer/monitoring/metrics.ts'
 import { warn } from '../platform/warning.ts'
 import type { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'

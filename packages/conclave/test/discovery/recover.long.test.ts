@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { share, type Peer } from 'conclave'
 import { orderRecovery, readDirectory, recover } from 'conclave/backup'
 import { expect, test, vi } from 'vitest'
-import { inspected } from '../../src/peer/inspection.ts'
+import { inspected } from '../../src/peer/monitoring/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import {
   atOnce,

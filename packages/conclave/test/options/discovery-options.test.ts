@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { listenCandidates } from '../../src/options/network-options.ts'
 import { resolveOptions, type PeerOptions } from '../../src/options/options.ts'
-import { lookUp, searchNames } from '../../src/peer/look-up.ts'
+import { lookUp, searchNames } from '../../src/peer/discovery/look-up.ts'
 import { authority, certificate } from '../certificates.ts'
 
 const resolved = (ensemble: unknown, more: object = {}): PeerOptions =>

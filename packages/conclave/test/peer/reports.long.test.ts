@@ -1,8 +1,8 @@
 /** What every peer knows of the others, and of the sessions that the ensemble has lost. */
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { OtherPeers } from '../../src/peer/other-peers.ts'
-import type { Member, PeerReport } from '../../src/peer/peer.ts'
+import { OtherPeers } from '../../src/peer/monitoring/other-peers.ts'
+import type { Member, PeerReport } from '../../src/peer/api/peer.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 /** Returns what each peer says of the peer with this id. */

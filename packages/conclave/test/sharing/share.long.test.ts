@@ -7,7 +7,7 @@ import { share, type SharedPeer } from 'conclave'
 import { join as joinApp } from 'conclave/recipes'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
-import { inspected } from '../../src/peer/inspection.ts'
+import { inspected } from '../../src/peer/monitoring/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import type { Report } from './sharing-program.ts'
 

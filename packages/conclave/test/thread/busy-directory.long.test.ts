@@ -1,7 +1,7 @@
 /** The attempts to open a directory that another peer uses, in virtual time. */
 import { CoordinationError } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
-import { BusyDirectory } from '../../src/peer/busy-directory.ts'
+import { BusyDirectory } from '../../src/peer/opening/busy-directory.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 const locked = new CoordinationError('DIR_LOCKED', '/data is in use by process 7', {

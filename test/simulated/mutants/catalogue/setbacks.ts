@@ -234,7 +234,7 @@ export const setbackMutants: readonly Mutant[] = [
     expects: ['F20'],
     edits: [
       {
-        file: 'packages/conclave/src/peer/hung-disk.ts',
+        file: 'packages/conclave/src/peer/monitoring/hung-disk.ts',
         from: 'if (!isDiskHung) return false',
         to: 'if (status.id !== 0) return isDiskHung',
       },

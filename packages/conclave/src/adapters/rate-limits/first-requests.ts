@@ -6,7 +6,7 @@
  * when the readiness probe lets traffic in. In between there is no quorum, and requests do not wait.
  */
 import type { App, Limiter } from '@conclave/recipes'
-import type { Peer } from '../../peer/peer.ts'
+import type { Peer } from '../../peer/api/peer.ts'
 
 const maxDelayMs = { atStart: 1_000, onceReachable: 3_000 }
 

@@ -3,7 +3,7 @@ import type { Call, Zxid } from '@conclave/core'
 import { BackupReader } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
 import { shownMember } from '../../peer/addresses.ts'
-import type { Member } from '../../peer/peer.ts'
+import type { Member } from '../../peer/api/peer.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
 
 /** What a backup contains. */

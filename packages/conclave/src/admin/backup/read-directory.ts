@@ -15,8 +15,8 @@ import { systemClock } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { dirOption } from '../../options/options.ts'
-import { corruptionError } from '../../peer/recovery.ts'
-import type { Member } from '../../peer/peer.ts'
+import { corruptionError } from '../../peer/opening/recovery.ts'
+import type { Member } from '../../peer/api/peer.ts'
 import { shownMember } from '../../peer/addresses.ts'
 
 /** A znode in the directory of a stopped peer. */

@@ -1,6 +1,6 @@
 /**
  * Manual recovery after a quorum is permanently lost: makes a survivor (a peer with data) the seed (the only voter) of
- * a new ensemble. A stopped peer's directory is changed directly, and a running peer gets a request. peer/recovery.ts
+ * a new ensemble. A stopped peer's directory is changed directly, and a running peer gets a request. peer/opening/recovery.ts
  * has the steps.
  */
 import { readFile, rm } from 'node:fs/promises'
@@ -15,9 +15,15 @@ import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
 import { dirOption, type PeerOptions } from '../../options/options.ts'
 import type { LinkTlsOptions } from '../../options/tls-options.ts'
-import { lookUp } from '../../peer/look-up.ts'
-import { askOthers, noData, seedFrom, unknownState, type Recovered } from '../../peer/recovery.ts'
-import { recoveryPath } from '../../peer/socket-files.ts'
+import { lookUp } from '../../peer/discovery/look-up.ts'
+import {
+  askOthers,
+  noData,
+  seedFrom,
+  unknownState,
+  type Recovered,
+} from '../../peer/opening/recovery.ts'
+import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import { HostRequests } from '../http/host-requests.ts'
 
 /** Options of `recover`. Give `ensemble`, `secret` and `tls` as for `open`, so that it can ask the other replicas. */

@@ -2,7 +2,7 @@
 import { systemClock } from '@conclave/runtime'
 import { backupOfReplica, salvageStore } from '@conclave/storage'
 import { dirOption } from '../../options/options.ts'
-import { corruptionError } from '../../peer/recovery.ts'
+import { corruptionError } from '../../peer/opening/recovery.ts'
 
 /** The result of `salvageDirectory`. */
 export interface Salvaged {

@@ -13,9 +13,9 @@ import {
   type Clock,
 } from '@conclave/runtime'
 import { foreignChange } from '../http/foreign-change.ts'
-import { inspected } from '../../peer/inspection.ts'
-import type { Peer, Status } from '../../peer/peer.ts'
-import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
+import { inspected } from '../../peer/monitoring/inspection.ts'
+import type { Peer, Status } from '../../peer/api/peer.ts'
+import { isShared, type SharedPeer } from '../../peer/api/shared-peer.ts'
 import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
 import { change, changeProblem } from './changes.ts'
 import {

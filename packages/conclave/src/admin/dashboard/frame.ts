@@ -1,6 +1,6 @@
 /** The layout of every dashboard page: the HTML head, the navigation, and a headline on the ensemble's state. */
 import { createHash } from 'node:crypto'
-import type { Status } from '../../peer/peer.ts'
+import type { Status } from '../../peer/api/peer.ts'
 import { pageScript } from './page-script.ts'
 import { pageStyle } from './page-style.ts'
 import { html, moment, trusted, type Markup } from './markup.ts'

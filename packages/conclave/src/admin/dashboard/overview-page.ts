@@ -7,7 +7,7 @@ import {
   type PartitionsState,
   type SchedulesState,
 } from '@conclave/recipes'
-import type { OtherEnsemble, Status } from '../../peer/peer.ts'
+import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { peerCards } from './peer-cards.ts'

@@ -1,5 +1,5 @@
 /** Renders the dashboard's card for each peer: its role, its lag behind the leader, and its event loop delay. */
-import type { Member, PeerReport, Status } from '../../peer/peer.ts'
+import type { Member, PeerReport, Status } from '../../peer/api/peer.ts'
 import { html, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
 

@@ -1,6 +1,6 @@
 /** Builds the dashboard's headline: the state of the ensemble in one sentence, as this peer sees it. */
 import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
-import type { Member, Status } from '../../peer/peer.ts'
+import type { Member, Status } from '../../peer/api/peer.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
 /** The current leader's term, as this peer has observed it. */

@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CoordinationError, messageOf, type ErrorCode } from '@conclave/core/internal'
 import { badOption } from '@conclave/runtime'
-import type { MonitoredPeer } from '../../peer/inspection.ts'
+import type { MonitoredPeer } from '../../peer/monitoring/inspection.ts'
 
 export interface RouteRequest {
   readonly peer: MonitoredPeer

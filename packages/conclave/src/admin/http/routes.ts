@@ -14,8 +14,8 @@ import { adminCommands, isWritingCommand } from '@conclave/zookeeper'
 import { flagOption, type Bag } from '@conclave/runtime'
 import { addressOption } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
-import type { Status } from '../../peer/peer.ts'
-import type { Recover } from '../../peer/store-replacement.ts'
+import type { Status } from '../../peer/api/peer.ts'
+import type { Recover } from '../../peer/opening/store-replacement.ts'
 import { json, jsonBody, text, type Answer, type RouteRequest } from './exchange.ts'
 
 /**

@@ -4,11 +4,11 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import { inspected, readingsOf } from '../../peer/inspection.ts'
-import type { Peer } from '../../peer/peer.ts'
-import type { SharedPeer } from '../../peer/shared-peer.ts'
-import { recoveryPath } from '../../peer/socket-files.ts'
-import type { Recover } from '../../peer/store-replacement.ts'
+import { inspected, readingsOf } from '../../peer/monitoring/inspection.ts'
+import type { Peer } from '../../peer/api/peer.ts'
+import type { SharedPeer } from '../../peer/api/shared-peer.ts'
+import { recoveryPath } from '../../peer/ports/socket-files.ts'
+import type { Recover } from '../../peer/opening/store-replacement.ts'
 import {
   basePathOption,
   errorAnswer,

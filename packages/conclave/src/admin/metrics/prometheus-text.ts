@@ -1,6 +1,10 @@
 /** Metrics in the text format of Prometheus, version 0.0.4. */
 import { bucketBoundsMs, type HistogramReading } from '../../peer/driver/histogram.ts'
-import { metricDefinitions, type MetricDefinition, type Metrics } from '../../peer/metrics.ts'
+import {
+  metricDefinitions,
+  type MetricDefinition,
+  type Metrics,
+} from '../../peer/monitoring/metrics.ts'
 
 /** The content type of the format. */
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8'

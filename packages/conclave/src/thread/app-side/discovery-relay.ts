@@ -4,7 +4,7 @@
  */
 import { messageOf } from '@conclave/core/internal'
 import type { PeerOptions } from '../../options/options.ts'
-import { lookUp } from '../../peer/look-up.ts'
+import { lookUp } from '../../peer/discovery/look-up.ts'
 import type { WorkerChannel } from './worker-channel.ts'
 
 export function answerDiscovery(thread: WorkerChannel, options: PeerOptions): void {

@@ -16,8 +16,8 @@ import type {
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
 import type { StateRead } from '../../session/local/applied-state.ts'
-import type { Query } from '../../peer/inspection.ts'
-import type { PeerEvents, Status } from '../../peer/peer.ts'
+import type { Query } from '../../peer/monitoring/inspection.ts'
+import type { PeerEvents, Status } from '../../peer/api/peer.ts'
 import type { PackedError } from './packed-errors.ts'
 
 /**

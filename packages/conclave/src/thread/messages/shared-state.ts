@@ -3,7 +3,7 @@
  * see even if the other one is blocked, or before it has read its messages.
  */
 import type { Zxid } from '@conclave/core/internal'
-import type { Role } from '../../peer/peer.ts'
+import type { Role } from '../../peer/api/peer.ts'
 
 /** Time between two updates of `appSeenMs`, while the application's event loop runs. */
 export const pulseMs = 100

@@ -8,14 +8,14 @@ import { systemClock } from '@conclave/runtime'
 import { CloseBudget } from '../../peer/close-budget.ts'
 import { BackupTable, ownBuffersOf } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
-import { openHere } from '../../peer/open-here.ts'
+import { openHere } from '../../peer/opening/open-here.ts'
 import {
   resolveOptions,
   type OpenOptions,
   type ReplicaOptions,
   type PeerOptions,
 } from '../../options/options.ts'
-import type { PeerEvents } from '../../peer/peer.ts'
+import type { PeerEvents } from '../../peer/api/peer.ts'
 import type { StartedPeer } from '../../peer/start-peer.ts'
 import { ApplicationSessions } from './application-sessions.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'

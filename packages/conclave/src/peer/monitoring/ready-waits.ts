@@ -2,8 +2,8 @@
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
-import { cancellationError, onCancelled } from '../platform/cancellation.ts'
-import type { Status } from './peer.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
+import type { Status } from '../api/peer.ts'
 
 interface ReadyWait {
   readonly resolve: () => void

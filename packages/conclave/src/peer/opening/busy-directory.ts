@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import type { WaitReason } from '../platform/wait-reports.ts'
+import type { WaitReason } from '../../platform/wait-reports.ts'
 
 /** The first backoff between attempts. It doubles up to the maximum, because each attempt starts a thread. */
 const firstBackoffMs = 50

@@ -2,8 +2,8 @@
  * Explains from a peer's status why its calls are waiting. Each reason has a key, by which repeated reports are
  * suppressed.
  */
-import type { WaitReason } from '../platform/wait-reports.ts'
-import type { Status } from './peer.ts'
+import type { WaitReason } from '../../platform/wait-reports.ts'
+import type { Status } from '../api/peer.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status

@@ -9,8 +9,8 @@ import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { formatAddress, messageOf, show, type MemberAddress } from '@conclave/core/internal'
 import { onAbort, systemClock } from '@conclave/runtime'
-import { addressOption, type AddressSource } from '../options/discovery-options.ts'
-import type { PeerOptions } from '../options/options.ts'
+import { addressOption, type AddressSource } from '../../options/discovery-options.ts'
+import type { PeerOptions } from '../../options/options.ts'
 
 /** The application's function may never settle. It is called again after this time. */
 const functionDeadlineMs = 30_000

@@ -18,15 +18,15 @@ import {
   type HostStatus,
   type LeaderFigures,
 } from '@conclave/zookeeper'
-import { peerChannel } from '../platform/diagnostics.ts'
-import type { Entropy } from '../platform/entropy.ts'
-import { clientPassword } from '../platform/session-passwords.ts'
-import { refuseExposure } from '../options/network-options.ts'
-import type { PeerOptions } from '../options/options.ts'
-import { clientLimitsOf } from '../options/raised-limits.ts'
-import type { Status } from './peer.ts'
-import type { StartedPeer } from './start-peer.ts'
-import { withoutPorts, type ZooKeeperPort } from '../options/zookeeper-options.ts'
+import { peerChannel } from '../../platform/diagnostics.ts'
+import type { Entropy } from '../../platform/entropy.ts'
+import { clientPassword } from '../../platform/session-passwords.ts'
+import { refuseExposure } from '../../options/network-options.ts'
+import type { PeerOptions } from '../../options/options.ts'
+import { clientLimitsOf } from '../../options/raised-limits.ts'
+import type { Status } from '../api/peer.ts'
+import type { StartedPeer } from '../start-peer.ts'
+import { withoutPorts, type ZooKeeperPort } from '../../options/zookeeper-options.ts'
 
 /**
  * Opens the endpoint with its ports, if the peer has the option `zookeeper`. It closes with the peer. Rejects with

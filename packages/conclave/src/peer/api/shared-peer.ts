@@ -1,6 +1,6 @@
 /** The public types of a peer that the processes of one machine share. share/share.ts implements them. */
 import type { Bytes, Call, Session } from '@conclave/core'
-import type { WaitOptions } from '../options/wait-options.ts'
+import type { WaitOptions } from '../../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
 import type { Peer, Status } from './peer.ts'
 import type { Reconfigured, ReconfigureOptions } from './reconfiguration.ts'

@@ -3,7 +3,7 @@
  * recipes do not know their peer. The peer reports them along with its own.
  */
 import { subscribe } from 'node:diagnostics_channel'
-import { Histogram, type HistogramReading } from './driver/histogram.ts'
+import { Histogram, type HistogramReading } from '../driver/histogram.ts'
 
 let waits: Histogram | undefined
 let timeoutCount = 0

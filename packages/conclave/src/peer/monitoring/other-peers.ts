@@ -5,8 +5,8 @@
 import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
-import { publicSessionId } from '../session/local/session-results.ts'
-import type { LostSession, Member, PeerReport } from './peer.ts'
+import { publicSessionId } from '../../session/local/session-results.ts'
+import type { LostSession, Member, PeerReport } from '../api/peer.ts'
 
 type ReportMessage = Message & { readonly type: 'report' }
 

@@ -12,8 +12,8 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
-import type { ClientSessions } from './driver/client-sessions.ts'
-import { adminSocket, clientsSocket, SocketFile } from '../platform/socket-file.ts'
+import type { ClientSessions } from '../driver/client-sessions.ts'
+import { adminSocket, clientsSocket, SocketFile } from '../../platform/socket-file.ts'
 
 /** The HTTP route through which `recover` reaches a running peer. It is served only on the socket file. */
 export const recoveryPath = '/v1/recovery'

@@ -9,17 +9,17 @@ import {
   type MemoryBudget,
 } from '@conclave/core/internal'
 import type { ContainerMemory, SharedMemory } from '@conclave/runtime'
-import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
+import { HeapCapacity, heapUse } from '../../platform/heap-capacity.ts'
 import {
   guaranteedBytesOf,
   headroomOf,
   isMemoryLow,
   MemoryCapacity,
   smallValueRoomOf,
-} from '../platform/memory-capacity.ts'
-import { mibText, RepeatedWarning } from '../platform/warning.ts'
-import type { Warn } from './driver/formation-work.ts'
-import type { StartedPeer } from './start-peer.ts'
+} from '../../platform/memory-capacity.ts'
+import { mibText, RepeatedWarning } from '../../platform/warning.ts'
+import type { Warn } from '../driver/formation-work.ts'
+import type { StartedPeer } from '../start-peer.ts'
 
 /** Time between two polls while the tree changes, and otherwise. Reading the container's files takes longer. */
 const pollMs = { busy: 25, container: 100, idle: 1_000 }

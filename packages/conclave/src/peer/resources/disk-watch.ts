@@ -4,10 +4,10 @@
  */
 import { footprintOf, type Limits, type LogRetention } from '@conclave/core/internal'
 import { freeBytesOf } from '@conclave/storage'
-import { mibText, RepeatedWarning } from '../platform/warning.ts'
-import type { PeerOptions } from '../options/options.ts'
-import type { Warn } from './driver/formation-work.ts'
-import type { StartedPeer } from './start-peer.ts'
+import { mibText, RepeatedWarning } from '../../platform/warning.ts'
+import type { PeerOptions } from '../../options/options.ts'
+import type { Warn } from '../driver/formation-work.ts'
+import type { StartedPeer } from '../start-peer.ts'
 
 const mib = 1024 * 1024
 /** Time between two polls while the tree changes, and otherwise. */

@@ -1,6 +1,6 @@
 /** Keeps the reasons of refused links to other peers, for `status()` and diagnostics. */
 import type { LinkRefusal } from '@conclave/net'
-import { peerChannel } from '../platform/diagnostics.ts'
+import { peerChannel } from '../../platform/diagnostics.ts'
 
 /** Maximum number of reasons that are kept. */
 const maxRefusals = 16

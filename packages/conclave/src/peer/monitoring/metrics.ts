@@ -1,8 +1,8 @@
 /** The metrics of a peer: their names and units, and how the peer's thread reads them. */
 import { getHeapStatistics } from 'node:v8'
-import type { Driver } from './driver/driver.ts'
-import type { HistogramReading } from './driver/histogram.ts'
-import type { Status } from './peer.ts'
+import type { Driver } from '../driver/driver.ts'
+import type { HistogramReading } from '../driver/histogram.ts'
+import type { Status } from '../api/peer.ts'
 
 /** A value of a metric. `undefined` if this peer has none, for example without a port for clients. */
 type Value = number | HistogramReading | undefined

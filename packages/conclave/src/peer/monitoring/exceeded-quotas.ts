@@ -1,6 +1,6 @@
 /** Tracks which soft quotas are exceeded in the applied state, for `status()` and diagnostics. */
 import type { Quotas } from '@conclave/core/internal'
-import { quotaChannel } from '../platform/diagnostics.ts'
+import { quotaChannel } from '../../platform/diagnostics.ts'
 
 export class ExceededQuotas {
   #exceeded: ReadonlySet<string> = new Set()

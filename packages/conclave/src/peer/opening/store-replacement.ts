@@ -30,11 +30,11 @@ import {
   type RestartNote,
 } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
-import type { PeerOptions } from '../options/options.ts'
-import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
-import type { PreparedRestore } from './archive/archive-work.ts'
-import { closedError, storageError } from './driver/failures.ts'
-import type { Warn } from './driver/formation-work.ts'
+import type { PeerOptions } from '../../options/options.ts'
+import { newDirectoryId, systemEntropy } from '../../platform/entropy.ts'
+import type { PreparedRestore } from '../archive/archive-work.ts'
+import { closedError, storageError } from '../driver/failures.ts'
+import type { Warn } from '../driver/formation-work.ts'
 import {
   askOthers,
   noData,
@@ -43,7 +43,7 @@ import {
   type Recovered,
   type Seeding,
 } from './recovery.ts'
-import type { StartedPeer } from './start-peer.ts'
+import type { StartedPeer } from '../start-peer.ts'
 
 /** What `recover` asks of a running peer. */
 export interface RecoveryRequest {

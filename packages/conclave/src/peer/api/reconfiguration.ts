@@ -14,10 +14,10 @@ import {
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { badOption, checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import type { LocalSession } from '../session/local/local-session.ts'
-import { memberOption, type EnsembleMember } from '../options/member-options.ts'
-import { refuseExposure } from '../options/network-options.ts'
-import type { PeerOptions } from '../options/options.ts'
+import type { LocalSession } from '../../session/local/local-session.ts'
+import { memberOption, type EnsembleMember } from '../../options/member-options.ts'
+import { refuseExposure } from '../../options/network-options.ts'
+import type { PeerOptions } from '../../options/options.ts'
 import type { Member } from './peer.ts'
 
 /**

@@ -1,11 +1,11 @@
 /** The `Peer` of applications. Types only; application-peer.ts implements them. */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
-import type { SessionOptions } from '../options/session-options.ts'
-import type { RenewedCertificates } from '../options/tls-options.ts'
-import type { WaitOptions } from '../options/wait-options.ts'
+import type { SessionOptions } from '../../options/session-options.ts'
+import type { RenewedCertificates } from '../../options/tls-options.ts'
+import type { WaitOptions } from '../../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
 import type { Reconfigured, ReconfigureOptions } from './reconfiguration.ts'
-import type { ZooKeeperPorts } from '../options/zookeeper-options.ts'
+import type { ZooKeeperPorts } from '../../options/zookeeper-options.ts'
 
 /**
  * The role of a peer.

@@ -11,8 +11,8 @@ import { join } from 'node:path'
 import { formatSessionId } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { isDead, ownProcessInNamespace } from '@conclave/storage'
-import { endSessions } from './driver/earlier-sessions.ts'
-import type { StartedPeer } from './start-peer.ts'
+import { endSessions } from '../driver/earlier-sessions.ts'
+import type { StartedPeer } from '../start-peer.ts'
 
 /** A hidden folder, so that older versions ignore it. */
 const folderName = '.sessions'
