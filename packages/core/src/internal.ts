@@ -253,6 +253,7 @@ export type {
   Seed,
   WatchRecord,
 } from './step/archive.ts'
+export type { Listing, Registration } from './step/registry.ts'
 export { restoreCause } from './formation/recovery/manual.ts'
 export { isOutdated } from './formation/archive/own-data.ts'
 export { rewoundHead } from './formation/archive/rewind.ts'

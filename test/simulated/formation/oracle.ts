@@ -11,6 +11,7 @@ const probedWithinMs = 5_000
 export interface Write {
   readonly path: string
   readonly replica: Replica
+  readonly session: Session
   readonly ensembleId: number
   readonly zxid: number
   readonly sentMs: number
@@ -70,7 +71,7 @@ export class Oracle {
     })
     const { ensembleId } = viewOf(replica)
     this.#written.set(path, ensembleId)
-    this.onWritten({ path, replica, ensembleId, zxid: stat.czxid, sentMs })
+    this.onWritten({ path, replica, session, ensembleId, zxid: stat.czxid, sentMs })
     if (stat.czxid <= (tokensBefore.get(ensembleId) ?? 0)) this.#fallen ??= path
     this.#tokens.set(ensembleId, Math.max(stat.czxid, this.#tokens.get(ensembleId) ?? 0))
     const longestMs = Math.max(this.#world.nowMs - sentMs, this.longestWriteMs.get(replica) ?? 0)

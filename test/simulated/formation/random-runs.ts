@@ -4,6 +4,7 @@ import { upheavals, type Upheaved } from './backup/upheavals.ts'
 import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
+import { mishaps } from './registry/mishaps.ts'
 import { smallDeploys } from './small-deploys.ts'
 import { replaceAfterMs, World, type Replica } from './world.ts'
 
@@ -27,6 +28,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
  * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
+ * `registry`: that bucket is also its discovery, and it has any number of replicas.
  */
 export const runKinds = [
   'faults',
@@ -36,6 +38,7 @@ export const runKinds = [
   'interruptions',
   'setbacks',
   'backup',
+  'registry',
 ] as const
 export type RunKind = (typeof runKinds)[number]
 
@@ -51,6 +54,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     interruptions,
     setbacks,
     backup: seed % 4 === 0 ? upheavals : losses,
+    registry: mishaps,
   }
   try {
     const ending = await runs[kind](world)

@@ -24,7 +24,7 @@ import { Stall } from './stalls.ts'
 /** One disk, and the peers that run on it one after the other. */
 export type Replica = TestMember
 
-export interface Policy extends Omit<EnsembleDiscovery, 'discover'> {
+export interface Policy extends Partial<EnsembleDiscovery> {
   /** Replicas of different services share the network, and must never mix. Default: `shop`. */
   readonly service?: string
   readonly backup?: string | undefined
@@ -35,7 +35,6 @@ export interface Policy extends Omit<EnsembleDiscovery, 'discover'> {
 /** Fewer heartbeats than by default, which makes a run faster. */
 const fastTiming = { heartbeatMs: 300, silentPeerMs: 1_000 }
 export const replaceAfterMs = 3_000
-const lookMs = 50
 
 export class World {
   readonly random: Random
@@ -54,6 +53,8 @@ export class World {
   timing: Partial<Timing> = fastTiming
   /** The time between two calls of a replica. */
   writeMs = 400
+  /** The time between two checks of the invariants. */
+  lookMs = 50
   /** Returns the ports that discovery returns to a replica. */
   dns: (asker: Replica) => readonly number[] | Promise<readonly number[]> = () => this.ports
   readonly #seed: number
@@ -263,7 +264,7 @@ export class World {
       this.oracle.look()
       if (condition()) return true
       if (this.nowMs >= endMs) return false
-      await this.sleep(Math.min(lookMs, endMs - this.nowMs + 0.001))
+      await this.sleep(Math.min(this.lookMs, endMs - this.nowMs + 0.001))
     }
   }
 

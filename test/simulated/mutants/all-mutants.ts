@@ -2,6 +2,7 @@
 import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
 import { archiveMutants } from './catalogue/archive.ts'
+import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
@@ -49,6 +50,7 @@ export const allMutants: readonly Mutant[] = [
   ...interruptionMutants,
   ...setbackMutants,
   ...archiveMutants,
+  ...registryMutants,
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,

@@ -40,12 +40,26 @@ const schemes = new Map([
   ['az:', { settings: ['endpoint'], placeOf: azureContainerOf }],
 ])
 
-/** Returns `null` for no value, or an empty one. Throws `BAD_OPTION`, without the value, which may hold a password. */
-export function archiveOption(given: unknown): ArchiveLocation | null {
+/** Returns true for the URL of a bucket or a folder. */
+export function isArchiveUrl(value: unknown): value is string {
+  return (
+    typeof value === 'string' && schemes.has(/^\s*(\w+:)\//.exec(value)?.[1]?.toLowerCase() ?? '')
+  )
+}
+
+/**
+ * Returns `null` for no value, or an empty one. Throws `BAD_OPTION`, without the value, which may hold a password. The URL
+ * may also have the `otherSettings`.
+ */
+export function archiveOption(
+  given: unknown,
+  key = 'backup',
+  otherSettings: readonly string[] = [],
+): ArchiveLocation | null {
   const text = typeof given === 'string' ? given.trim() : given
   if (text === undefined || text === '') return null
   const refuse = (advice: string): never => {
-    throw badSecretOption('backup', given, advice)
+    throw badSecretOption(key, given, advice)
   }
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
   const scheme = schemes.get(url?.protocol ?? '')
@@ -54,8 +68,8 @@ export function archiveOption(given: unknown): ArchiveLocation | null {
       "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop' or 'file:///mnt/backups/shop'",
     )
   }
-  const known = ['keepDays', ...scheme.settings]
-  const unknown = [...url.searchParams.keys()].find((key) => !known.includes(key))
+  const known = ['keepDays', ...scheme.settings, ...otherSettings]
+  const unknown = [...url.searchParams.keys()].find((one) => !known.includes(one))
   if (unknown !== undefined)
     refuse(
       `it has the setting ${JSON.stringify(unknown)}, but only these exist: ${known.join(', ')}`,

@@ -1,5 +1,6 @@
 /** Checks the forms of the option `ensemble` that discover the peers instead of listing them. */
 import { isIP } from 'node:net'
+import { isDeepStrictEqual } from 'node:util'
 import {
   defaultVoterCount,
   isWildcard,
@@ -16,15 +17,19 @@ import {
   flagOption,
   hostOption,
   integerOption,
+  portOption,
   refuseUnknownKeys,
   type Bag,
 } from '@conclave/runtime'
 import type { StoredIdentity } from '@conclave/storage'
+import { archiveOption, isArchiveUrl, type ArchiveLocation } from './archive-options.ts'
 
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {
   /**
-   * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at
+   * Where the replicas are. `'s3://bucket/shop'`, or any other URL of the option `backup`: they register there, and keep
+   * their data there. That implies `volumes: false` and `bootstrap: 1`; `?port=7001` sets their port.
+   * `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at
    * its SRV records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an
    * array: at these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that
    * are not ready must be included. A string can end with the other settings:
@@ -64,7 +69,8 @@ export interface EnsembleDiscovery {
    */
   readonly shrink?: boolean | undefined
   /**
-   * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself.
+   * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself; with
+   * a bucket, that of `listen`, or else those of its network interfaces.
    */
   readonly address?: string | undefined
   /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
@@ -82,6 +88,7 @@ export type AddressSource =
   | { readonly type: 'dns'; readonly name: string; readonly port: number; readonly server?: string }
   | { readonly type: 'srv'; readonly name: string; readonly server?: string }
   | { readonly type: 'function'; readonly call: () => unknown }
+  | { readonly type: 'registry'; readonly location: ArchiveLocation; readonly port?: number }
 
 /** The checked options of discovery. */
 export interface Discovery extends PolicyOptions {
@@ -92,8 +99,11 @@ type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
 
 const textKeys = ['name', 'zone', 'address']
 const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'shrink', 'replaceAfterMs']
+/** What the URL of a registry can have beside the settings of its place. */
+export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
-const forms = "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000'"
+const forms =
+  "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000', or a bucket such as 's3://bucket/shop'"
 
 /** Returns true if the option `ensemble` is neither `'standalone'` nor meant as a list of members. */
 export function usesDiscovery(value: unknown): boolean {
@@ -107,9 +117,20 @@ export function discoveryOption(value: unknown): Discovery {
   const isShort = typeof value === 'string' || Array.isArray(value)
   const given = isShort ? { discover: value } : (value as Bag)
   refuseUnknownKeys(given, ['discover', ...settingKeys], 'ensemble.')
-  const bag = withQuery(given)
-  const { discover, address } = bag
-  const source = sourceOption(discover, isShort ? 'ensemble' : 'ensemble.discover')
+  const key = isShort ? 'ensemble' : 'ensemble.discover'
+  const location = isArchiveUrl(given['discover'])
+    ? archiveOption(given['discover'], key, registryKeys)
+    : null
+  const bag = location === null ? withQuery(given) : withRegistrySettings(given)
+  const { discover, address, port } = bag
+  const source: AddressSource =
+    location === null
+      ? sourceOption(discover, key)
+      : {
+          type: 'registry',
+          location,
+          ...(port !== undefined && { port: portOption(port, 'ensemble.port') }),
+        }
   const voters = votersOption(bag)
   return {
     source,
@@ -125,6 +146,34 @@ export function discoveryOption(value: unknown): Discovery {
   }
 }
 
+/** Checks the option `backup`, which a registry implies. Throws `BAD_OPTION` if it names another place. */
+export function backupOption(given: unknown, discovery: Discovery | null): ArchiveLocation | null {
+  if (discovery?.source.type !== 'registry') return archiveOption(given)
+  const { location } = discovery.source
+  const other = archiveOption(given, 'backup', registryKeys) ?? location
+  if (isDeepStrictEqual({ ...other, label: '' }, { ...location, label: '' })) return location
+  const hint = `ensemble is ${location.label}, which also keeps the backup, and their places or settings differ; leave backup out`
+  throw badOption('backup', other.label, hint)
+}
+
+/** Adds the settings that a registry implies, and refuses those that contradict them. */
+function withRegistrySettings(given: Bag): Bag {
+  const query = [...new URL(String(given['discover']).trim()).searchParams]
+  const bag = withSettings(
+    given,
+    query.filter(([key]) => registryKeys.includes(key)),
+  )
+  const implied = { volumes: false, shrink: true, bootstrap: 1 }
+  const { bootstrap } = bag
+  for (const [key, value] of Object.entries(implied)) {
+    if ((bag[key] ?? value) === value || (key === 'bootstrap' && typeof bootstrap === 'boolean'))
+      continue
+    const hint = `a bucket as the ensemble means ${key}=${String(value)}; leave ${key} out, or use 'dns://name:7000' with the option backup`
+    throw badOption(`ensemble.${key}`, bag[key], hint)
+  }
+  return { ...bag, ...implied, ...(bootstrap === false && { bootstrap }) }
+}
+
 /** Merges the query string of `discover` into the options, so that one environment variable can hold all settings. */
 function withQuery(given: Bag): Bag {
   const { discover } = given
@@ -132,7 +181,11 @@ function withQuery(given: Bag): Bag {
   const at = discover.indexOf('?')
   const query = [...new URLSearchParams(discover.slice(at + 1).trim())]
   refuseUnknownKeys(Object.fromEntries(query), settingKeys, 'ensemble.')
-  const bag: Record<string, unknown> = { ...given, discover: discover.slice(0, at) }
+  return withSettings({ ...given, discover: discover.slice(0, at) }, query)
+}
+
+function withSettings(given: Bag, query: readonly (readonly [string, string])[]): Bag {
+  const bag: Record<string, unknown> = { ...given }
   for (const [key, text] of query) {
     if (/[?=]/.test(text)) throw badOption(`ensemble.${key}`, text, 'separate settings with &')
     const value = textKeys.includes(key) ? text : typed(text)
@@ -176,6 +229,7 @@ function namesOf(source: AddressSource): readonly string[] {
     case 'srv':
       return [source.name.replace(/^(_[^.]*\.)+|\.$/g, '')]
     case 'function':
+    case 'registry':
       return []
   }
 }

@@ -3,6 +3,7 @@ import { TextEncoder } from 'node:util'
 import { CoordinationError, isBytes, isWildcard, type MemberAddress } from '@conclave/core/internal'
 import type { PeerAddress, PeerTls } from '@conclave/net'
 import {
+  badOption,
   flagOption,
   hostOption,
   portOption,
@@ -32,6 +33,7 @@ export interface Protection {
 
 /** Every address of this machine. */
 const anyHost = '::'
+const defaultRegistryPort = 7_000
 
 /**
  * Refuses network options of a standalone peer. A secret is ignored, so the same code runs in development and
@@ -62,8 +64,13 @@ export function listedNetwork(
 
 /** Returns the network options of a peer that finds the others by discovery. */
 export function discoveredNetwork(bag: Bag, { source, address }: Discovery): NetworkOptions {
-  const known = source.type === 'dns' ? { host: anyHost, port: source.port } : {}
+  const port = 'port' in source ? source.port : undefined
+  const known = port === undefined ? {} : { host: anyHost, port }
   const listen = { ...known, ...address, ...listenOption(bag) }
+  if (source.type === 'registry' && port !== undefined && listen.port !== port) {
+    const hint = `listen.port or ensemble.address has the port ${String(listen.port)}; keep one`
+    throw badOption('ensemble.port', port, hint)
+  }
   const network = { listen, addresses: [], ...protectionOption(bag, source) }
   const listed = source.type === 'list' ? source.addresses : [{ host: listen.host ?? anyHost }]
   const places = listed.map((one) => ({ address: one }))
@@ -89,6 +96,17 @@ export function listenCandidates(
   return (named.length > 0 ? named : fitting).map((one) => ({
     host: host ?? (isLoopback(one.host) ? one.host : anyHost),
     port: one.port,
+  }))
+}
+
+/** The same with a registry, where a peer publishes its port. So it takes any free one if the default is in use. */
+export function registryCandidates({
+  host = anyHost,
+  port,
+}: Partial<MemberAddress>): readonly MemberAddress[] {
+  return (port === undefined ? [defaultRegistryPort, 0] : [port]).map((one) => ({
+    host,
+    port: one,
   }))
 }
 

@@ -20,9 +20,10 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
-import { archiveOption, type ArchiveLocation } from './archive-options.ts'
+import type { ArchiveLocation } from './archive-options.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
+  backupOption,
   discoveryOption,
   usesDiscovery,
   type Discovery,
@@ -70,6 +71,7 @@ export interface OpenOptions extends Call {
   /**
    * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces. Default: the
    * address in `ensemble`; with discovery, unless `ensemble.address` is set, all interfaces and the discovered port.
+   * With a bucket as the ensemble, that is 7000, or a free port if 7000 is in use.
    */
   readonly listen?:
     | {
@@ -97,7 +99,7 @@ export interface OpenOptions extends Call {
   /**
    * Keeps the data in a bucket or a folder, from which empty replicas restore it by themselves: `'s3://bucket/shop'`,
    * `'gs://bucket/shop'`, `'az://account/container/shop'` or `'file:///mnt/backups/shop'`. Give it to every replica.
-   * An empty string means none. Default: none.
+   * An empty string means none. Default: the bucket in `ensemble`, if that is one; otherwise none.
    */
   readonly backup?: string | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
@@ -124,7 +126,7 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
   readonly id?: undefined
   /**
    * How the replicas find each other: an `EnsembleDiscovery`, or just the value of its `discover`, such as
-   * `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Pass `'standalone'` for
+   * `'s3://bucket/shop'` or `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Pass `'standalone'` for
    * a single peer without a network.
    */
   readonly ensemble: string | readonly string[] | EnsembleDiscovery
@@ -207,7 +209,6 @@ export function resolveOptions(given: unknown): PeerOptions {
     limits,
     givenLimits: Object.keys(numbersOption(options.limits, 'limits', Object.keys(defaultLimits))),
     maxMemoryBytes: memoryOption(options.maxMemoryBytes),
-    archive: archiveOption(options.backup),
     zookeeper,
     onWait,
     minEpoch,
@@ -216,7 +217,8 @@ export function resolveOptions(given: unknown): PeerOptions {
   const membership = membershipOptions(bag)
   // A single-member ensemble replicates nothing, so the size limit of links does not apply.
   const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)
-  return { ...rest, ...membership, limits: sendable }
+  const archive = backupOption(options.backup, membership.discovery)
+  return { ...rest, ...membership, archive, limits: sendable }
 }
 
 /** Checks `id` and `ensemble`, and the options of the network that they need. */

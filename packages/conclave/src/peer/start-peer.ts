@@ -28,6 +28,7 @@ import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@con
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
 import { fingerprinter } from './archive/fingerprints.ts'
+import { Registrar, type Whereabouts } from './archive/registrar.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
 import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
@@ -65,6 +66,8 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   ): Promise<Transport | null>
   /** With discovery: returns the addresses of the replicas. */
   discover(): Promise<readonly MemberAddress[]>
+  /** With a registry: returns where this peer listens now. */
+  readonly locate?: () => Whereabouts
   readonly warn?: Warn | undefined
   /** Called again and again while a snapshot is loaded, with the footprint of the tree so far. */
   readonly onLoading?: (treeBytes: number) => void
@@ -130,7 +133,9 @@ export async function startPeer<S extends Store<Replica>>(
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
     backend.start({ driver, core, transport, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
+    const registrar = formation && registrarOf(options, dependencies, formation.directoryId)
     const form = formationWork({
+      registrar,
       transport,
       store,
       discover: () => dependencies.discover(),
@@ -138,7 +143,7 @@ export async function startPeer<S extends Store<Replica>>(
       reopen: dependencies.reopen,
     })
     const openReader = () => driver.snapshot.openReader()
-    const archive = archiveWork(options, dependencies, { core, log, openReader })
+    const archive = archiveWork(options, dependencies, { core, log, openReader, registrar })
     driver.start({ core, log, snapshot, transport, form, archive, warn: dependencies.warn })
     return { peer, backend, driver, core, store }
   } catch (error) {
@@ -184,7 +189,7 @@ function refuseOtherMembers(configuration: Configuration | null, options: PeerOp
 
 /**
  * Returns the core's options for discovery, if it is used. Throws `CONFIG_MISMATCH` for the data of a standalone peer: it is
- * a quorum alone, so three replicas that once ran alone would be three ensembles.
+ * a quorum alone, so three replicas that once ran alone would be three ensembles. With a registry, only the owner of the head serves.
  */
 function formationOptions(
   { discovery, dir }: PeerOptions,
@@ -192,11 +197,13 @@ function formationOptions(
 ): FormationOptions | undefined {
   if (discovery === null || identity === null) return undefined
   const members = recovered.configuration?.members ?? []
-  const refusal = members.some((one) => (one.address ?? one.directoryId) === undefined)
-    ? `has the data of a standalone peer: to begin the ensemble with it, run \`conclave recover --dir ${dir}\` on one replica; start the others on empty directories`
-    : countAlike(members)
-      ? null
-      : 'belongs to an ensemble with weights or groups: open it with its list, and remove those with reconfigure() first'
+  const wasStandalone = members.some((one) => (one.address ?? one.directoryId) === undefined)
+  const refusal =
+    wasStandalone && discovery.source.type !== 'registry'
+      ? `has the data of a standalone peer: to begin the ensemble with it, run \`conclave recover --dir ${dir}\` on one replica; start the others on empty directories`
+      : countAlike(members)
+        ? null
+        : 'belongs to an ensemble with weights or groups: open it with its list, and remove those with reconfigure() first'
   if (refusal === null) return { ...discovery, ...identity }
   throw new CoordinationError('CONFIG_MISMATCH', `ensemble uses discovery, but ${dir} ${refusal}`, {
     path: dir,
@@ -214,6 +221,7 @@ function archiveOptions(
     label: archive.label,
     formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
+    isRegistry: discovery?.source.type === 'registry',
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,
     fingerprintsFor: fingerprinter(network?.secret ?? ignoredSecrets ?? []),
@@ -222,10 +230,21 @@ function archiveOptions(
   }
 }
 
+function registrarOf(
+  { discovery }: PeerOptions,
+  { archive: host, locate, clock, entropy }: Dependencies,
+  directoryId: DirectoryId,
+): Registrar | undefined {
+  if (discovery?.source.type !== 'registry' || !host || !locate) return undefined
+  const { label } = discovery.source.location
+  const own = () => ({ directoryId, ...locate() })
+  return new Registrar({ archive: host.archive, label, clock, own, runId: entropy.seed() })
+}
+
 function archiveWork(
   { archive: location, members }: PeerOptions,
   { archive: host, clock, entropy, warn = () => undefined }: Dependencies,
-  parts: Pick<ArchiveParts, 'core' | 'log' | 'openReader'>,
+  parts: Pick<ArchiveParts, 'core' | 'log' | 'openReader' | 'registrar'>,
 ): ArchiveWork | undefined {
   if (location === null || host === undefined) return undefined
   const newMember = (): Member =>

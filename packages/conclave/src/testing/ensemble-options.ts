@@ -101,13 +101,13 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
 
 /** Returns the options of a replica. `discover` is a placeholder: the test ensemble supplies the addresses. */
 export function replicaOptions(
-  policy: Omit<EnsembleDiscovery, 'discover'>,
+  policy: Partial<EnsembleDiscovery>,
   others: Pick<EnsembleOptions, 'timing' | 'limits'> & {
     readonly backup?: string | undefined
     readonly secret?: readonly string[] | undefined
   },
 ): PeerOptions {
-  return inMemory({ ensemble: { ...policy, discover: () => [] }, ...others })
+  return inMemory({ ensemble: { discover: () => [], ...policy }, ...others })
 }
 
 function inMemory(options: object): PeerOptions {

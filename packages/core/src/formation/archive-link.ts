@@ -1,30 +1,48 @@
 /** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
+import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
+import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
+import { describeUnreached } from './discovery/unreached.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
 import { describe, describePendingRestore } from './support/reasons.ts'
 import { leaderlessMs } from './support/timing.ts'
 
+interface Parts {
+  readonly applicant: Applicant
+  readonly state: ZabState
+  readonly discovered: DiscoveredPeers
+  readonly options: FormationOptions
+  readonly voterCount: number
+}
+
 export class ArchiveLink {
   /** With `bootstrap=false`, the replicas still gather as for a bootstrap, but only to restore. */
   readonly founderCount: number
   readonly #applicant: Applicant
   readonly #state: ZabState
+  readonly #discovered: DiscoveredPeers
+  readonly #directoryId: string
   readonly #mayStartEmpty: boolean
 
-  constructor(applicant: Applicant, state: ZabState, founderCount: number, voterCount: number) {
-    this.founderCount = founderCount || voterCount
+  constructor({ applicant, state, discovered, options, voterCount }: Parts) {
+    const { founderCount, directoryId } = options
+    this.founderCount = founderCount || (discovered.hasRegistry ? 1 : voterCount)
     this.#applicant = applicant
     this.#state = state
+    this.#discovered = discovered
+    this.#directoryId = directoryId
     this.#mayStartEmpty = founderCount > 0
   }
 
-  /** Lets a peer without a leader watch the head. An ordinary election causes no request. */
-  watch(hasData: boolean, leaderlessSinceMs: number): void {
-    if (!hasData || this.#state.nowMs - leaderlessSinceMs >= leaderlessMs)
-      this.#applicant.watch(this.#mayStartEmpty)
+  /** Lets a peer without a leader watch the head, and returns true if it does. An ordinary election causes no request. */
+  watch(hasData: boolean, leaderlessSinceMs: number, hearsLeader: boolean): boolean {
+    if (hasData && this.#state.nowMs - leaderlessSinceMs < leaderlessMs) return false
+    if (hearsLeader && this.#discovered.hasRegistry) this.#applicant.restartHold()
+    this.#applicant.watch(this.#mayStartEmpty)
+    return true
   }
 
   /** Returns the action as the archive allows it, or `null` if it must wait. */
@@ -56,8 +74,19 @@ export class ArchiveLink {
     }
   }
 
+  /** Returns the status of a peer that is not ready. */
+  describe(obstacle: Obstacle): string {
+    const reason = this.#reasonFor(obstacle) ?? describe(obstacle)
+    const isCutOff = ['bootstrap-pending', 'recovery-pending', 'recovery-blocked'].includes(
+      obstacle.type,
+    )
+    const mayRun = !this.#applicant.hasSeenClosedHead && !this.#applicant.terms.holdsClaim
+    const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#directoryId)
+    return unreached ? `${unreached}; ${reason}` : reason
+  }
+
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
-  reasonFor(obstacle: Obstacle): string | null {
+  #reasonFor(obstacle: Obstacle): string | null {
     const reason = this.#applicant.reason
     if (obstacle.type === 'bootstrap-pending')
       return reason ?? (this.#applicant.hasSeenChain ? describePendingRestore(0) : null)

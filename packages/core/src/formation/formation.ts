@@ -44,6 +44,7 @@ import { ChosenEnsemble } from './chosen-ensemble.ts'
 import { DiscoveredPeers } from './discovery/discovered-peers.ts'
 import { Neighbours } from './discovery/neighbours.ts'
 import { OwnAddress } from './discovery/own-address.ts'
+import { RegisteredAddress } from './discovery/registered-address.ts'
 import { bootstrapCause, hasOtherName, dataLostCause } from './membership/bootstrap.ts'
 import { Departure, departureResultOf } from './membership/departure.ts'
 import { defaultVoterCount } from './membership/policy.ts'
@@ -90,7 +91,7 @@ export class Formation {
   readonly #archive: ArchiveLink | null
   /** A random id of this run of the peer, by which it recognizes its own announcement. */
   readonly #boot: number
-  readonly #address: OwnAddress
+  readonly #address: OwnAddress | RegisteredAddress
   /** The flags written to the data directory. A value is `true` once the write is durable. */
   readonly #marks = new Map<DirectoryMark, boolean>()
   #phase: Phase
@@ -112,7 +113,8 @@ export class Formation {
 
   constructor(options: FormationOptions, parts: FormationParts) {
     const { state, random } = parts
-    const discovered = new DiscoveredPeers(state.outbox, options.directoryId)
+    const hasRegistry = state.options.archive?.isRegistry === true
+    const discovered = new DiscoveredPeers(state.outbox, options.directoryId, hasRegistry)
     const neighbours = new Neighbours(state, discovered)
     this.#options = options
     this.#parts = parts
@@ -121,7 +123,9 @@ export class Formation {
     this.#neighbours = neighbours
     this.#chosen = new ChosenEnsemble(state, parts.zab, discovered, options.directoryId)
     this.#boot = random.identifier()
-    this.#address = new OwnAddress(options.address, this.#boot)
+    this.#address = hasRegistry
+      ? new RegisteredAddress(options.directoryId, this.#chosen.member?.address)
+      : new OwnAddress(options.address, this.#boot)
     for (const mark of ['hasSeenData', 'mayBind'] as const) {
       if (options[mark]) this.#marks.set(mark, true)
     }
@@ -138,7 +142,7 @@ export class Formation {
         ? new AutoRecovery({ ...parts, applicant, options, discovered, voterCount })
         : null
     this.#archive = applicant
-      ? new ArchiveLink(applicant, state, options.founderCount, voterCount)
+      ? new ArchiveLink({ applicant, state, discovered, options, voterCount })
       : null
     this.#addressToCheck = this.#chosen.member?.address
   }
@@ -181,7 +185,7 @@ export class Formation {
       isDiskHung,
       isDamaged: this.#state.damaged !== null,
       jointVoters: before && inForce ? [votersOf(before.members), votersOf(inForce.members)] : [],
-      ...(this.#archive && { hasArchive: true }),
+      ...(this.#archive && { hasArchive: true, ownership: this.#parts.archiver?.ownership }),
     }
   }
 
@@ -211,7 +215,7 @@ export class Formation {
       reason:
         this.#obstacle === null
           ? status.reason
-          : (this.#archive?.reasonFor(this.#obstacle) ?? describe(this.#obstacle)),
+          : (this.#archive?.describe(this.#obstacle) ?? describe(this.#obstacle)),
     }
   }
 
@@ -226,6 +230,8 @@ export class Formation {
         return this.#discovered.onDiscovered(event.addresses, this.#state.nowMs)
       case 'discovery-failed':
         return this.#discovered.onDiscoveryFailed(event.reason, this.#state.nowMs)
+      case 'registry-consulted':
+        return this.#onRegistryConsulted(event)
       case 'probed':
         return this.#onProbed(event.address, event.result)
       case 'announced':
@@ -269,7 +275,7 @@ export class Formation {
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leaderMember = this.#findLeader()
-    if (!this.#synced.is) this.#archive?.watch(this.#hasData, this.#synced.sinceMs)
+    this.#watchArchive()
     this.#stepReconciler()
     this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
     if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
@@ -287,11 +293,32 @@ export class Formation {
     return currentEpoch > 0 || !history.isEmpty || (damaged !== null && ensembleId !== 0)
   }
 
+  /** Only a peer that cannot serve reads the registry, so a settled ensemble makes no request for it. */
+  #watchArchive(): void {
+    const { is, sinceMs } = this.#synced
+    const isSearching = is
+      ? this.#parts.archiver?.isPausedByHead === true && this.#phase.type !== 'leaving'
+      : this.#archive?.watch(this.#hasData, sinceMs, this.#chosen.hasLeader) === true
+    this.#discovered.readsRegistry = isSearching && this.#discovered.hasRegistry
+  }
+
+  #onRegistryConsulted(event: FormationEvent & { readonly type: 'registry-consulted' }): void {
+    const { own, listing = null, failure } = event
+    const { archiver } = this.#parts
+    if (archiver !== undefined) archiver.roster.own = own
+    if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
+    if (failure === undefined) this.#discovered.onRegistryRead(listing, this.#state.nowMs)
+    else this.#discovered.onDiscoveryFailed(failure, this.#state.nowMs)
+  }
+
   #onProbed(address: MemberAddress, result: ProbeResult): void {
     this.#discovered.onProbed(address, result)
     this.#address.onProbed(address, result, this.#discovered.isRecentlyListed(address))
     if (sameAddress(address, this.#addressToCheck)) this.#addressToCheck = undefined
-    if ('announcement' in result) this.#hear(result.announcement, address)
+    if ('failure' in result) return
+    const askedMs = this.#discovered.contactAt(address)?.askedMs ?? -Infinity
+    this.#parts.archiver?.lease?.onProbed(result.announcement, askedMs)
+    this.#hear(result.announcement, address)
   }
 
   #hear(other: Announcement, reachedAt: MemberAddress | undefined): void {
@@ -307,6 +334,8 @@ export class Formation {
     if (isSameEnsemble || !hasOtherName(this.#options.name, other)) {
       this.#discovered.hear(other, reachedAt, nowMs)
     }
+    const heard = this.#discovered.heardOf(other.directoryId)
+    if (heard && this.#address instanceof RegisteredAddress) this.#address.onHeard(heard)
   }
 
   /** Persists what introduced peers prove: that data exists (F3), or that this peer's ensemble is superseded (F13). */
@@ -488,7 +517,7 @@ export class Formation {
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
       // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.
-      const isArchived = result === 'last' && this.#parts.archiver?.isPaused === true
+      const isArchived = result === 'last' && this.#parts.archiver?.isPausedByHead === true
       if (isUnusual && this.#options.volumes !== true && !isArchived) {
         outbox.add(noHandoverWarning(result))
       }
@@ -508,6 +537,7 @@ export class Formation {
       zone: this.#options.zone,
       addressToCheck: this.#addressToCheck,
       unverified: this.#reconciler?.unverified,
+      awaitsLease: this.#parts.archiver?.lease?.hasLeaderNone === true,
       watched: this.#autoRecovery?.watched ?? [],
     })
     this.#neighbours.probe(targets)

@@ -18,12 +18,14 @@ interface Prober {
   readonly leader: Member | undefined
   /** `released` is the part of `leaving` after the departure is committed. */
   readonly phase: 'searching' | 'joining' | 'serving' | 'leaving' | 'released' | 'left' | 'stopped'
-  readonly address: OwnAddress
+  readonly address: Pick<OwnAddress, 'value' | 'watched'>
   readonly zone: string | undefined
   /** Its stored address, until that is probed (F2). */
   readonly addressToCheck: MemberAddress | undefined
   /** Only on the leader: the members that are not known to be running and reachable. */
   readonly unverified: readonly Member[] | undefined
+  /** With a registry: true if its leader is paused, so that it must notice the end of that soon. */
+  readonly awaitsLease: boolean
   /** The other replicas of a hold. */
   readonly watched: readonly MemberAddress[]
 }
@@ -38,10 +40,12 @@ export function probeTargetsOf(
   const awaited = neighbours.addressesOf(awaitedMembers(state, chosen, prober))
   // Some platforms unlist a terminating replica. It must keep probing, so that new replicas do not bootstrap.
   const isLeaving = phase === 'leaving' || phase === 'released'
+  const leaseHolders = discovered.hasRegistry && leader && leader.id !== state.id ? [leader] : []
   return {
     urgent: addressToCheck === undefined ? awaited : [addressToCheck, ...awaited],
-    unverified: neighbours.addressesOf(unverified ?? []),
+    unverified: neighbours.addressesOf(unverified ?? (prober.awaitsLease ? leaseHolders : [])),
     watched,
+    leaseHolders: neighbours.addressesOf(leaseHolders),
     own: own !== undefined && !discovered.isInLastLookup(own) ? own : undefined,
     isSearching: leader === undefined || !state.isBound || isLeaving,
     probesLinked: unverified !== undefined,

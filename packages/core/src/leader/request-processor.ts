@@ -245,9 +245,10 @@ export class RequestProcessor {
   }
 
   /** Notes that a quorum has confirmed a round. Returns the requests that can be answered now. */
-  onRoundConfirmed(round: number): readonly PendingReadIndex[] {
+  onRoundConfirmed(round: number, isPaused: boolean): readonly PendingReadIndex[] {
     this.#expiry.onRoundConfirmed(round)
-    return this.#readIndexes.takeConfirmed(round)
+    // Another ensemble may have replaced a paused one, whose data is then stale. A later round answers.
+    return isPaused ? [] : this.#readIndexes.takeConfirmed(round)
   }
 
   /** Forgets a peer's read index requests and session heartbeats, because the link to it is gone. */

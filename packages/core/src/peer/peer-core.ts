@@ -269,6 +269,7 @@ export class PeerCore {
         return this.#archiver?.handle(event)
       case 'discovered':
       case 'discovery-failed':
+      case 'registry-consulted':
       case 'probed':
       case 'announced':
       case 'directory-marked':

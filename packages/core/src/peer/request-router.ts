@@ -275,7 +275,7 @@ export class RequestRouter implements StateMachine {
     if (processor === null) return
     // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
     const upTo = processor.readIndex
-    for (const { from, sync } of processor.onRoundConfirmed(round)) {
+    for (const { from, sync } of processor.onRoundConfirmed(round, this.isPaused())) {
       if (from === this.#hosting.id) this.onSyncReply(sync, upTo)
       else this.#outbox.send(from, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
     }

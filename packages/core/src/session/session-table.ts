@@ -49,6 +49,8 @@ const none: ReadonlyTransientSet<string> = new TransientSet()
 export class SessionTable {
   readonly #sessions = new Map<SessionId, Session>()
   readonly #byPassword = new Map<string, Session>()
+  /** The number of sessions with each timeout. */
+  readonly #timeoutCounts = new Map<number, number>()
   readonly #hasher = new Hasher()
   #stale: Session[] = []
 
@@ -62,6 +64,13 @@ export class SessionTable {
 
   get size(): number {
     return this.#sessions.size
+  }
+
+  /** 0 without sessions. */
+  get longestTimeoutMs(): number {
+    let longestMs = 0
+    for (const ms of this.#timeoutCounts.keys()) longestMs = Math.max(longestMs, ms)
+    return longestMs
   }
 
   has(id: SessionId): boolean {
@@ -114,6 +123,13 @@ export class SessionTable {
     this.#sessions.set(session.id, session)
     this.#byPassword.set(key, session)
     this.#stale.push(session)
+    this.#countTimeout(session, 1)
+  }
+
+  #countTimeout({ timeoutMs }: Session, change: number): void {
+    const count = (this.#timeoutCounts.get(timeoutMs) ?? 0) + change
+    if (count === 0) this.#timeoutCounts.delete(timeoutMs)
+    else this.#timeoutCounts.set(timeoutMs, count)
   }
 
   /** Makes `host` the session's host from `since` on. The numbers of its requests continue. */
@@ -141,6 +157,7 @@ export class SessionTable {
     session.closed = true
     this.#sessions.delete(id)
     this.#byPassword.delete(passwordKey(session.password))
+    this.#countTimeout(session, -1)
   }
 
   addEphemeral(owner: SessionId, path: string): void {

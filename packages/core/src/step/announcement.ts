@@ -78,6 +78,18 @@ export interface Announcement {
   readonly jointVoters?: readonly (readonly PeerId[])[] | undefined
   /** True if the sender has the option `backup`. */
   readonly hasArchive?: boolean | undefined
+  /** Only from a peer with a registry. */
+  readonly ownership?: Ownership | undefined
+}
+
+/** Whether the sender's ensemble may serve as the owner of the archive's head. */
+export interface Ownership {
+  /** The time that is left of its lease, or 0. */
+  readonly leaseMs: number
+  /** The longest session timeout for which that lease holds. */
+  readonly sessionMs: number
+  /** True if the ensemble has never served, and its claim was removed. */
+  readonly hasLostClaim: boolean
 }
 
 /** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */

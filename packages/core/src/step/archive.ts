@@ -8,6 +8,7 @@
 import type { EnsembleId } from '../ids.ts'
 import type { ArchiveMarker } from '../state/archive-marker.ts'
 import type { PageEnd, Zxid } from '../zxid.ts'
+import type { Registration } from './registry.ts'
 
 /** A snapshot, and the runs of committed pages that continue it. */
 export interface Chain {
@@ -55,6 +56,8 @@ export interface OwnerProfile {
   readonly replicaCount: number
   /** One for each secret, salted with the id of the service. */
   readonly fingerprints: readonly string[]
+  /** With discovery: where the members are, the leader first. */
+  readonly members?: readonly Registration[] | undefined
 }
 
 /** What a peer that waits has observed of the head. Its directory keeps this across restarts. */
@@ -125,6 +128,8 @@ export interface ArchiveOptions {
   /** Formats a time for messages, as `conclave backups rewind` reads it. */
   readonly formatTime: (wallMs: number) => string
   readonly name: string | null
+  /** True if the replicas also find each other here. registry.ts has the terms. */
+  readonly isRegistry: boolean
   /** Whether the last leader closes the head. If not, the ensemble restarts from its disks, without the archive. */
   readonly closes: boolean
   /** Whether a newer chain may replace the data of a directory. */

@@ -191,6 +191,11 @@ export type Effect =
 export type FormationEffect =
   /** Look up the addresses of the replicas. Answered by `discovered` or `discovery-failed`. */
   | { readonly type: 'discover' }
+  /**
+   * The same with a registry. A peer that searches publishes its entry, and reads the others. Any other peer only
+   * removes its entry. Answered by `registry-consulted`.
+   */
+  | { readonly type: 'consult-registry'; readonly isSearching: boolean }
   /** Exchange announcements with the peer at this address. Answered by `probed`. */
   | { readonly type: 'probe'; readonly address: MemberAddress }
   /** Store this flag durably in the data directory. Answered by `directory-marked`. */

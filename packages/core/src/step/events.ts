@@ -3,6 +3,7 @@
  * an effect (effects.ts). Their names are past participles.
  */
 import type { ArchiveEvent } from './archive.ts'
+import type { Listing, Registration } from './registry.ts'
 import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
@@ -203,6 +204,13 @@ export type FormationEvent =
   /** Answers `discover`. */
   | { readonly type: 'discovered'; readonly addresses: readonly MemberAddress[] }
   | { readonly type: 'discovery-failed'; readonly reason: string }
+  /** Answers `consult-registry`. Only a search has a `listing` or a `failure`. */
+  | {
+      readonly type: 'registry-consulted'
+      readonly own: Registration
+      readonly listing?: Listing
+      readonly failure?: string
+    }
   /** Answers `probe`. */
   | { readonly type: 'probed'; readonly address: MemberAddress; readonly result: ProbeResult }
   /** Another peer has probed this one. */

@@ -87,6 +87,7 @@ export class Heartbeat {
     if (learner.stage !== 'synced' || pong.epoch !== epoch) return
     // These heartbeats are older than any round that begins from now on, so such a round confirms them.
     if (pong.proofs !== null) machine.onSessionHeartbeats(learner.peer, pong.proofs)
+    learner.round = pong.round
     if (learner.counts) this.#rounds.onConfirmation(learner.peer, pong.round)
   }
 

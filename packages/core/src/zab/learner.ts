@@ -30,6 +30,8 @@ export interface Learner {
   sync: LearnerSync | null
   /** The end of the durable part of its log, in this leader's history; 0 before ACK-LD. */
   ackedUpTo: number
+  /** The last heartbeat round that it has echoed while it was synced. */
+  round: number
   lastHeardMs: number
   lastProgressMs: number
   /** The learner's own progress counter, from its last PONG. */
@@ -51,6 +53,7 @@ export function newLearner(
     history: null,
     sync: null,
     ackedUpTo: 0,
+    round: 0,
     lastHeardMs: nowMs,
     lastProgressMs: nowMs,
     progress: 0,

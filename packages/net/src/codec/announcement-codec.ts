@@ -55,13 +55,15 @@ function laterFields({
   isDamaged = false,
   jointVoters = [],
   hasArchive = false,
+  ownership,
 }: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
   const logState = [isDiskHung, isDamaged, jointVoters]
-  if (hasArchive) return [...fields, recovery, ...logState, true]
+  const owned = ownership ? [[ownership.leaseMs, ownership.sessionMs, ownership.hasLostClaim]] : []
+  if (hasArchive) return [...fields, recovery, ...logState, true, ...owned]
   if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
   return recovery === null ? fields : [...fields, recovery]
 }
@@ -101,6 +103,16 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     healing: readHealing(tuple.more ? tuple.tupleOrNull('healing') : null),
     ...(tuple.more ? readLogState(tuple) : {}),
     ...(tuple.more ? { hasArchive: tuple.boolean('hasArchive') } : {}),
+    ...(tuple.more ? { ownership: readOwnership(tuple.tupleOrNull('ownership')) } : {}),
+  }
+}
+
+function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
+  if (tuple === null) return undefined
+  return {
+    leaseMs: tuple.count('leaseMs'),
+    sessionMs: tuple.count('sessionMs'),
+    hasLostClaim: tuple.boolean('hasLostClaim'),
   }
 }
 

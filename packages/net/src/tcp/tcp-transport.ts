@@ -97,6 +97,8 @@ export async function openTcpTransport(
 export interface ListeningTransport extends Transport {
   /** Listens on the first of the addresses that is free, unless it listens already. Rejects with `LISTEN_FAILED`. */
   listenOn(addresses: readonly MemberAddress[]): Promise<void>
+  /** Where it listens, if it does. */
+  readonly listening: AddressInfo | undefined
 }
 
 /** Another peer, with its link if there is one. */
@@ -178,11 +180,14 @@ class TcpTransport implements ListeningTransport {
     if (this.#closing !== null) this.#server.close()
   }
 
+  get listening(): AddressInfo | undefined {
+    return (this.#server.address() as AddressInfo | null) ?? undefined
+  }
+
   probe(address: MemberAddress): Promise<ProbeResult> {
     const { announce } = this.#options
     assert(announce !== undefined, 'only a peer with discovery probes')
-    const listening = (this.#server.address() as AddressInfo | null) ?? undefined
-    return this.#prober.probe(address, announce(), listening)
+    return this.#prober.probe(address, announce(), this.listening)
   }
 
   send(to: PeerId, messages: readonly Message[]): void {

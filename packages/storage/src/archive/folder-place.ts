@@ -13,6 +13,7 @@ import { messageOf } from '@conclave/core/internal'
 import { isMissing, rename, syncDirectory } from '../files/files.ts'
 import { chainsFolder } from './chain-objects.ts'
 import type { Place, StoredObject } from './place.ts'
+import { entriesFolder } from './registry.ts'
 
 /** Older versions are deleted. A writer that is further behind could reuse a number, and then finds a higher one. */
 const keptVersionCount = 30
@@ -89,8 +90,9 @@ export class FolderPlace implements Place {
     return this.#inFolder(async () => {
       const path = join(this.#root, key)
       await rm(path, { recursive: true, force: true })
-      // This fails until the last object of the subfolder is gone.
-      if (key.includes('/')) await rmdir(dirname(path)).catch(() => undefined)
+      // This fails until the last object of the subfolder is gone. Replicas add entries at any time.
+      if (key.includes('/') && !key.startsWith(entriesFolder))
+        await rmdir(dirname(path)).catch(() => undefined)
     })
   }
 

@@ -1,6 +1,7 @@
 /** The head of an archive as bytes: one line of JSON, with the number of its format. */
 import { isZxid, type Chain, type Head } from '@conclave/core/internal'
 import { isRecord } from '@conclave/runtime'
+import { isRegistration } from './registration.ts'
 
 export const headKey = 'head'
 const headFormat = 1
@@ -45,7 +46,8 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
 
 function isProfile(profile: unknown): boolean {
   if (!isRecord(profile)) return false
-  const { epoch, replicaCount, fingerprints } = profile
+  const { epoch, replicaCount, fingerprints, members = [] } = profile
+  if (!Array.isArray(members) || !members.every(isRegistration)) return false
   return [epoch, replicaCount].every(Number.isSafeInteger) && Array.isArray(fingerprints)
 }
 

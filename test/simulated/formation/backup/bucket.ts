@@ -48,7 +48,10 @@ export class Bucket {
         if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
         await this.#request(pod, 'write', () => place.put(key, bytes))
       },
-      delete: (key) => this.#request(pod, 'write', () => place.delete(key)),
+      delete: async (key) => {
+        // A crash in this world still runs the peer's cleanup.
+        if (pod.replica.isRunning) await this.#request(pod, 'write', () => place.delete(key))
+      },
       getVersioned: async (key, signal) => {
         const found = await this.#request(pod, 'read', () => place.getVersioned(key))
         if (found && !signal?.aborted) this.onRead(decodeHead(found.bytes, found.version), pod)

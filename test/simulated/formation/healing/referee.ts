@@ -8,7 +8,8 @@ const noticedMs = 6_000
 const quietMs = { led: 29_000, ledIfClosing: 19_000, blocked: 15_000 }
 const skippedEpochs = 20
 
-export const factsOf = ({ replica }: Pod): Announcement => replica.inside.started.core.announce()
+export const factsOf = ({ replica }: Pick<Pod, 'replica'>): Announcement =>
+  replica.inside.started.core.announce()
 export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.backend.isClosing
 export const hasIntactData = (pod: Pod): boolean =>
   factsOf(pod).hasData && factsOf(pod).healing?.isDamaged !== true
@@ -55,6 +56,12 @@ export class Referee {
 
   /** Throws if an invariant is broken. */
   look(): void {
+    // With a registry, the head takes the place of these rules: see `../registry/warden.ts`.
+    if (!this.#service.hasRegistry) this.#checkReplicas()
+    if (this.#failure !== undefined) throw new Error(this.#failure)
+  }
+
+  #checkReplicas(): void {
     const { world, running, listed, dns } = this.#service
     const { nowMs } = world
     if (dns.apart.length > 0 || dns.maxRecords < listed.length) this.isDiscoveryWhole = false
@@ -83,12 +90,12 @@ export class Referee {
       this.#highestEpoch = Math.max(this.#highestEpoch, facts.epoch)
     }
     if (serving.size > 1 && this.isDiscoveryWhole) this.fail('F16: two ensembles have leaders')
-    if (this.#failure !== undefined) throw new Error(this.#failure)
   }
 
   onReopening(pod: Pod, reopening: Reopening): void {
     const own = factsOf(pod)
-    if (reopening.type === 'recover') this.#onRecovery(pod, own, reopening.epoch)
+    if (reopening.type === 'recover' && !this.#service.hasRegistry)
+      this.#onRecovery(pod, own, reopening.epoch)
     if (reopening.type === 'take-back' && own.hasData) this.fail('F15: a synced store is dropped')
     if (reopening.type !== 'set-aside') return
     const epochs = this.#service.pods
@@ -96,7 +103,8 @@ export class Referee {
       .filter((one) => lineageOf(one).includes(reopening.successorId))
       .map(({ epoch }) => epoch)
     if (Math.max(...epochs) <= own.epoch) this.fail('F17: the winner has not risen above the loser')
-    if (lineageOf(own).includes(reopening.successorId)) this.fail('F17: an ancestor wins')
+    if (lineageOf(own).includes(reopening.successorId) && !own.ownership?.hasLostClaim)
+      this.fail('F17: an ancestor wins')
   }
 
   #onRecovery(pod: Pod, own: Announcement, epoch: number): void {

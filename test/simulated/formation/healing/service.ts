@@ -9,6 +9,7 @@ import {
   type Reopening,
 } from '@conclave/core/internal'
 import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
+import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
 import {
   archiveIn,
   memoryBackup,
@@ -23,7 +24,7 @@ export interface Pod {
   readonly disk: Disk
   replica: Replica
   /** What its clock shows more than it should. */
-  readonly clockErrorMs: number
+  clockErrorMs: number
   /** When the platform has given it up. DNS lists it until `staleMs` later. */
   unlistedMs: number
 }
@@ -51,6 +52,8 @@ export class Service {
   onReopening: (pod: Pod, reopening: Reopening) => boolean = () => true
   /** Is called when an operator recovers a pod. */
   onOperator: (ensembleId: number) => void = () => undefined
+  /** With a registry: the ports that a pod publishes. */
+  portsOf: (pod: Pod) => readonly number[] = ({ port }) => [port]
   /** The time of day when the run began. */
   originMs = Date.UTC(2027, 0, 1)
   readonly #policy: Policy
@@ -73,6 +76,10 @@ export class Service {
     }
   }
 
+  get hasRegistry(): boolean {
+    return this.#policy.discover === memoryBackup
+  }
+
   get listed(): readonly Pod[] {
     return this.pods.filter(({ unlistedMs }) => this.world.nowMs < unlistedMs + this.dns.staleMs)
   }
@@ -89,11 +96,10 @@ export class Service {
     )
   }
 
-  async add(policy: Policy = {}, clockErrorMs = 0): Promise<Pod> {
+  async add(policy: Policy = {}, clockErrorMs = 0, port = (this.#portCount += 1)): Promise<Pod> {
     const { world } = this
-    this.#portCount += 1
     const disk = new Disk((sync) => void world.sleep(0.5).then(sync, () => undefined))
-    const pod = { port: this.#portCount, disk, clockErrorMs, unlistedMs: Infinity } as Pod
+    const pod = { port, disk, clockErrorMs, unlistedMs: Infinity } as Pod
     pod.replica = await world.add({ ...this.#policy, ...policy }, pod.port, (given) =>
       this.#hostOf(pod, given),
     )
@@ -201,6 +207,10 @@ export class Service {
         soon: (callback) => clock.soon(callback),
       },
       openStore: (_, listener, newId) => pod.disk.open(listener, newId!),
+      locate: () => ({
+        addresses: this.portsOf(pod).map((port) => ({ host: memoryHost, port })),
+        hostname: `pod-${pod.port}`,
+      }),
       archive: this.bucket && {
         archive: archiveIn(this.bucket.connect(pod), given),
         prepareStore: (restore) => pod.disk.prepare(restore),

@@ -489,7 +489,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/membership/bootstrap.ts`,
-        from: 'else if (answer.hasData) {',
+        from: 'else if (answer.hasData && !discovered.hasRegistry) {',
         to: 'else if (answer.isLeaving) {',
       },
     ],

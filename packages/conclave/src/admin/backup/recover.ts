@@ -9,8 +9,11 @@ import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
 import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
 import { flagOption, refuseUnknownKeys, requireBag, systemClock, type Bag } from '@conclave/runtime'
-import { archiveOption } from '../../options/archive-options.ts'
-import { discoveryOption, type EnsembleDiscovery } from '../../options/discovery-options.ts'
+import {
+  backupOption,
+  discoveryOption,
+  type EnsembleDiscovery,
+} from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
 import { dirOption, type PeerOptions } from '../../options/options.ts'
@@ -81,7 +84,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     ...orderOption(bag),
     discovery,
     network,
-    archive: archiveOption(bag['backup']),
+    archive: backupOption(bag['backup'], discovery),
   }
   return recoverStopped(recovery).catch((error: unknown) => {
     if (!(error instanceof CoordinationError) || error.code !== 'DIR_LOCKED') throw error

@@ -4,6 +4,7 @@ import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { badOption, systemClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import { archiveOption } from '../../options/archive-options.ts'
+import { registryKeys } from '../../options/discovery-options.ts'
 import { resolveCall } from '../../options/options.ts'
 import { openArchive } from '../../peer/archive/open-archive.ts'
 import {
@@ -20,7 +21,7 @@ export async function usingArchive<T>(
   given: Call | undefined,
   work: (archive: Archive) => Promise<T>,
 ): Promise<T> {
-  const [location, call] = [archiveOption(backup), resolveCall(given)]
+  const [location, call] = [archiveOption(backup, 'backup', registryKeys), resolveCall(given)]
   if (location === null)
     throw badOption('backup', backup, "expected a URL such as 's3://bucket/shop'")
   refuseAborted(call, what)

@@ -25,6 +25,7 @@ import {
   type SnapshotReader,
 } from '@conclave/storage'
 import type { ArchiveLocation } from '../../options/archive-options.ts'
+import type { Registrar } from './registrar.ts'
 
 type Effect<Type> = Extract<ArchiveEffect, { readonly type: Type }>
 
@@ -45,6 +46,8 @@ export interface ArchiveHost {
 
 export interface ArchiveParts extends ArchiveHost {
   readonly location: ArchiveLocation
+  /** Only if the archive is the registry. */
+  readonly registrar: Registrar | undefined
   readonly core: PeerCore
   readonly log: Log
   readonly openReader: () => Promise<SnapshotReader>
@@ -94,6 +97,7 @@ export class ArchiveWork {
   /** Cancels all transfers. Resolves when they no longer use the data directory. */
   async close(): Promise<void> {
     this.#isClosed = true
+    if (this.#parts.registrar) await this.#parts.registrar.close()
     this.#parts.archive.place.close()
     await Promise.all(this.#running)
   }
@@ -148,6 +152,8 @@ export class ArchiveWork {
   }
 
   async #check(chain: Chain): Promise<{ readonly incompleteId?: string }> {
+    // Nobody else lists the entries while the ensemble is settled.
+    void this.#parts.registrar?.sweep()
     return (await this.#parts.archive.isComplete(chain)) ? {} : { incompleteId: chain.id }
   }
 

@@ -3,7 +3,7 @@
  * after a transient failure, and a download after any failure, which would otherwise begin a whole restore again.
  */
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { TransientError, type Place, type StoredObject } from '@conclave/storage'
+import { entriesFolder, TransientError, type Place, type StoredObject } from '@conclave/storage'
 
 /** A renewal of the head that hangs must leave time for others within the hold. */
 const briefMs = 5_000
@@ -30,7 +30,7 @@ export class TimedPlace implements Place {
   get(key: string): Promise<Uint8Array | null> {
     const download = (): Promise<Uint8Array | null> =>
       this.#within(
-        transferMs,
+        key.startsWith(entriesFolder) ? briefMs : transferMs,
         (signal) => this.#place.get(key, signal),
         () => true,
       )

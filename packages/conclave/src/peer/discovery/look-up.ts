@@ -1,5 +1,6 @@
 /**
- * Performs one discovery lookup: gets the replicas' addresses from DNS, a static list or the application's callback.
+ * Performs one discovery lookup: gets the replicas' addresses from DNS, a static list or the application's callback. Only
+ * `recover` reads a registry here; a peer does that with archive/registrar.ts.
  *
  * `dns.lookup` (getaddrinfo) cannot be cancelled, and occupies one of the two threads that Node.js has for all lookups
  * of the process. So it gets no timeout here: the next lookup starts only after it, and even a late answer is used.
@@ -9,8 +10,11 @@ import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { formatAddress, messageOf, show, type MemberAddress } from '@conclave/core/internal'
 import { onAbort, systemClock } from '@conclave/runtime'
+import { Registry } from '@conclave/storage'
+import type { ArchiveLocation } from '../../options/archive-options.ts'
 import { addressOption, type AddressSource } from '../../options/discovery-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
+import { openArchive } from '../archive/open-archive.ts'
 
 /** The application's function may never settle. It is called again after this time. */
 const functionDeadlineMs = 30_000
@@ -46,10 +50,12 @@ export async function lookUp(
     if (unique.length <= maxAddresses) return unique
     throw new Error(`${String(unique.length)} addresses, the limit is ${String(maxAddresses)}`)
   } catch (error) {
-    const name = 'name' in source ? `the lookup of ${source.name}` : 'ensemble.discover'
-    const reason = isNameNotFound(error)
-      ? 'the name is not in DNS yet, or is misspelt, or has records only for ready replicas'
-      : messageOf(error)
+    const subject = 'name' in source ? source.name : 'location' in source && source.location.label
+    const name = subject === false ? 'ensemble.discover' : `the lookup of ${subject}`
+    const reason =
+      source.type !== 'registry' && isNameNotFound(error)
+        ? 'the name is not in DNS yet, or is misspelt, or has records only for ready replicas'
+        : messageOf(error)
     throw new Error(`${name}: ${reason}`, { cause: error })
   }
 }
@@ -61,6 +67,7 @@ async function ask(
   signal: AbortSignal,
 ): Promise<readonly MemberAddress[]> {
   if (source.type === 'list') return source.addresses
+  if (source.type === 'registry') return readRegistry(source.location)
   if (source.type === 'function') return callDiscover(source.call, signal)
   if (source.type === 'dns' && source.server === undefined) {
     const hosts = await askSystem(source.name, family)
@@ -78,6 +85,14 @@ async function ask(
   } finally {
     forget()
   }
+}
+
+async function readRegistry(location: ArchiveLocation): Promise<MemberAddress[]> {
+  const archive = openArchive(location)
+  const { members, entries } = await new Registry(archive)
+    .read()
+    .finally(() => archive.place.close())
+  return [...members, ...entries].flatMap(({ addresses }) => addresses)
 }
 
 async function callDiscover(

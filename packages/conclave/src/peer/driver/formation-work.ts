@@ -11,6 +11,7 @@ import {
 } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Store } from '@conclave/storage'
+import type { Registrar } from '../archive/registrar.ts'
 import { storageError } from './failures.ts'
 
 /** Returns the event that answers the effect, if it has one. Rejects if the directory cannot be written. */
@@ -23,6 +24,7 @@ export interface FormationParts {
   readonly transport: Transport | null
   readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed' | 'noteHold' | 'noteWatch'>
   readonly discover: () => Promise<readonly MemberAddress[]>
+  readonly registrar: Registrar | undefined
   readonly warn: Warn | undefined
   /** Stops the peer at once, and replaces its store. */
   readonly reopen: ((reopening: Reopening) => void) | undefined
@@ -32,6 +34,7 @@ export function formationWork({
   transport,
   store,
   discover,
+  registrar,
   warn,
   reopen,
 }: FormationParts): FormationWork {
@@ -47,6 +50,8 @@ export function formationWork({
           (addresses) => ({ type: 'discovered', addresses }),
           (error: unknown) => ({ type: 'discovery-failed', reason: messageOf(error) }),
         )
+      case 'consult-registry':
+        return registrar?.consult(effect.isSearching) ?? null
       case 'probe':
         return {
           type: 'probed',

@@ -12,9 +12,10 @@ import { openArchive } from '../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
 import { snapshotWarning } from '../driver/snapshot-repair.ts'
-import { listenCandidates } from '../../options/network-options.ts'
+import { listenCandidates, registryCandidates } from '../../options/network-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { linkLimitsOf } from '../../options/raised-limits.ts'
+import { whereaboutsOf } from '../discovery/whereabouts.ts'
 import { lookUp } from '../discovery/look-up.ts'
 import type { Peer } from '../api/peer.ts'
 import { DiskWatch, segmentBytesFor } from '../resources/disk-watch.ts'
@@ -118,7 +119,7 @@ export async function openHere(
 function networkOf(
   { network, discovery, timing, limits }: PeerOptions,
   find: () => Promise<readonly MemberAddress[]>,
-): Pick<Dependencies, 'openTransport' | 'discover'> {
+): Pick<Dependencies, 'openTransport' | 'discover' | 'locate'> {
   let transport: ListeningTransport | undefined
   const listen = async (discovered: readonly MemberAddress[]): Promise<void> =>
     transport?.listenOn(listenCandidates(network?.listen ?? {}, discovered))
@@ -139,7 +140,10 @@ function networkOf(
       }
       transport = await openTcpTransport(links, listener)
       try {
-        await listen(discovery?.source.type === 'list' ? discovery.source.addresses : [])
+        const source = discovery?.source
+        if (source?.type === 'registry')
+          await transport.listenOn(registryCandidates(network.listen))
+        else await listen(source?.type === 'list' ? source.addresses : [])
       } catch (error) {
         await transport.close()
         throw error
@@ -147,6 +151,7 @@ function networkOf(
       transport.setPeers(network.addresses)
       return transport
     },
+    locate: () => whereaboutsOf(discovery?.address, transport?.listening),
     async discover() {
       const addresses = await find()
       await listen(addresses)

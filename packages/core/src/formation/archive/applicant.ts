@@ -6,10 +6,12 @@ import type { EnsembleId } from '../../ids.ts'
 import type { Seed } from '../../step/archive.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
 import type { Claimant } from './claim.ts'
+import { isClosedMarker } from './marker-access.ts'
 import {
   closedMarkerOf,
   isForeign,
   loggedData,
+  originOf,
   profileOf,
   replacesCorrupt,
   type OwnData,
@@ -57,6 +59,21 @@ export class Applicant {
     return this.#parts.access.reading?.head?.lineage ?? []
   }
 
+  /** True if this peer's ensemble has never served, and the head no longer has its claim. It has nothing to lose (U6). */
+  get hasLostClaim(): boolean {
+    const { state, watch } = this.#parts
+    const { head } = watch
+    if (!head || [0, head.claimant, ...head.lineage].includes(state.ensembleId)) return false
+    const data = this.#data
+    if (data.isCorrupt || isForeign(head, data, head.name)) return false
+    return data.isPristine || (isClosedMarker(data.marker) && originOf(data, head) === undefined)
+  }
+
+  /** Begins the hold again, because a leader has answered (U1). */
+  restartHold(): void {
+    this.#parts.watch.restartHold()
+  }
+
   /** Returns true if the head can replace a corrupt store of this ensemble. */
   replacesCorrupt(ensembleId: EnsembleId): boolean {
     return replacesCorrupt(this.#parts.watch.head ?? null, ensembleId)
@@ -80,8 +97,10 @@ export class Applicant {
    * Otherwise returns what the new ensemble must begin with.
    */
   clear(intent: Intent): Partial<Seed> | null {
-    const { state, access, watch, claim, options } = this.#parts
+    const { state, access, watch, options } = this.#parts
     const claimant = this.#claimantOf(intent)
+    // With a registry, only the head shows that the others are gone (U1).
+    if (options.isRegistry) return this.#claim({ ...claimant, mayRestore: !intent.isClosing })
     const { data } = claimant
     const head = access.reading?.head ?? null
     // The head of another service is left alone, and does not keep this one from recovering.
@@ -95,20 +114,28 @@ export class Applicant {
         ? {}
         : { marker: { ...closedMarkerOf(data, known), ensembleId: intent.ensembleId } }
     }
-    const result = claim.step(claimant)
+    return this.#claim(claimant)
+  }
+
+  #claim(claimant: Claimant): Seed | null {
+    const result = this.#parts.claim.step(claimant)
     this.#blocker = 'type' in result ? result : null
     return 'type' in result ? null : result
   }
 
-  #claimantOf({ ensembleId, mayStartEmpty }: Intent): Claimant {
+  get #data(): OwnData {
     const { state, replica } = this.#parts
     const before = this.#logged
     const isKnown =
       before?.last === state.history.end.last &&
       before.ensembleId === state.ensembleId &&
       before.isCorrupt === (state.damaged !== null)
-    const data = isKnown ? before : loggedData(state, replica())
-    this.#logged = data
+    this.#logged = isKnown ? before : loggedData(state, replica())
+    return this.#logged
+  }
+
+  #claimantOf({ ensembleId, mayStartEmpty }: Intent): Claimant {
+    const data = this.#data
     return {
       data,
       ensembleId,

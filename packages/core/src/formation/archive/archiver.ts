@@ -12,9 +12,13 @@
  *   head-watch.ts     how long the head has not changed, and whether its owner was alive
  *   marker-access.ts  the marker in the tree
  *   own-data.ts       whether the own data or the chain is newer
+ *   roster.ts         the members that the head names
+ *   lease.ts          with a registry: how long the owner may serve
+ *   isolation.ts      what its leader does after that
  *
- * Invariants B1 to B11: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B11, and U1 to U6: docs/internals/PROTOCOL.md.
  */
+import type { Ownership } from '../../step/announcement.ts'
 import type { ArchiveEvent } from '../../step/archive.ts'
 import type { CoreStatus } from '../../step/effects.ts'
 import { defaultCloseMs } from '../support/timing.ts'
@@ -22,16 +26,19 @@ import { Applicant } from './applicant.ts'
 import { Claim } from './claim.ts'
 import { HeadAccess } from './head-access.ts'
 import { HeadWatch } from './head-watch.ts'
+import { Isolation } from './isolation.ts'
+import { Lease } from './lease.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
 import { hasPause, type Contact } from './pauses.ts'
-import { describeBlocker } from './reasons.ts'
+import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
+import { Roster } from './roster.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
 import { calmMs, rewarnMs, warnAfterMs } from './timing.ts'
 import { Uploads } from './uploads.ts'
 
 export type ArchiverParts = Omit<
   TenureParts,
-  'access' | 'watch' | 'claim' | 'uploads' | 'marker' | 'wallMs'
+  'access' | 'watch' | 'claim' | 'uploads' | 'marker' | 'roster' | 'lease' | 'wallMs'
 > &
   MarkerParts
 
@@ -46,6 +53,10 @@ export interface ArchiveView {
 
 export class Archiver {
   readonly applicant: Applicant
+  readonly roster: Roster
+  /** Only with a registry. */
+  readonly lease: Lease | null
+  readonly #isolation: Isolation | null
   readonly #parts: TenureParts
   #tenure: Tenure | null = null
   #ending: Ending = 'none'
@@ -65,13 +76,37 @@ export class Archiver {
       wallMs: () => this.#wallMs,
     }
     const marker = new MarkerAccess(given)
-    this.#parts = { ...parts, claim: new Claim(parts), uploads: new Uploads(parts), marker }
+    const roster = (this.roster = new Roster(given.state, parts.access))
+    const lease = (this.lease = given.options.isRegistry ? new Lease(parts) : null)
+    this.#isolation = lease && new Isolation(parts, lease, given.options.label)
+    this.#parts = {
+      ...parts,
+      claim: new Claim(parts),
+      uploads: new Uploads(parts),
+      marker,
+      roster,
+      lease,
+    }
     this.applicant = new Applicant(this.#parts)
   }
 
   /** True while the ensemble must accept no write, and confirm no session. A new ensemble begins so. */
   get isPaused(): boolean {
+    return (
+      this.isPausedByHead || (this.lease?.isHeld === false && this.#parts.zab.role === 'leader')
+    )
+  }
+
+  /** The same, unless only the lease is missing. */
+  get isPausedByHead(): boolean {
     return hasPause(this.#parts, this.#tenure, this.#contact)
+  }
+
+  /** What a peer with a registry announces. */
+  get ownership(): Ownership | undefined {
+    if (this.lease === null) return undefined
+    const leaseMs = this.isPausedByHead ? 0 : this.lease.leftMs
+    return { leaseMs, sessionMs: this.lease.sessionMs, hasLostClaim: this.applicant.hasLostClaim }
   }
 
   /** The state of the ending that `end` has asked for. */
@@ -110,11 +145,8 @@ export class Archiver {
   amend(status: CoreStatus): CoreStatus {
     if (this.#isCorruptAndAlone && this.applicant.reason !== null)
       return { ...status, reason: `${status.reason}; ${this.applicant.reason}` }
-    if (!status.ready || !this.isPaused) return status
-    const blocker =
-      this.#tenure === null
-        ? ({ type: 'closed' } as const)
-        : (this.#tenure.blocker ?? { type: 'opening' })
+    const blocker = status.ready ? this.#pause : null
+    if (blocker === null) return status
     return {
       ...status,
       hasJoined: false,
@@ -124,6 +156,7 @@ export class Archiver {
 
   tick(wallMs: number): void {
     this.#wallMs = wallMs
+    this.lease?.tick(wallMs)
   }
 
   handle(event: ArchiveEvent): void {
@@ -134,6 +167,7 @@ export class Archiver {
     else if (event.type === 'uploaded') uploads.onUploaded(event)
     else if (event.type === 'chain-checked') uploads.onChecked(event.incompleteId)
     else claim.onPrepared(event.failure)
+    this.lease?.maybeRenewByHead()
   }
 
   /** Tells a leader what to do before it leaves. */
@@ -153,6 +187,7 @@ export class Archiver {
   step(): void {
     const { state, zab, options } = this.#parts
     this.#stepTenure()
+    this.#isolation?.step()
     if (this.#isCorruptAndAlone && this.#ending === 'none')
       this.applicant.clear({ ensembleId: 0, mayStartEmpty: false, isClosing: false })
     const [closeBy, { progress }] = [this.#closeBy, this]
@@ -175,6 +210,16 @@ export class Archiver {
     this.#parts.state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
+  /** Why the ensemble does not serve. The moment in which a long session suspends the lease does not count. */
+  get #pause(): ArchiveBlocker | null {
+    const tenure = this.#tenure
+    if (!this.isPausedByHead) {
+      const isolation = this.#isolation?.blocker ?? null
+      if (isolation !== null || tenure === null || this.lease?.leftMs !== 0) return isolation
+    }
+    return tenure === null ? { type: 'closed' } : (tenure.blocker ?? { type: 'opening' })
+  }
+
   /** True for a standalone peer whose store is quarantined. It never leads, and has no formation that would restore (B8). */
   get #isCorruptAndAlone(): boolean {
     const { state, options } = this.#parts
@@ -182,12 +227,13 @@ export class Archiver {
   }
 
   #stepTenure(): void {
-    const { state, zab, access, watch } = this.#parts
+    const { state, zab, access, watch, claim } = this.#parts
     if (zab.servedLearners === null) {
       if (zab.isFollowing) {
         if (this.#contact === 'none') this.#contact = 'made'
         access.forget()
         watch.clear()
+        claim.forget()
       }
       this.#tenure = null
       return
@@ -199,7 +245,8 @@ export class Archiver {
     const { isPaused } = this
     if (state.nowMs < this.#nextMs && !isPaused && this.#ending === 'none') return
     this.#nextMs = state.nowMs + calmMs
-    this.#tenure.step(this.#ending, isPaused)
+    this.#tenure.step(this.#ending, this.isPausedByHead)
+    if (!this.isPausedByHead) this.lease?.maybeRenewByRound()
     if (this.#failure !== undefined) this.#contact = 'failed'
     this.#maybeWarn()
   }

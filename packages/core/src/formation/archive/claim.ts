@@ -32,7 +32,15 @@ import {
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
-import { backoffMs, headHoldMs, pollMs, renewMs, strangerHoldMs } from './timing.ts'
+import {
+  backoffMs,
+  claimAfterMs,
+  headHoldMs,
+  pollMs,
+  renewMs,
+  strangerHoldMs,
+  usualSessionMs,
+} from './timing.ts'
 
 export interface ClaimParts {
   readonly state: ZabState
@@ -88,6 +96,12 @@ export class Claim {
       : { type: 'failing', failure: restore.failure }
   }
 
+  /** Gives up the own claim, because this peer follows a leader. A later one needs the whole hold again. */
+  forget(): void {
+    this.#claimedId = 0
+    this.#restore = null
+  }
+
   /** Returns a head for an archive that has none. */
   newHead({ marker }: OwnData): Head {
     const { random, options } = this.#parts
@@ -132,8 +146,14 @@ export class Claim {
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
     const holdMs =
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
-    if (unchangedMs >= holdMs) return null
+    if (unchangedMs >= holdMs && unchangedMs >= this.#leaseHoldMs(head, data)) return null
     return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
+  }
+
+  /** With a registry, the owner may still serve while its lease lasts, and its sessions expire only after that (U1). */
+  #leaseHoldMs(head: Head, { sessionMs = 0 }: OwnData): number {
+    if (!this.#parts.options.isRegistry || head.isClosed) return 0
+    return claimAfterMs + Math.max(usualSessionMs, head.sessionMs, sessionMs)
   }
 
   /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */

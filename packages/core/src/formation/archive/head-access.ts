@@ -15,6 +15,10 @@ export class HeadAccess {
   failure: string | undefined
   /** When this peer's last write that succeeded was sent. */
   writtenMs = -Infinity
+  /** The head of that write, until another write is sent. */
+  written: Head | null = null
+  /** When the last request that failed was sent. */
+  failedMs = -Infinity
   readonly #watch: HeadWatch
   readonly #state: ZabState
   #request: {
@@ -54,6 +58,7 @@ export class HeadAccess {
     const { reading } = this
     if (this.isBusy || reading === undefined) return
     this.#request = { kind: 'write', sentMs: this.#state.nowMs }
+    this.written = null
     const [counter, version] =
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
     this.#state.outbox.add({ type: 'write-head', head: { ...head, counter }, version })
@@ -67,11 +72,15 @@ export class HeadAccess {
     const { kind, sentMs } = request
     if (kind === 'write') this.#hasWriteFailed = failure !== undefined
     if (failure !== undefined || kind !== 'read' || !this.#hasWriteFailed) this.failure = failure
-    if (kind === 'write' && reading !== undefined) this.writtenMs = sentMs
+    if (failure !== undefined) this.failedMs = sentMs
+    if (kind === 'write' && reading !== undefined) {
+      this.writtenMs = sentMs
+      this.written = reading.head
+    }
     // A conflict is no failure, so read again at once.
     this.#answeredMs = reading === undefined && failure === undefined ? -Infinity : nowMs
     this.reading = reading
-    if (reading === undefined) this.#watch.onFailed()
+    if (reading === undefined) this.#watch.restartHold()
     else if (kind === 'write') this.#watch.onWritten(reading)
     else this.#watch.onRead(reading, kind === 'probe', sentMs)
   }

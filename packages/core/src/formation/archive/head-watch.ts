@@ -59,7 +59,8 @@ export class HeadWatch {
     this.#note(blank)
   }
 
-  onFailed(): void {
+  /** Forgets how long the head has not changed, after a failed request or a sign that the owner lives. */
+  restartHold(): void {
     this.#countedUpToMs = null
     this.#note({ ...this.#record, unchangedMs: 0 })
   }

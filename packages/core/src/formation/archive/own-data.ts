@@ -28,6 +28,8 @@ export interface OwnData {
   /** True if the store was quarantined. Only the id of its ensemble is known then. */
   readonly isCorrupt?: boolean
   readonly last: Zxid
+  /** The longest timeout of its sessions. */
+  readonly sessionMs?: number
 }
 
 /** Returns true if the replica has neither a session nor a znode of its own. */
@@ -45,22 +47,26 @@ export function appliedData(
 ): OwnData {
   const { ensembleId, configuration, history, currentEpoch } = state
   const lineage = currentEpoch === 0 ? [] : [...(configuration?.supersedes ?? []), ensembleId]
-  return { ensembleId, lineage, marker, isPristine: isPristine(replica), last: history.end.last }
+  const { last } = history.end
+  const sessionMs = replica.sessions.longestTimeoutMs
+  return { ensembleId, lineage, marker, isPristine: isPristine(replica), last, sessionMs }
 }
 
 /** Describes the data of a peer without a leader, including the pages of its log that it has not applied. */
 export function loggedData(state: ZabState, replica: Replica): OwnData {
   let data = replica.tree.get(markerPath)?.data
   let hasWrites = false
+  let sessionMs = replica.sessions.longestTimeoutMs
   for (const page of state.history.pagesAfter(replica.end.last) ?? []) {
     for (const txn of state.options.codec.decode(page)) {
       hasWrites ||= txn.type !== 'configure'
+      if (txn.type === 'create-session') sessionMs = Math.max(sessionMs, txn.timeoutMs)
       if ('data' in txn && txn.path === markerPath) data = txn.data
     }
   }
   const applied = appliedData(state, replica, decodeMarker(data))
   const isCorrupt = state.damaged !== null && state.ensembleId !== 0
-  return { ...applied, isPristine: applied.isPristine && !hasWrites, isCorrupt }
+  return { ...applied, isPristine: applied.isPristine && !hasWrites, isCorrupt, sessionMs }
 }
 
 export function ownerOf({ lineage }: Head): EnsembleId {

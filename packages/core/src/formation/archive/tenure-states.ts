@@ -12,6 +12,8 @@
 export interface TenureFacts {
   /** `unused` is an archive with neither a head nor a chain, and `foreign` the head of another service. */
   readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner'
+  /** The archive is the registry, so nothing else keeps a second ensemble out. */
+  readonly needsHead?: boolean
   /** The data has been used, and its marker is not closed. So no other data of the service is newer. */
   readonly isInUse?: boolean
   /** `conclave recover` has declared the owner lost. */
@@ -42,6 +44,11 @@ interface Transition {
 /** The first row that applies gives the next state. */
 const transitions = [
   { to: 'reading', service: 'as-before', when: (facts) => facts.head === 'unread' },
+  {
+    to: 'foreign',
+    service: 'stopped',
+    when: (facts) => facts.head === 'foreign' && facts.needsHead,
+  },
   { to: 'foreign', service: 'as-before', when: (facts) => facts.head === 'foreign' },
   {
     to: 'repairing',

@@ -14,6 +14,7 @@ import type { Zab } from '../../zab/zab.ts'
 import { epochOf, type Zxid } from '../../zxid.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { Claim, ClaimParts } from './claim.ts'
+import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
 import { emptyStartWarning, replacedChainWarning } from './notices.ts'
 import {
@@ -31,8 +32,9 @@ import {
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
+import type { Roster } from './roster.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
-import { foreignPollMs, headHoldMs, pollMs, renewMs, retryMs } from './timing.ts'
+import { foreignPollMs, headHoldMs, leaseMs, pollMs, renewMs, retryMs, rosterMs } from './timing.ts'
 import type { UploadParts, Uploads } from './uploads.ts'
 
 export interface TenureParts extends ClaimParts, UploadParts {
@@ -40,6 +42,9 @@ export interface TenureParts extends ClaimParts, UploadParts {
   readonly claim: Claim
   readonly uploads: Uploads
   readonly marker: MarkerAccess
+  readonly roster: Roster
+  /** Only with a registry. */
+  readonly lease: Lease | null
   /** False if a restore cannot replace the store, even an empty one. */
   readonly mayRestore: boolean
 }
@@ -121,7 +126,8 @@ export class Tenure {
       const isInUse = !data.isPristine && !isClosedMarker(data.marker)
       return { head: reading.hasChains ? 'deleted' : 'unused', isInUse }
     }
-    if (isForeign(head, data, options.name)) return { head: 'foreign' }
+    if (isForeign(head, data, options.name))
+      return { head: 'foreign', needsHead: options.isRegistry }
     if (ownerOf(head) !== data.ensembleId || head.epoch > this.epoch)
       return { head: 'other-owner', isHeir: isHeir(head, data), isDrill: claim.isDrill(head, data) }
     const hasRival = head.claimant !== 0 && head.claimant !== data.ensembleId
@@ -195,12 +201,13 @@ export class Tenure {
   }
 
   #read(isPaused: boolean): void {
-    const { access } = this.#parts
+    const { access, lease } = this.#parts
     const { failure } = access
     if (failure !== undefined) this.blocker = { type: 'failing', failure }
     // A leader that has never served has nothing to upload.
     this.hasEnded ||= failure !== undefined && isPaused && access.writtenMs < this.sinceMs
-    const isUrgent = isPaused || this.#ending.type !== 'none'
+    const isLeaseLow = lease !== null && lease.leftMs < leaseMs - renewMs
+    const isUrgent = isPaused || isLeaseLow || this.#ending.type !== 'none'
     access.read(this.#service === 'stopped', isUrgent ? pollMs : retryMs)
   }
 
@@ -330,7 +337,7 @@ export class Tenure {
     const next = { ...this.#renewed(head), chain, uploader, isClosed: state === 'closed' }
     const isDue = next.isClosed
       ? !head.isClosed
-      : state === 'opening' || nowMs >= access.writtenMs + renewMs
+      : state === 'opening' || nowMs >= access.writtenMs + this.#intervalBetween(head, next)
     const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
     if (!isDue && !outlastsHold && chain === head.chain) return
     // This write may take effect even if it fails, so only a later one can confirm an open head.
@@ -338,16 +345,23 @@ export class Tenure {
     access.write(next)
   }
 
+  #intervalBetween(head: Head, next: Head): number {
+    const { lease } = this.#parts
+    if (lease === null) return renewMs
+    if (!lease.isHeld) return 0
+    const isSame = JSON.stringify(head.profile?.members) === JSON.stringify(next.profile?.members)
+    return isSame ? renewMs : rosterMs
+  }
+
   /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */
   #renewed(head: Head): Head {
-    const { state, replica, options } = this.#parts
-    let sessionMs = 0
-    for (const { timeoutMs } of replica().sessions.sessions())
-      sessionMs = Math.max(sessionMs, timeoutMs)
+    const { state, replica, roster, options } = this.#parts
+    const sessionMs = replica().sessions.longestTimeoutMs
     const profile = {
       epoch: this.epoch,
       replicaCount: state.members.filter(({ hasLeft }) => hasLeft === undefined).length,
       fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
+      members: state.options.formation && roster.members,
     }
     return { ...head, name: options.name, epoch: this.epoch, claimant: 0, sessionMs, profile }
   }

@@ -4,6 +4,15 @@
 export const renewMs = 10_000
 /** How long an open head must stay unchanged before it can be claimed. */
 export const headHoldMs = 30_000
+/** With a registry: how long a leader serves after its lease was renewed. That outlasts one request that hangs. */
+export const leaseMs = 18_000
+/** A claimant then waits this long, and for the longest session, which counts as at least `usualSessionMs`. */
+export const claimAfterMs = 20_000
+export const usualSessionMs = 10_000
+/** If the wall clock gains more on the monotonic one, the machine may have slept, and the lease ends. */
+export const maxClockJumpMs = 1_000
+/** The least time between two writes of the head for new members. R2 and Google allow one write a second to a key. */
+export const rosterMs = 1_100
 /** How long after the owner's last write a replica without its secret lets others go first. It outlasts a usual deploy. */
 export const strangerHoldMs = 300_000
 /** The interval at which a peer that waits reads the head, and after which a leader that waits repeats a request. */

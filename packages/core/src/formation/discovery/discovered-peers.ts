@@ -10,6 +10,9 @@
  *
  * Invariant F9: a stored address is no introduction. Addresses are reused, so discovery introduces the directory that
  * answers at an address while the address is listed, never the address itself.
+ *
+ * Invariant U3: a registry keeps addresses for any time, so it introduces only the directories that it names, and none with
+ * the data of another service. No address that it lists has to answer.
  */
 import { formatAddress, sameAddress, type MemberAddress } from '../../ensemble/configuration.ts'
 import type { DirectoryId } from '../../ids.ts'
@@ -20,7 +23,8 @@ import {
   type ProbeResult,
   type Sighting,
 } from '../../step/announcement.ts'
-import { listingMs, rememberMs, sightingMs, slowLookupMs } from '../support/timing.ts'
+import type { Listing } from '../../step/registry.ts'
+import { freshProbeMs, listingMs, rememberMs, sightingMs, slowLookupMs } from '../support/timing.ts'
 
 /** A received announcement, with the address at which its sender is reached. `atMs` is the time of receipt. */
 export interface Heard extends Announcement {
@@ -62,6 +66,12 @@ export class DiscoveredPeers {
   hasGained = false
   /** Why the last lookup has failed, or `null`. */
   failure: string | null = null
+  /** True if the source is a registry. */
+  readonly hasRegistry: boolean
+  /** With a registry: whether lookups read it. The others make no request, and list nobody. */
+  readsRegistry = false
+  /** What the last successful lookup has read there. */
+  listing: Listing | null = null
   readonly #outbox: Outbox
   readonly #own: DirectoryId
   readonly #contacts = new Map<string, Contact>()
@@ -74,7 +84,8 @@ export class DiscoveredPeers {
   #lookupStartedMs = -Infinity
   #isLookingUp = false
 
-  constructor(outbox: Outbox, own: DirectoryId) {
+  constructor(outbox: Outbox, own: DirectoryId, hasRegistry = false) {
+    this.hasRegistry = hasRegistry
     this.#outbox = outbox
     this.#own = own
   }
@@ -86,12 +97,15 @@ export class DiscoveredPeers {
 
   /** The trusted part of `heard`: the peers that our discovery lists, or whose discovery lists this peer. */
   get introduced(): readonly Heard[] {
-    return this.heard.filter((one) => this.isDirectoryListed(one.directoryId) || this.#listsUs(one))
+    return this.heard
+      .filter((one) => this.isDirectoryListed(one.directoryId) || this.#listsUs(one))
+      .filter((one) => !this.#isForeign(one))
   }
 
   /** The directories that this peer's discovery has listed, for its announcement. */
   get sightings(): readonly Sighting[] {
-    const latest = [...this.#sightings.values()].slice(-maxSightings)
+    const all = this.hasRegistry ? this.#answering : [...this.#sightings.values()]
+    const latest = all.slice(-maxSightings)
     return latest.map(({ directoryId, address }) => ({ directoryId, address }))
   }
 
@@ -99,7 +113,7 @@ export class DiscoveredPeers {
   get recent(): readonly MemberAddress[] {
     const own = [...this.#contacts.values()].filter((one) => this.#isRecentListing(one.listedMs))
     const all = [...own, ...this.#indirectSightings.values()].map(({ address }) => address)
-    return [...new Map(all.map((one) => [formatAddress(one), one])).values()]
+    return distinct(all)
   }
 
   /**
@@ -145,7 +159,10 @@ export class DiscoveredPeers {
     if (this.#isLookingUp || nowMs - this.#lookupStartedMs < everyMs) return
     this.#isLookingUp = true
     this.#lookupStartedMs = nowMs
-    this.#outbox.add({ type: 'discover' })
+    const isSearching = this.readsRegistry
+    this.#outbox.add(
+      this.hasRegistry ? { type: 'consult-registry', isSearching } : { type: 'discover' },
+    )
   }
 
   /** Begins a probe, unless one of this address is running or has begun within `everyMs`. */
@@ -175,6 +192,14 @@ export class DiscoveredPeers {
       contact.listedMs = nowMs
       this.#noteSighting(contact)
     }
+  }
+
+  /** A replica that answers stays listed, even if it can no longer renew its entry (U4). */
+  onRegistryRead(listing: Listing | null, nowMs: number): void {
+    this.listing = listing
+    const registered = this.#registered.flatMap(({ addresses }) => addresses)
+    const answering = listing === null ? [] : this.#answering.map(({ address }) => address)
+    this.onDiscovered(distinct([...registered, ...answering]), nowMs)
   }
 
   onDiscoveryFailed(reason: string, nowMs: number): void {
@@ -209,8 +234,10 @@ export class DiscoveredPeers {
   /** Expires old entries, to bound memory. If `adoptsSightings` is true, also adopts the sightings of other peers. */
   update(nowMs: number, adoptsSightings: boolean): void {
     this.#nowMs = nowMs
+    // An empty peer probes often, and with a registry it need not wait for an ensemble that has just closed.
+    const keptMs = this.hasRegistry && adoptsSightings ? freshProbeMs : rememberMs
     for (const [directoryId, { atMs }] of this.#heard) {
-      if (nowMs - atMs > rememberMs) this.#heard.delete(directoryId)
+      if (nowMs - atMs > keptMs) this.#heard.delete(directoryId)
     }
     for (const [directoryId, { atMs }] of this.#sightings) {
       if (!this.#isRecentListing(atMs)) this.#sightings.delete(directoryId)
@@ -220,11 +247,36 @@ export class DiscoveredPeers {
       if (!isUsed) this.#contacts.delete(key)
     }
     // Trust only peers introduced at first hand. Otherwise two unlisted peers would keep introducing each other.
-    const reporters = (adoptsSightings ? this.heard : []).filter(
+    const reporters = (adoptsSightings && !this.hasRegistry ? this.heard : []).filter(
       (one) => one.ensembleId === 0 && (this.#sightings.has(one.directoryId) || this.#listsUs(one)),
     )
     const indirect = reporters.flatMap(({ sightings = [] }) => sightings)
     this.#indirectSightings = new Map(indirect.map((one) => [one.directoryId, one]))
+  }
+
+  get #registered(): Listing['entries'] {
+    return this.listing === null ? [] : [...this.listing.members, ...this.listing.entries]
+  }
+
+  /** Every address at which a sighted directory has answered the last probe. */
+  get #answering(): readonly Sighting[] {
+    return [...this.#contacts.values()].flatMap(({ address, last }) => {
+      if (last === null || 'failure' in last.result) return []
+      const { directoryId } = last.result.announcement
+      return this.#sightings.has(directoryId) ? { directoryId, address } : []
+    })
+  }
+
+  /** Returns true for a peer whose data descends from no owner of the registry's head. */
+  #isForeign({ hasData, ensembleId, configuration }: Announcement): boolean {
+    const owners = this.listing?.owners ?? []
+    if (!hasData || owners.length === 0) return false
+    return ![ensembleId, ...(configuration?.supersedes ?? [])].some((id) => owners.includes(id))
+  }
+
+  #isNamed(other: Announcement): boolean {
+    const isRegistered = this.#registered.some((one) => one.directoryId === other.directoryId)
+    return (isRegistered || this.#sightings.has(other.directoryId)) && !this.#isForeign(other)
   }
 
   /** Returns true for a recent listing. Age counts from the last successful lookup, so an outage expires nothing. */
@@ -253,9 +305,14 @@ export class DiscoveredPeers {
   #noteSighting({ address, listedMs, last }: Contact): void {
     if (last === null || 'failure' in last.result) return
     if (Math.abs(listedMs - last.askedMs) > sightingMs) return
+    if (this.hasRegistry && !this.#isNamed(last.result.announcement)) return
     const { directoryId } = last.result.announcement
     // Re-insert the entry, to keep the map ordered by recency.
     this.#sightings.delete(directoryId)
     this.#sightings.set(directoryId, { directoryId, address, atMs: listedMs })
   }
+}
+
+function distinct(addresses: readonly MemberAddress[]): MemberAddress[] {
+  return [...new Map(addresses.map((one) => [formatAddress(one), one])).values()]
 }

@@ -28,6 +28,8 @@ export interface ProbeTargets {
   readonly unverified: readonly MemberAddress[]
   /** These are probed as if discovery listed them. */
   readonly watched: readonly MemberAddress[]
+  /** With a registry: the leader, whose answers pass on its lease. */
+  readonly leaseHolders: readonly MemberAddress[]
   /** This peer's own address, if discovery does not list it. */
   readonly own: MemberAddress | undefined
   /** True if this peer has no leader, or is leaving. */
@@ -86,6 +88,7 @@ export class Neighbours {
     urgent,
     unverified,
     watched,
+    leaseHolders,
     own,
     isSearching,
     probesLinked,
@@ -93,10 +96,12 @@ export class Neighbours {
   }: ProbeTargets): void {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
-    const needsFrequentLookups = isSearching || discovered.awaitsFirstChange
+    const needsFrequentLookups =
+      discovered.readsRegistry || isSearching || discovered.awaitsFirstChange
     discovered.lookUp(nowMs, needsFrequentLookups ? lookupMs.searching : lookupMs.settled)
     for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
     for (const address of unverified) discovered.probe(address, nowMs, probeMs.searching)
+    for (const address of leaseHolders) discovered.probe(address, nowMs, probeMs.settled)
     const { recent } = discovered
     const slowedMs = Math.min(searchMsPerReplica * recent.length, probeMs.slowestSearch)
     const everyMs = isSearching ? Math.max(probeMs.searching, slowedMs) : probeMs.settled

@@ -52,7 +52,7 @@ export function collectAnswers(
   const answers = new Map<string, Answer>()
   const problems: ProbeSummary['problems'][number][] = []
   for (const address of discovered.recent) {
-    const mustAnswer = discovered.isInLastLookup(address)
+    const mustAnswer = discovered.isInLastLookup(address) && !discovered.hasRegistry
     const last = discovered.contactAt(address)?.last ?? null
     if (last !== null && 'failure' in last.result) {
       if (mustAnswer) problems.push({ address, problem: { type: 'probe-failed', ...last.result } })
@@ -62,7 +62,7 @@ export function collectAnswers(
       const { announcement } = last.result
       const answer = { ...announcement, address: announcement.address ?? address }
       if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
-      else if (answer.hasData) {
+      else if (answer.hasData && !discovered.hasRegistry) {
         problems.push({
           address,
           problem: { type: 'name-mismatch', address, name: answer.name ?? '' },
@@ -164,6 +164,8 @@ export function bestEnsembles(
   if (withLeader.length > 0) return withLeader
   const withData = idsOf(candidates.filter(({ hasData }) => hasData))
   if (withData.length > 0) return withData
+  // With a registry, a peer begins alone. Other empty peers with an ensemble were admitted to one that is gone.
+  if (discovered.hasRegistry) return own.configuration?.version === 1 ? [own.ensembleId] : []
   // Only bootstraps in progress are left. A peer that has ever seen data joins one only if it has already stored that
   // bootstrap's configuration, or if replicas without volumes have agreed that the data is lost.
   const mayJoin = (one: Announcement): boolean =>

@@ -42,6 +42,8 @@ export interface Condition {
   readonly isHung: boolean
   /** The result of probing the member's address. For a silent member, only probes since it fell silent count. */
   readonly reach: Reach
+  /** True if the head of a registry may name it. It is then not removed for its silence (U2). */
+  readonly isNamed?: boolean
   readonly claims: AnnouncedState | undefined
   /** Set if the member is leaving: how long this leader has known that, and whether the member's deadline is near. */
   readonly leaving: { readonly forMs: number; readonly isNearDeadline: boolean } | null
@@ -195,6 +197,9 @@ class Plan {
       } else if (conditionOf(voter).isHung) {
         this.#members.set(voter.id, asObserver(voter))
         this.#promote(`instead of ${name}, whose disk hangs`)
+      } else if (silenceOf(voter) >= this.#situation.replaceAfterMs) {
+        this.#members.set(voter.id, asObserver(voter))
+        this.#promote(`instead of ${name}, which is silent`)
       }
     }
   }
@@ -319,9 +324,10 @@ class Plan {
   /** Returns why a member has gone, or `null` if it has not. */
   #whyGone(member: Member): string | null {
     const { conditionOf, replaceAfterMs } = this.#situation
-    const { silentMs, leaving } = conditionOf(member)
+    const { silentMs, leaving, isNamed } = conditionOf(member)
     if (leaving !== null) return 'leaves'
     if (member.hasLeft === true && silentMs > 0) return 'has left'
+    if (isNamed === true) return null
     return silentMs >= replaceAfterMs ? `was silent for ${String(replaceAfterMs)} ms` : null
   }
 

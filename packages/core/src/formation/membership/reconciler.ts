@@ -39,11 +39,12 @@ export interface ReconcilerParts {
   readonly isListFixed: boolean
   readonly replaceAfterMs: number
   readonly maxId: PeerId
-  readonly archiver: ArchiveEnding | undefined
+  readonly archiver: ArchiveOwner | undefined
 }
 
-/** What a leader that leaves needs of archive/archiver.ts. */
-interface ArchiveEnding {
+/** What a leader needs of archive/archiver.ts. */
+interface ArchiveOwner {
+  readonly roster: { omitted: readonly Member[]; mayName(member: Member): boolean }
   readonly progress: 'running' | 'failing' | 'done'
   readonly isClosed: boolean
   end(ending: 'none' | 'flush' | 'close'): void
@@ -113,7 +114,7 @@ export class Reconciler {
   }
 
   #observe({ members }: Configuration, own: Announcement, learners: Learners): void {
-    const { state, discovered } = this.#parts
+    const { state, discovered, archiver, replaceAfterMs } = this.#parts
     const { nowMs, lastCommitted } = state
     const isOwn = ({ id }: Member): boolean => id === state.id
     const isSilent = (one: Member): boolean => !isOwn(one) && !learners.has(one.id)
@@ -124,6 +125,9 @@ export class Reconciler {
     this.#silent.note(members.filter(isSilent), nowMs)
     this.#synced.note(members.filter(isSynced), nowMs)
     this.#leaving.note(members.filter(isLeaving), nowMs)
+    const isGone = ({ id, role }: Member): boolean =>
+      role !== 'voter' && nowMs - (this.#silent.sinceMsOf(id) ?? nowMs) >= replaceAfterMs
+    if (archiver !== undefined) archiver.roster.omitted = members.filter(isGone)
     if (nowMs - this.#commits.atMs < lagMs) return
     this.#commits = { older: this.#commits.newer, newer: lastCommitted, atMs: nowMs }
   }
@@ -246,7 +250,7 @@ export class Reconciler {
   }
 
   #conditionOf(member: Member, learners: Learners): Condition {
-    const { state, discovered, neighbours } = this.#parts
+    const { state, discovered, neighbours, archiver } = this.#parts
     const { id, directoryId } = member
     const [silentSinceMs, syncedSinceMs] = [this.#silent.sinceMsOf(id), this.#synced.sinceMsOf(id)]
     const learner = learners.get(id)
@@ -260,6 +264,7 @@ export class Reconciler {
       isHung: claims?.isDiskHung === true && !isCaughtUp,
       // A linked member is running, even if its address looks vacant.
       reach: reach === 'vacant' && state.isLinked(id) ? 'failed' : reach,
+      isNamed: discovered.hasRegistry && archiver?.roster.mayName(member) === true,
       claims,
       leaving: this.#leavingOf(id, claims),
     }

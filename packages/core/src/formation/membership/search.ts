@@ -3,7 +3,7 @@
  * enough. Peers agree if they announce the same view: a hash of the peers that their discovery finds. `own` is the
  * state that this peer announces. bootstrap.ts has the stateless rules.
  */
-import type { Configuration } from '../../ensemble/configuration.ts'
+import type { Configuration, Member } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
 import type { Announcement } from '../../step/announcement.ts'
@@ -12,11 +12,13 @@ import {
   bestEnsembles,
   bootstrapCause,
   collectAnswers,
+  dataLostCause,
   disagreement,
   foundersAmong,
   survey,
   viewOf,
 } from './bootstrap.ts'
+import { loneStartObstacle } from './lone-start.ts'
 import type { Neighbours } from '../discovery/neighbours.ts'
 import type { SearchObstacle } from '../support/obstacle.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
@@ -68,9 +70,22 @@ export class Search {
     const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
+    if (first === undefined && this.#parts.discovered.hasRegistry)
+      return this.#startAlone(own, nowMs)
     if (first === undefined) return this.#bootstrap(own, before, nowMs)
     if (best.length === 1) return { type: 'join', ensembleId: first }
     return waitFor({ type: 'several-ensembles', ensembleIds: best })
+  }
+
+  #startAlone(own: Announcement, nowMs: number): Choice {
+    const { discovered, random } = this.#parts
+    const { address, hasSeenData } = own
+    if (discovered.listing !== null && discovered.failure === null) this.view = viewOf([own])
+    const obstacle = loneStartObstacle(own, discovered, nowMs)
+    if (obstacle !== null || address === undefined)
+      return waitFor(obstacle ?? { type: 'awaiting-lookup' })
+    const members = foundersAmong([{ ...own, address }], 1)
+    return bootstrapOf(random.identifier(), members, hasSeenData ? dataLostCause : bootstrapCause)
   }
 
   /**
@@ -114,9 +129,14 @@ export class Search {
     if (!hasLasted || !isActor || awaitsIntroduction(discovered, nowMs)) {
       return waitFor({ type: 'bootstrap-pending', count: answers.length })
     }
-    const members = foundersAmong(answers, voterCount)
-    const founding = { version: 1, members, cause: bootstrapCause, supersedes: [] }
-    return { type: 'bootstrap', configuration: { ensembleId: random.identifier(), ...founding } }
+    return bootstrapOf(random.identifier(), foundersAmong(answers, voterCount), bootstrapCause)
+  }
+}
+
+function bootstrapOf(ensembleId: EnsembleId, members: readonly Member[], cause: string): Choice {
+  return {
+    type: 'bootstrap',
+    configuration: { ensembleId, version: 1, members, cause, supersedes: [] },
   }
 }
 

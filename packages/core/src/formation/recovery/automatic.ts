@@ -116,15 +116,18 @@ export class AutoRecovery {
    * action if the peer must set its files aside, restore them, or start the new ensemble.
    */
   step(own: Announcement, wallMs: number): RecoveryAction | null {
-    const { introduced } = this.#parts.discovered
+    const { introduced, hasRegistry } = this.#parts.discovered
     this.#wallMs = wallMs
     if (this.#isFirstStep) this.#measureDowntime()
     this.#raiseEpochs(own, introduced)
     const successors = introduced.filter((one) => beats(one, own))
     this.#successor = successors.find((one) => this.#hasLiveLeader(one)) ?? successors[0]
     const awaitsSuccessorData = this.#parts.options.hasSetAside === true && !own.hasData
-    if (own.leader !== 0 || awaitsSuccessorData) this.#hold.end()
-    this.#holdResult = own.leader !== 0 || awaitsSuccessorData ? null : this.#hold.step(own)
+    // With a registry, empty replicas need no hold: see membership/lone-start.ts.
+    const startsAlone = hasRegistry && ![own, ...introduced].some(({ hasData }) => hasData)
+    const needsHold = own.leader === 0 && !awaitsSuccessorData && !startsAlone
+    if (!needsHold) this.#hold.end()
+    this.#holdResult = needsHold ? this.#hold.step(own) : null
     this.#decideVote(own)
     this.#maybePersistLeaderTime(own)
     if (own.isLeaving) return this.#maybeStartEnsemble(own)

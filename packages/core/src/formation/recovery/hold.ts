@@ -120,6 +120,7 @@ export class Hold {
     if (lookupProblem !== null)
       return this.#resetFor({ type: 'lookup-failed', failure: lookupProblem })
     if (lookupCount === 0) return { type: 'awaiting-lookup' }
+    if (discovered.hasRegistry && discovered.listing === null) return { type: 'awaiting-lookup' }
     const { answers: listed, problems } = this.#survey(own, terms)
     const { restarting, delay, reset } = this.#absences.classify(problems, isEmpty(own))
     if (reset !== undefined) return this.#resetFor(reset)
@@ -182,6 +183,10 @@ export class Hold {
   #survey(own: Announcement, terms: RestoreTerms): ProbeSummary {
     const { state, discovered } = this.#parts
     const { answers, problems } = collectAnswers(own, discovered, state.nowMs)
+    const { address } = own
+    // A registry lists this peer, even if a NAT keeps it from reaching itself.
+    if (discovered.hasRegistry && address !== undefined && answers.length === 0)
+      answers.push({ ...own, address })
     const isRestore = [own, ...discovered.heard].every(isEmpty)
     return {
       answers,
@@ -242,16 +247,15 @@ export class Hold {
     this.#others = discovered.heard.filter(
       (one) => state.nowMs - one.atMs <= freshProbeMs && belongsToService(one),
     )
-    return this.#others
+    // With a registry, the head decides, and a survivor waits for no empty replica (U5).
+    const ignoresEmpty = discovered.hasRegistry && !isEmpty(own)
+    return this.#others.filter((one) => !ignoresEmpty || !isEmpty(one))
   }
 
   /** Returns the longest session timeout in the log, plus a margin. After that time, no process holds a lock. */
   #longestSessionMs(): number {
     const { state, replica } = this.#parts
-    let longestMs = 0
-    for (const { timeoutMs } of replica().sessions.sessions()) {
-      longestMs = Math.max(longestMs, timeoutMs)
-    }
+    let longestMs = replica().sessions.longestTimeoutMs
     for (const page of state.history.pagesAfter(replica().end.last) ?? []) {
       for (const txn of state.options.codec.decode(page)) {
         if (txn.type === 'create-session') longestMs = Math.max(longestMs, txn.timeoutMs)

@@ -6,6 +6,7 @@
  * Example: ensemble 5 is recovered twice, as 7 and as 9. [5, 7] beats [5], and [5, 9] beats both [5, 7] and [5, 7, 12].
  *
  * Invariant F17: a recovered ensemble beats its ancestors. Where two lineages fork, the higher id wins.
+ * Invariant U6: with a registry, an ensemble that serves yields only to another that serves, and beats one that has lost its claim.
  */
 import type { EnsembleId } from '../../ids.ts'
 import { compareLogs, type Announcement } from '../../step/announcement.ts'
@@ -33,6 +34,10 @@ export function compareData(a: Announcement, b: Announcement): number {
 
 /** Returns true if both have data, and the ensemble of `a` beats that of `b`. */
 export function beats(a: Announcement, b: Announcement): boolean {
+  if (a.ownership && b.ownership && a.ensembleId !== b.ensembleId) {
+    if (a.ownership.leaseMs === 0 && b.ownership.leaseMs > 0) return false
+    if (a.ownership.leaseMs > 0 && b.ownership.hasLostClaim) return a.hasData && b.hasData
+  }
   return a.hasData && b.hasData && (compareLineages(a, b) ?? 0) > 0
 }
 

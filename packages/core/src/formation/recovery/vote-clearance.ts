@@ -48,6 +48,8 @@ export function voteBlockerOf(
     (one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing),
   )
   if (rival !== undefined) return { type: 'rival-ensemble', address: rival.address }
+  // The lease keeps a replaced ensemble from serving, so a start needs no answer from the registry (U1).
+  if (discovered.hasRegistry) return null
   const isVouchedFor = discovered.heard.some(
     ({ ensembleId, id, atMs }) => ensembleId === own.ensembleId && id !== 0 && atMs > sinceMs,
   )

@@ -40,6 +40,8 @@ export type SearchObstacle =
   | { readonly type: 'too-few-to-bootstrap'; readonly found: number; readonly needed: number }
   /** Discovery does not list this peer itself. */
   | { readonly type: 'self-not-listed' }
+  /** With a registry: this peer reaches other empty replicas, but none of them reaches it. */
+  | { readonly type: 'not-reached'; readonly at: MemberAddress | undefined }
   /** The peer at the address requires a different number of replicas for a bootstrap. */
   | { readonly type: 'settings-mismatch'; readonly address: MemberAddress }
   /** The peer at the address discovers a different set of replicas. */

@@ -89,6 +89,8 @@ function describeSearch(obstacle: SearchObstacle): string {
       return `a new ensemble needs more replicas, discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)}: start more, and let discovery also return those that are not ready; a service with fewer replicas gives their number as ensemble.bootstrap`
     case 'self-not-listed':
       return 'discovery does not return this peer, so it waits for an ensemble of the others'
+    case 'not-reached':
+      return `no other replica has reached this one at ${obstacle.at === undefined ? 'any address' : formatAddress(obstacle.at)} yet: if that lasts, let them connect to that address, or set ensemble.address`
     case 'settings-mismatch':
       return `${formatAddress(obstacle.address)} has other settings: give every replica the same voters and bootstrap`
     case 'view-mismatch':

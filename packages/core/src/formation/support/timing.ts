@@ -49,6 +49,8 @@ export const freshRequestMs = 20 * probeMs.urgent
 export const agreementMs = 2 * lookupMs.searching
 /** The same before a restore beside addresses that do not answer. The network of a new pod may need some seconds. */
 export const silentAgreementMs = 10_000
+/** With a registry: how long a start waits for the first answer of an address. An open head makes it wait much longer. */
+export const firstAnswerMs = 500
 /** The time allowed for an election. An older announcement is stale. */
 export const leaderlessMs = 3_000
 /** A leader usually reaches a newcomer within this time. */

@@ -1,0 +1,45 @@
+/** What a leader does if its lease (lease.ts) has run out, because it reaches neither the archive nor all members. */
+import { nameOf } from '../support/notices.ts'
+import type { Lease, LeaseParts } from './lease.ts'
+import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
+import { pollMs } from './timing.ts'
+
+export class Isolation {
+  readonly #parts: LeaseParts
+  readonly #lease: Lease
+  readonly #label: string
+  #sinceMs = Infinity
+  #hasActed = false
+
+  constructor(parts: LeaseParts, lease: Lease, label: string) {
+    this.#parts = parts
+    this.#lease = lease
+    this.#label = label
+  }
+
+  /** Why this peer's leader does not serve, if it is isolated. */
+  get blocker(): ArchiveBlocker | null {
+    const { zab, access } = this.#parts
+    const { failure } = access
+    if (this.#lease.hasLeaderNone) return { type: 'leader-isolated' }
+    if (failure === undefined || zab.servedLearners === null || this.#lease.isHeld) return null
+    const missed = this.#lease.missed.map(({ address }) => nameOf(address))
+    return missed.length === 0 ? null : { type: 'isolated', failure, missed }
+  }
+
+  /** Warns, and lets the next voter lead, which may reach the archive. Each peer does that once for each outage. */
+  step(): void {
+    const { state, zab } = this.#parts
+    const { id, nowMs, voters, outbox } = state
+    const { blocker } = this
+    if (this.#lease.isHeld) this.#hasActed = false
+    this.#sinceMs = blocker?.type === 'isolated' ? Math.min(this.#sinceMs, nowMs) : Infinity
+    if (blocker === null || this.#hasActed || nowMs < this.#sinceMs + pollMs) return
+    this.#hasActed = true
+    const message = `this replica ${describeBlocker(blocker, this.#label)}`
+    outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    const synced = voters.filter((one) => zab.syncedLearners.includes(one))
+    const next = synced.find((one) => one > id) ?? synced[0]
+    if (next !== undefined) zab.handOver(next)
+  }
+}

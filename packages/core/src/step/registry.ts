@@ -1,0 +1,22 @@
+/**
+ * What the core learns from the *registry*: the archive as the source of discovery, when the option `ensemble` is its URL.
+ * The head names the members of its owner, and a replica without a leader adds an *entry* of its own.
+ */
+import type { MemberAddress } from '../ensemble/configuration.ts'
+import type { DirectoryId, EnsembleId } from '../ids.ts'
+
+/** Where one replica may be reached. Some of its addresses may lead nowhere, or to another replica. */
+export interface Registration {
+  readonly directoryId: DirectoryId
+  readonly addresses: readonly MemberAddress[]
+  /** The name of its machine or pod, for messages. */
+  readonly hostname?: string | undefined
+}
+
+export interface Listing {
+  /** The lineage in the head. */
+  readonly owners: readonly EnsembleId[]
+  /** The members that the head names, the leader first. */
+  readonly members: readonly Registration[]
+  readonly entries: readonly Registration[]
+}

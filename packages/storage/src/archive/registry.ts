@@ -1,0 +1,84 @@
+/**
+ * The entries of a registry: `replicas/<run>-<count>`, each one line of JSON with a `Registration`. A replica renews its entry
+ * under the next count. So a key that stays is that of a dead replica, and no two clocks are ever compared.
+ *
+ * Every method rejects with the errors of the place.
+ */
+import type { Listing, Registration } from '@conclave/core/internal'
+import type { Archive } from './archive.ts'
+import { isRegistration } from './registration.ts'
+
+export const entriesFolder = 'replicas/'
+const entryKey = /^replicas\/[\da-f]+-\d+$/
+/** An entry is deleted by a replica that has listed it for this long. */
+const expiryMs = 30_000
+/** An ensemble has at most 255 members. Further entries are seen once the first have expired. */
+const maxEntryCount = 256
+const maxEntryBytes = 8_192
+
+export class Registry {
+  readonly #archive: Archive
+  /** The content of the listed keys, which never changes. `null` if it is not a registration. */
+  #contents = new Map<string, Registration | null>()
+  #listedSinceMs = new Map<string, number>()
+
+  constructor(archive: Archive) {
+    this.#archive = archive
+  }
+
+  /** Returns the key of the new entry, and its write. */
+  add(runId: number, count: number, own: Registration): readonly [string, Promise<void>] {
+    const key = `${entriesFolder}${runId.toString(16)}-${count}`
+    return [key, this.#archive.place.put(key, Buffer.from(`${JSON.stringify(own)}\n`))]
+  }
+
+  /** Reads the head and the entries. With `nowMs`, it also deletes those that have expired. */
+  async read(nowMs?: number): Promise<Listing> {
+    const [{ head }, entries] = await Promise.all([this.#archive.readHead(), this.#entries(nowMs)])
+    // Even the profile of an earlier epoch is worth a try, because it names each directory.
+    return { owners: head?.lineage ?? [], members: head?.profile?.members ?? [], entries }
+  }
+
+  /** Deletes the expired entries, and returns the keys of the others. */
+  async sweep(nowMs: number): Promise<readonly string[]> {
+    const before = this.#listedSinceMs
+    // After a failure, every entry gets its whole time again: its replica could not renew it either.
+    this.#listedSinceMs = new Map()
+    const live: string[] = []
+    for (const key of await this.#keys()) {
+      const sinceMs = before.get(key) ?? nowMs
+      if (nowMs - sinceMs < expiryMs) {
+        this.#listedSinceMs.set(key, sinceMs)
+        live.push(key)
+      } else this.#archive.place.delete(key).catch(() => undefined)
+    }
+    return live
+  }
+
+  async #keys(): Promise<readonly string[]> {
+    const objects = await this.#archive.place.list(entriesFolder, maxEntryCount)
+    const entries = objects.filter(({ key, bytes }) => entryKey.test(key) && bytes <= maxEntryBytes)
+    return entries.slice(0, maxEntryCount).map(({ key }) => key)
+  }
+
+  async #entries(nowMs: number | undefined): Promise<readonly Registration[]> {
+    const keys = await (nowMs === undefined ? this.#keys() : this.sweep(nowMs))
+    const read = async (key: string): Promise<[string, Registration | null]> => {
+      const known = this.#contents.get(key)
+      return [key, known === undefined ? parse(await this.#archive.place.get(key)) : known]
+    }
+    this.#contents = new Map(await Promise.all(keys.map(read)))
+    const entries = [...this.#contents.values()].filter((one) => one !== null)
+    // For a moment, a replica has both its old entry and its new one.
+    return [...new Map(entries.map((one) => [JSON.stringify(one), one])).values()]
+  }
+}
+
+function parse(bytes: Uint8Array | null): Registration | null {
+  try {
+    const parsed: unknown = JSON.parse(Buffer.from(bytes ?? []).toString())
+    return isRegistration(parsed) ? parsed : null
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,119 @@
+/** A service whose option `ensemble` is the URL of its bucket, and what its scenarios and random runs do to it. */
+import { entriesFolder } from '@conclave/storage'
+import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
+import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { Auditor } from '../backup/auditor.ts'
+import { Bucket, type Outage } from '../backup/bucket.ts'
+import { Service, type Pod } from '../healing/service.ts'
+import type { Policy, Replica, World } from '../world.ts'
+import { Warden } from './warden.ts'
+
+export class Deployment {
+  readonly world: World
+  readonly bucket: Bucket
+  readonly service: Service
+  readonly auditor: Auditor
+  readonly warden: Warden
+
+  constructor(world: World, policy: Policy = {}) {
+    Object.assign(world, { writeMs: 1_000, lookMs: 250 })
+    this.world = world
+    this.bucket = new Bucket(world)
+    this.service = new Service(world, { discover: memoryBackup, ...policy }, this.bucket)
+    this.auditor = new Auditor(this.service, this.bucket)
+    this.warden = new Warden(this.service, this.bucket)
+  }
+
+  /** The running pods, the leader first. */
+  get pods(): Pod[] {
+    const { leader } = this.world
+    return this.service.running.toSorted(
+      (a, b) => Number(b.replica === leader) - Number(a.replica === leader),
+    )
+  }
+
+  get entryKeys(): string[] {
+    return [...this.bucket.place.objects.keys()].filter((key) => key.startsWith(entriesFolder))
+  }
+
+  cutOff(pods: readonly Pod[], others?: readonly Pod[]): void {
+    this.world.cutOff(
+      pods.map(({ replica }) => replica),
+      others?.map(({ replica }) => replica),
+    )
+  }
+
+  denyBucket(pods: readonly Pod[], outage: Outage = 'hangs'): void {
+    this.world.note(
+      `the bucket ${outage} for: ${pods.map(({ port }) => port).join(', ') || 'nobody'}`,
+    )
+    this.bucket.outageOf = (pod) => (pods.includes(pod) ? outage : undefined)
+  }
+
+  async restart(pod: Pod): Promise<void> {
+    if (!pod.replica.isRunning) return
+    this.service.crash(pod)
+    await this.world.sleep(200)
+    await this.service.start(pod)
+  }
+
+  /** Sends SIGTERM, and deletes the directories. */
+  async retire(pods: readonly Pod[]): Promise<void> {
+    let count = 0
+    for (const pod of pods) {
+      this.service.close(pod).then(
+        () => {
+          this.service.lose(pod)
+          count += 1
+        },
+        () => undefined,
+      )
+    }
+    await this.world.until('the pods have stopped', () => count === pods.length)
+  }
+
+  /** Replaces each pod once its successor is ready. Returns false if one is not in time. */
+  async rollOut(policy?: Policy): Promise<boolean> {
+    for (const old of this.service.running) {
+      const { replica } = await this.service.add(policy)
+      if (!(await this.world.reaches(() => replica.isReady, 15_000))) return false
+      await this.retire([old])
+    }
+    return true
+  }
+
+  /** Tries to write with a session that outlasts the usual hold. */
+  useLongSession({ replica }: Pod): void {
+    replica.inside.started.peer
+      .session({ sessionTimeoutMs: 45_000 })
+      .then((session) => this.world.oracle.record(replica, session))
+      .catch(() => undefined)
+  }
+
+  /** Writes the entry of a replica that no longer renews it. */
+  async plantEntry(port: number, directoryId = 'dead'.repeat(8)): Promise<void> {
+    const entry = { directoryId, addresses: [{ host: memoryHost, port }] }
+    await this.bucket.place.put(`${entriesFolder}${port}-1`, Buffer.from(JSON.stringify(entry)))
+  }
+
+  /** Starts another service with the same secret, and no name. */
+  async addStranger(port: number): Promise<Replica> {
+    const { world } = this
+    world.dns = ({ place }) => [place]
+    const stranger = await world.add({ service: 'other', bootstrap: 1, voters: 1 }, port)
+    await world.until('the stranger serves', () => stranger.isReady)
+    return stranger
+  }
+
+  /** Waits until all pods serve as the owner of the head, with every write that the bucket ever had. */
+  async settle(withinMs = 130_000): Promise<void> {
+    const { world, service, bucket, auditor } = this
+    const isOwner = ({ replica }: Pod): boolean =>
+      replica.isReady && replica.peer.status().ensembleId === bucket.head?.lineage.at(-1)
+    const isServing = (): boolean =>
+      service.running.length > 0 && service.running.every(isOwner) && world.isSettled()
+    await world.until('one ensemble, which owns the head', isServing, withinMs)
+    await world.settle()
+    for (const pod of service.running) auditor.check(pod)
+  }
+}

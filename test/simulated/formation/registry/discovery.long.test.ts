@@ -1,0 +1,250 @@
+/** U3, U4, U5 and U6: how replicas find each other through a registry, and what that costs. */
+import { describe, expect, test } from 'vitest'
+import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { factsOf } from '../healing/referee.ts'
+import { create, has, reopeningsIn } from '../healing/steps.ts'
+import { newWorld } from '../steps.ts'
+import { Deployment } from './deployment.ts'
+import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
+
+const dns = { discover: () => [] }
+
+describe('a start', () => {
+  test('takes no time for agreement, on an empty bucket and after an orderly stop', async () => {
+    const deployment = new Deployment(newWorld())
+    const { service, world } = deployment
+    world.writeMs = 100
+    const first = await service.add()
+    expect(await service.timeToWrite(10_000)).toBeLessThanOrEqual(1_000)
+    await deployment.retire([first])
+    world.vanish(first.replica)
+    await service.add()
+
+    expect(await service.timeToWrite(10_000)).toBeLessThanOrEqual(2_000)
+    expect(reopeningsIn(service)).toEqual(['restore'])
+  })
+
+  test('of replicas that cannot reach each other makes one ensemble, and the other says why it waits', async () => {
+    const deployment = new Deployment(newWorld())
+    const pods = await deployment.service.addMany(2)
+    deployment.cutOff([pods[0]!])
+    await deployment.world.advance(45_000)
+    const [owner, other] = deployment.pods
+
+    expect(ownersIn(deployment)).toHaveLength(1)
+    expect(waitOf(other!)).toMatch(
+      new RegExp(
+        `cannot reach .+:${owner!.port} .+ran on pod-${owner!.port}.+allow TCP port ${owner!.port}`,
+      ),
+    )
+  })
+
+  test('tries the last members before it restores a closed head', async () => {
+    const deployment = await deployed(1)
+    const { service, world, bucket } = deployment
+    const old = deployment.pods[0]!
+    await service.close(old)
+    deployment.denyBucket([old])
+    await service.start(old)
+    await service.add()
+    await world.advance(5_000)
+
+    expect(bucket.head?.claimant).toBe(0)
+    expect(reopeningsIn(service)).toEqual([])
+  })
+
+  test('with bootstrap=false only restores', async () => {
+    const { service, world } = new Deployment(newWorld(), { bootstrap: false })
+    const pod = await service.add()
+    await world.advance(5_000)
+
+    expect(waitOf(pod)).toContain('is empty, and bootstrap is false')
+  })
+})
+
+describe('a rollout keeps the ensemble', () => {
+  test.each([1, 2, 3])('of %i replicas whose key is revoked', async (count) => {
+    const deployment = await deployed(count)
+    deployment.denyBucket(deployment.pods, 'refuses')
+    await deployment.world.advance(20_000)
+
+    expect(await deployment.rollOut()).toBe(true)
+    await deployment.settle(5_000)
+    expect(ownersIn(deployment)).toHaveLength(1)
+    expect(Math.max(...deployment.world.oracle.longestWriteMs.values())).toBeLessThan(1_000)
+  })
+
+  test('from DNS to the registry, and back', async () => {
+    const deployment = await deployed(3, dns)
+
+    expect(await deployment.rollOut({ discover: memoryBackup })).toBe(true)
+    expect(await deployment.rollOut(dns)).toBe(true)
+    await deployment.settle(5_000)
+    expect(ownersIn(deployment)).toHaveLength(1)
+    expect(Math.max(...deployment.world.oracle.longestWriteMs.values())).toBeLessThan(1_000)
+  })
+
+  test('of replicas whose first address leads nowhere', async () => {
+    const deployment = new Deployment(newWorld())
+    const { service, world } = deployment
+    service.portsOf = ({ port }) => [90, port]
+    await service.add()
+    await world.advance(10_000)
+    await service.addMany(2)
+    await deployment.settle(10_000)
+
+    expect(await deployment.rollOut()).toBe(true)
+    expect(service.running.map((pod) => factsOf(pod).address?.port)).toEqual([4, 5, 6])
+  })
+})
+
+describe('another service is not joined', () => {
+  test('at the address of a stale entry', async () => {
+    const deployment = new Deployment(newWorld())
+    await deployment.addStranger(50)
+    await deployment.plantEntry(50)
+    const pod = await deployment.service.add()
+    await deployment.world.advance(5_000)
+
+    expect(ownersIn(deployment)).toEqual([factsOf(pod).ensembleId])
+  })
+
+  test('if it has an entry of its own', async () => {
+    const deployment = await deployed(1)
+    const replica = await deployment.addStranger(50)
+    await deployment.plantEntry(50, factsOf({ replica }).directoryId)
+    await deployment.retire(deployment.pods)
+    await deployment.service.add()
+    await replaced(deployment, 5_000)
+
+    expect(reopeningsIn(deployment.service)).toEqual(['restore'])
+  })
+
+  test('and its head ends the service', async () => {
+    const deployment = await deployed(1)
+    const { bucket, world } = deployment
+    await bucket.place.put(headKey, encodeHead({ ...bucket.head!, service: 7 }))
+    await world.advance(12_000)
+
+    expect(waitOf(deployment.pods[0]!)).toContain('belongs to another service')
+  })
+})
+
+describe('an entry', () => {
+  test('is removed when its replica has a leader, or stops', async () => {
+    const deployment = await deployed(3)
+    expect(deployment.entryKeys).toEqual([])
+    const stray = await deployment.service.add()
+    deployment.cutOff([stray])
+    await deployment.world.advance(45_000)
+    expect(deployment.entryKeys).toHaveLength(1)
+    await deployment.retire([stray])
+
+    expect(deployment.entryKeys).toEqual([])
+  })
+
+  test('expires after 30 s of listings without a failure', async () => {
+    const deployment = new Deployment(newWorld(), { bootstrap: false })
+    const { world, service } = deployment
+    await deployment.plantEntry(50)
+    const pod = await service.add()
+    await world.advance(20_000)
+    deployment.denyBucket([pod], 'refuses')
+    await world.advance(2_000)
+    deployment.denyBucket([])
+    await world.advance(28_000)
+    expect(deployment.entryKeys).toContain('replicas/50-1')
+    await world.advance(5_000)
+
+    expect(deployment.entryKeys).not.toContain('replicas/50-1')
+  })
+
+  test('still counts after that while its replica answers', async () => {
+    const deployment = new Deployment(newWorld(), { bootstrap: false })
+    const [revoked, other] = await deployment.service.addMany(2)
+    await deployment.world.advance(3_000)
+    deployment.denyBucket([revoked!], 'refuses')
+    await deployment.world.advance(52_000)
+
+    expect(deployment.entryKeys).toHaveLength(1)
+    expect(factsOf(other!).sightings?.map(({ address }) => address.port)).toContain(revoked!.port)
+  })
+
+  test('is swept by an idle service, which makes fewer than 10 requests a minute', async () => {
+    const deployment = await deployed(2)
+    const { world, bucket } = deployment
+    world.writeMs = 1_000_000
+    await world.advance(12_000)
+    await deployment.plantEntry(50)
+    bucket.requestCount = 0
+    await world.advance(240_000)
+
+    expect(bucket.requestCount / 4).toBeLessThan(10)
+    expect(deployment.entryKeys).toEqual([])
+  })
+})
+
+describe('an empty replica', () => {
+  test('that nobody can reach leaves the restore to the others', async () => {
+    const deployment = await deployed(1)
+    const { service, world } = deployment
+    service.lose(deployment.pods[0]!)
+    service.portsOf = ({ port }) => [port === 2 ? 90 : port]
+    const hidden = await service.add()
+    await world.advance(5_000)
+    const other = await service.add()
+    await world.advance(5_000)
+    expect(waitOf(hidden)).toContain('no other replica has reached this one')
+    await replaced(deployment)
+
+    expect(service.reopenings.map(({ pod }) => pod.port)).toEqual([other.port])
+  })
+
+  test('without the bucket does not delay a survivor', async () => {
+    const deployment = await deployed(2)
+    const { service, world, pods } = deployment
+    service.lose(pods[0]!)
+    const empty = await service.add()
+    await world.advance(6_000)
+    deployment.denyBucket([empty])
+    await replaced(deployment, 39_000)
+
+    expect(reopeningsIn(service)).toEqual(['recover'])
+  })
+})
+
+describe('an ensemble that has lost its claim joins the owner', () => {
+  test('although it was recovered from that', async () => {
+    const deployment = await deployed(2)
+    const { service, world, pods } = deployment
+    service.onReopening = (_, { type }) => type !== 'recover'
+    deployment.cutOff([pods[0]!])
+    deployment.denyBucket([pods[0]!])
+    await world.until('a recovery', () => service.reopenings.length > 0, 45_000)
+    world.heal()
+    deployment.denyBucket([])
+    await service.timeToWrite(10_000)
+    await create(pods[0]!, '/later')
+    await service.start(pods[1]!)
+    await deployment.settle(15_000)
+
+    expect(ownersIn(deployment)).toHaveLength(1)
+    expect(has(pods[1]!, '/later')).toBe(true)
+  })
+
+  test('although it was begun first', async () => {
+    const deployment = new Deployment(newWorld())
+    const { service, world, bucket } = deployment
+    const first = await service.add()
+    bucket.outageOf = (pod) => (pod === first && bucket.head !== null ? 'refuses' : undefined)
+    await world.advance(2_000)
+    deployment.cutOff([await service.add()])
+    await service.timeToWrite(40_000)
+    world.heal()
+    deployment.denyBucket([])
+    await deployment.settle(15_000)
+
+    expect(reopeningsIn(service)).toEqual(['set-aside'])
+  })
+})

@@ -1,0 +1,24 @@
+/** The steps that the scenarios with a registry have in common. */
+import type { Pod } from '../healing/service.ts'
+import { newWorld } from '../steps.ts'
+import type { Policy } from '../world.ts'
+import { Deployment } from './deployment.ts'
+
+export async function deployed(count: number, policy?: Policy): Promise<Deployment> {
+  const deployment = new Deployment(newWorld(), policy)
+  deployment.warden.isStrict = true
+  await deployment.service.addMany(count)
+  await deployment.settle()
+  await deployment.world.advance(6_000)
+  return deployment
+}
+
+export const waitOf = ({ replica }: Pod): string | undefined => replica.peer.status().waitsFor
+export const ownersIn = ({ bucket }: Deployment): readonly number[] => bucket.head?.lineage ?? []
+
+/** Waits until another ensemble has owned the head for long enough to write. */
+export async function replaced(deployment: Deployment, withinMs = 45_000): Promise<void> {
+  const { world } = deployment
+  await world.until('the next owner', () => ownersIn(deployment).length > 1, withinMs)
+  await world.advance(3_000)
+}
