@@ -57,10 +57,13 @@ function discoveryLines({
   zone = '',
   replaceAfterMs,
 }: Partial<EnsembleDiscovery> = {}): readonly string[] {
+  const isBucket = /^\s*(s3|gs|az|file):\//i.test(String(discover))
+  const founders = isBucket ? 'alone' : `with ${String(voters)} empty replicas`
   return [
     `a replica that discovers the others at ${String(discover)}`,
+    ...(isBucket ? ['keeps its backup there'] : []),
     bootstrap
-      ? `joins their ensemble, or bootstraps one with ${String(voters)} empty replicas`
+      ? `joins their ensemble, or bootstraps one ${founders}`
       : 'joins their ensemble, and never bootstraps one',
     ...(volumes === true ? ['with volumes: a lost quorum waits for its disks'] : []),
     ...(volumes === false ? ['without volumes: a lost quorum starts again by itself'] : []),

@@ -255,5 +255,5 @@ export type {
 } from './step/archive.ts'
 export type { Listing, Registration } from './step/registry.ts'
 export { restoreCause } from './formation/recovery/manual.ts'
-export { isOutdated } from './formation/archive/own-data.ts'
+export { isOutdated, profileOf } from './formation/archive/own-data.ts'
 export { rewoundHead } from './formation/archive/rewind.ts'

@@ -64,6 +64,7 @@ test.each([full.healing, undefined])(
       isDamaged: false,
       jointVoters: [[1, 2, 255], [2]],
       hasArchive: true,
+      ownership: { leaseMs: 17_500, sessionMs: 10_000, hasLostClaim: true },
     }
     const olderFields = encodeAnnouncement(older).subarray(3)
 

@@ -58,6 +58,9 @@ export interface OwnerProfile {
   readonly fingerprints: readonly string[]
   /** With discovery: where the members are, the leader first. */
   readonly members?: readonly Registration[] | undefined
+  /** Only for people, by the leader's clock: when it wrote this, and when the archive last had all writes. */
+  readonly renewedAtMs?: number | undefined
+  readonly savedUpToMs?: number | undefined
 }
 
 /** What a peer that waits has observed of the head. Its directory keeps this across restarts. */

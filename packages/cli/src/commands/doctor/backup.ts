@@ -1,6 +1,10 @@
-/** The checks of `conclave doctor` for the option `backup`. */
+/** The checks of `conclave doctor` for the option `backup`, and for a bucket as the ensemble. */
 import type { BackupStatus } from 'conclave'
+import type { ServiceReplica } from 'conclave/backup'
 import type { Limits } from '../../frame/command.ts'
+import { serviceStates } from '../ensemble/service-status.ts'
+import { addressesIn } from '../ensemble/words.ts'
+import { roundTripTo } from './ensemble.ts'
 import { atMost, type Finding } from './finding.ts'
 
 const maxAgeMs = 60_000
@@ -10,6 +14,34 @@ export async function bucketFindings(url: string, { signal }: Limits): Promise<r
   const { checkBackup } = await import('conclave/backup')
   const checks = await checkBackup(url, { signal })
   return checks.map(({ access, failure }) => failures(`backup: failures to ${access}`, failure))
+}
+
+/** Tries the bucket, and then each member that it names. */
+export async function serviceFindings(url: string, limits: Limits): Promise<readonly Finding[]> {
+  const access = await bucketFindings(url, limits)
+  if (!access.every(({ ok }) => ok)) return access
+  const { inspectService } = await import('conclave/backup')
+  const { state, replicas } = await inspectService(url, { signal: limits.signal })
+  const members = replicas.filter(({ role }) => role !== 'waiting')
+  return [
+    ...access,
+    failures('silent service', state === 'silent' ? serviceStates.silent : undefined),
+    ...(await Promise.all(members.map((one) => wayTo(one, limits)))).flat(),
+  ]
+}
+
+/** Measures the first address of the replica that answers. */
+async function wayTo(
+  { addresses }: ServiceReplica,
+  { timeoutMs }: Limits,
+): Promise<readonly Finding[]> {
+  const tried = await Promise.all(
+    addresses.flatMap(addressesIn).map((one) => roundTripTo(one, timeoutMs)),
+  )
+  const reached = tried.find(({ value }) => value !== null)
+  if (reached !== undefined) return [reached]
+  const remedy = `nothing answers at ${addresses.join(', ')}: allow that TCP port between the replicas, and run this command on one of them`
+  return tried.slice(0, 1).map((one) => ({ ...one, remedy }))
 }
 
 /** Reports what a running leader knows of its uploads. */

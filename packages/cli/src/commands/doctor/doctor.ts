@@ -10,7 +10,7 @@ import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
-import { bucketFindings, uploadFindings } from './backup.ts'
+import { bucketFindings, serviceFindings, uploadFindings } from './backup.ts'
 import {
   accessFindings,
   discoveryFindings,
@@ -26,6 +26,10 @@ export const doctor = defineCommand({
   name: 'doctor',
   about: 'Measures disk, network and machine, and says what to improve',
   flags: {
+    ensemble: {
+      value: 'URL',
+      about: 'check this bucket, its settings, and the way to the replicas that it names',
+    },
     backup: {
       value: 'URL',
       about: 'check only this bucket or folder, and name a missing permission',
@@ -40,19 +44,17 @@ The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use 
     'doctor --dir data',
     'doctor --to a:2181,b:2181,c:2181',
     'doctor --dir data --json',
+    'doctor --ensemble s3://bucket/shop',
     'doctor --backup s3://bucket/shop',
   ],
   isWriting: true,
   async run(invocation) {
-    const {
-      screen,
-      isJson,
-      flags: { backup },
-      limits,
-    } = invocation
-    const findings = await (backup === undefined
-      ? findingsOf(invocation)
-      : bucketFindings(backup, limits))
+    const { screen, isJson, flags, limits } = invocation
+    const findings = await (flags.ensemble !== undefined
+      ? serviceFindings(flags.ensemble, limits)
+      : flags.backup !== undefined
+        ? bucketFindings(flags.backup, limits)
+        : findingsOf(invocation))
     const ok = findings.every((finding) => finding.ok)
     if (isJson) {
       await screen.write(jsonLine({ ok, checks: findings.map(findingJson) }))

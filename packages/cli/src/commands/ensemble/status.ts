@@ -27,18 +27,29 @@ import {
 } from './ensemble-source.ts'
 import { memberRoleText } from './members.ts'
 import { nothingKnown } from './peer-source.ts'
+import { showService } from './service-status.ts'
 
 export const status = defineCommand({
   name: 'status',
   about: 'Shows whether the ensemble serves, and its peers',
-  details: `It asks the servers in --to, and those whose addresses for clients the ensemble knows. BEHIND counts txns that the
+  form: '[URL]',
+  flags: { ensemble: { value: 'URL', about: 'the same as the argument' } },
+  details: `With the URL of the service's bucket, it reads only that, and shows the replicas, the owner and the age of the backup.
+Otherwise it asks the servers in --to, and those whose addresses for clients the ensemble knows. BEHIND counts txns that the
 peer has not applied, but the most recent peer has. With --dir, it shows what that peer knows: also for how long each event
 loop was blocked at most within the last minute (DELAY), and the last lost sessions.
 With discovery, it also shows ids, zones, voters that have left, and the last changes of the members with their causes.
 The exit code is 1 if no peer serves or a second ensemble works, and 3 if none answers.`,
-  examples: ['status', 'status --to a:2181,b:2181,c:2181', 'status --json | jq .leader'],
+  examples: [
+    'status',
+    'status s3://bucket/shop',
+    'status --to a:2181,b:2181,c:2181',
+    'status --json | jq .leader',
+  ],
   async run(invocation) {
     const { screen, isJson, ensemble, limits } = invocation
+    const url = invocation.values[0] ?? invocation.flags.ensemble
+    if (url !== undefined) return showService(url, invocation)
     const source = sourceOf(ensemble, limits)
     const given = await source.peers([])
     const isReached = given.some(({ role }) => role !== 'unreachable')

@@ -18,7 +18,7 @@ export function rewoundHead(head: Head, chain: Chain, operatorId: EnsembleId): H
     counter: head.counter + 1,
     lineage: joinLineages(head.lineage, [operatorId]),
     epoch,
-    profile: profile && { ...profile, epoch },
+    profile: profile && { ...profile, epoch, savedUpToMs: 0 },
     claimant: 0,
     isClosed: head.isClosed && head.claimant === 0,
     chain,

@@ -355,13 +355,15 @@ export class Tenure {
 
   /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */
   #renewed(head: Head): Head {
-    const { state, replica, roster, options } = this.#parts
+    const { state, replica, roster, options, wallMs } = this.#parts
     const sessionMs = replica().sessions.longestTimeoutMs
     const profile = {
       epoch: this.epoch,
       replicaCount: state.members.filter(({ hasLeft }) => hasLeft === undefined).length,
       fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
       members: state.options.formation && roster.members,
+      renewedAtMs: Math.floor(wallMs()),
+      savedUpToMs: Math.floor(this.#saved?.upToMs ?? 0),
     }
     return { ...head, name: options.name, epoch: this.epoch, claimant: 0, sessionMs, profile }
   }
