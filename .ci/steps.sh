@@ -52,7 +52,11 @@ tests() {
   if ((status != 0)); then
     # No single test fails if a file cannot be loaded, a worker dies or the run hangs.
     ((failed > 0)) || failed=1
-    node .ci/failed-tests.mjs "$report" >>"$scratch/failed-tests" || true
+    if ((status == 124)); then
+      printf '%s has exceeded its time limit of %d s\n' "$name" "$seconds"
+    else
+      node .ci/failed-tests.mjs "$report" || true
+    fi >>"$scratch/failed-tests"
   fi
   count "$passed" "$failed" "$name"
   printf '== %s: %s passed, %s failed, %d s\n' "$name" "$passed" "$failed" $((SECONDS - started))
@@ -127,6 +131,7 @@ finish() {
   local failed
   failed=$(sum 3)
   printf '\n'
+  if [[ -s $scratch/seconds ]]; then printf 'seconds: %s\n' "$(paste -s -d , "$scratch/seconds")"; fi
   if [[ -s $scratch/failed-tests ]]; then cat "$scratch/failed-tests"; fi
   if ((failed > 0)); then
     printf 'failed: %s\n' "$(awk '$3 > 0' "$scratch/counts" | cut -d ' ' -f 4- | paste -s -d ,)"

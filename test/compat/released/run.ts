@@ -1,7 +1,7 @@
 /**
- * `.ci/run released`: checks that the programs of each released commit compile and run with today's package, installed
+ * `.ci/run all-released`: checks that the programs of each released commit compile and run with today's package, installed
  * from its tarball. It continues after a failure, so that one run shows all that is broken. With `--tests`, it runs only the
- * tests of the releases.
+ * tests of the releases. With `--short`, as for each commit, it checks only the types of releases before the last two.
  */
 import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
@@ -25,6 +25,7 @@ async function check(name: string, fn: () => string | Promise<string>): Promise<
   }
 }
 
+const running = process.argv.includes('--short') ? releases.slice(-2) : releases
 const project = await installedProject()
 // The project finds test tools and the hosts of adapters one folder up.
 symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
@@ -34,6 +35,7 @@ await Promise.all([checkAllTests(), process.argv.includes('--tests') || checkPro
 
 async function checkAllTests(): Promise<void> {
   for (const [release, files] of await testsToRun()) {
+    if (!running.includes(release)) continue
     await check(`tests of ${release}`, () => checkTests(project, release, files))
   }
 }
@@ -51,6 +53,7 @@ async function checkPrograms(): Promise<void> {
   })
   for (const release of releases) {
     await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
+    if (!running.includes(release)) continue
     await check(`examples of ${release}`, () => checkExamples(project, release))
   }
 }
