@@ -129,7 +129,7 @@ export async function startPeer<S extends Store<Replica>>(
     // The core has taken these pages, which can be the whole log. The store would keep them for as long as it is open.
     ;(recovered.history as Page[]).length = 0
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
-    const announce = formation && (() => core.announce())
+    const announce = formation && (() => core.announce(clock.nowMs()))
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
     backend.start({ driver, core, transport, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))

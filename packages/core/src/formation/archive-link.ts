@@ -3,12 +3,12 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
 import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
-import { describeUnreached } from './discovery/unreached.ts'
+import { describeUnreached, hasUnreachedSurvivor } from './discovery/unreached.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
 import { describe, describePendingRestore } from './support/reasons.ts'
-import { leaderlessMs } from './support/timing.ts'
+import { leaderlessMs, silentAgreementMs } from './support/timing.ts'
 
 interface Parts {
   readonly applicant: Applicant
@@ -41,6 +41,13 @@ export class ArchiveLink {
   watch(hasData: boolean, leaderlessSinceMs: number, hearsLeader: boolean): boolean {
     if (hasData && this.#state.nowMs - leaderlessSinceMs < leaderlessMs) return false
     if (hearsLeader && this.#discovered.hasRegistry) this.#applicant.restartHold()
+    // The time without a leader begins again whenever an empty peer finds an ensemble, or loses it.
+    const hasMissedOwner = this.#applicant.ownerSeenMs > leaderlessSinceMs + silentAgreementMs
+    const hasMissedSurvivor =
+      !this.#applicant.hasSeenClosedHead &&
+      hasUnreachedSurvivor(this.#discovered, this.#directoryId)
+    const isCutOff = hasMissedOwner || hasMissedSurvivor
+    this.#applicant.isStray = this.#discovered.hasRegistry && !hasData && isCutOff
     this.#applicant.watch(this.#mayStartEmpty)
     return true
   }

@@ -87,6 +87,7 @@ export class PeerCore {
         mayRestore: options.members.length === 1 || archive.replacesData,
       })
     if (archiver !== undefined) this.#router.isPaused = () => archiver.isPaused
+    this.#router.pausesReads = archive?.isRegistry === true
     this.#archiver = archiver ?? null
     this.#formation =
       formation === undefined ? null : new Formation(formation, { ...parts, archiver })
@@ -97,10 +98,14 @@ export class PeerCore {
     return this.#state.id
   }
 
-  /** Returns the self-description that this peer sends in a discovery probe. */
-  announce(): Announcement {
+  /** Returns the self-description that this peer sends in a discovery probe. That can be long after the last step. */
+  announce(nowMs = this.#state.nowMs): Announcement {
     assert(this.#formation !== null, 'only a peer with discovery is probed')
-    return this.#formation.announcement
+    const { announcement } = this.#formation
+    const { ownership } = announcement
+    if (ownership === undefined) return announcement
+    const leaseMs = Math.max(0, Math.floor(ownership.leaseMs - (nowMs - this.#state.nowMs)))
+    return { ...announcement, ownership: { ...ownership, leaseMs } }
   }
 
   /** The state for local reads. Changes only during `step`. */

@@ -57,6 +57,8 @@ export class RequestRouter implements StateMachine {
   memory = unlimitedMemory
   /** Returns true while the archive forbids serving. Requests wait, and no session's lease is extended. */
   isPaused: () => boolean = () => false
+  /** With a registry, followers do not know of every pause, so the leader also holds back their linearizable reads. */
+  pausesReads = false
   #replica: Replica
   /** Sessions that have expired in earlier epochs of this peer. */
   #expirationCount = 0
@@ -275,7 +277,8 @@ export class RequestRouter implements StateMachine {
     if (processor === null) return
     // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
     const upTo = processor.readIndex
-    for (const { from, sync } of processor.onRoundConfirmed(round, this.isPaused())) {
+    const isPaused = this.pausesReads && this.isPaused()
+    for (const { from, sync } of processor.onRoundConfirmed(round, isPaused)) {
       if (from === this.#hosting.id) this.onSyncReply(sync, upTo)
       else this.#outbox.send(from, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
     }

@@ -18,8 +18,8 @@ const maxEntryBytes = 8_192
 
 export class Registry {
   readonly #archive: Archive
-  /** The content of the listed keys, which never changes. `null` if it is not a registration. */
-  #contents = new Map<string, Registration | null>()
+  /** The content of the listed keys, which never changes. `null` if it is not a registration, and `undefined` until it could be read. */
+  #contents = new Map<string, Registration | null | undefined>()
   #listedSinceMs = new Map<string, number>()
 
   constructor(archive: Archive) {
@@ -47,10 +47,11 @@ export class Registry {
     const live: string[] = []
     for (const key of await this.#keys()) {
       const sinceMs = before.get(key) ?? nowMs
-      if (nowMs - sinceMs < expiryMs) {
-        this.#listedSinceMs.set(key, sinceMs)
-        live.push(key)
-      } else this.#archive.place.delete(key).catch(() => undefined)
+      const isLive = nowMs - sinceMs < expiryMs
+      // A key that cannot be deleted stays expired. Retention reports a missing permission.
+      this.#listedSinceMs.set(key, isLive ? sinceMs : -Infinity)
+      if (isLive) live.push(key)
+      else if (sinceMs > -Infinity) this.#archive.place.delete(key).catch(() => undefined)
     }
     return live
   }
@@ -63,12 +64,14 @@ export class Registry {
 
   async #entries(nowMs: number | undefined): Promise<readonly Registration[]> {
     const keys = await (nowMs === undefined ? this.#keys() : this.sweep(nowMs))
-    const read = async (key: string): Promise<[string, Registration | null]> => {
+    const read = async (key: string): Promise<[string, Registration | null | undefined]> => {
       const known = this.#contents.get(key)
-      return [key, known === undefined ? parse(await this.#archive.place.get(key)) : known]
+      if (known !== undefined) return [key, known]
+      // One entry that cannot be read must not hide the others.
+      return [key, await this.#archive.place.get(key).then(parse, () => undefined)]
     }
     this.#contents = new Map(await Promise.all(keys.map(read)))
-    const entries = [...this.#contents.values()].filter((one) => one !== null)
+    const entries = [...this.#contents.values()].flatMap((one) => one ?? [])
     // For a moment, a replica has both its old entry and its new one.
     return [...new Map(entries.map((one) => [JSON.stringify(one), one])).values()]
   }

@@ -54,6 +54,18 @@ describe('a start', () => {
     expect(reopeningsIn(service)).toEqual([])
   })
 
+  test('gives a silent member a moment to answer', async () => {
+    const deployment = await deployed(1)
+    const { service, world, bucket, pods } = deployment
+    await deployment.retire(pods)
+    world.vanish(pods[0]!.replica)
+    bucket.maxDelayMs = 2
+    await service.add()
+    await world.advance(450)
+
+    expect(bucket.head).toMatchObject({ isClosed: true, claimant: 0 })
+  })
+
   test('with bootstrap=false only restores', async () => {
     const { service, world } = new Deployment(newWorld(), { bootstrap: false })
     const pod = await service.add()
@@ -97,6 +109,16 @@ describe('a rollout keeps the ensemble', () => {
     expect(await deployment.rollOut()).toBe(true)
     expect(service.running.map((pod) => factsOf(pod).address?.port)).toEqual([4, 5, 6])
   })
+})
+
+test('a leader returns to its address after its interface was down', async () => {
+  const { service, world, pods } = await deployed(1)
+  service.portsOf = () => [90]
+  await world.advance(6_000)
+  service.portsOf = ({ port }) => [port, 90]
+  await world.advance(6_000)
+
+  expect(factsOf(pods[0]!).address?.port).toBe(1)
 })
 
 describe('another service is not joined', () => {
@@ -160,6 +182,18 @@ describe('an entry', () => {
     expect(deployment.entryKeys).not.toContain('replicas/50-1')
   })
 
+  test('that is corrupt or cannot be read hides nobody', async () => {
+    const deployment = await deployed(1)
+    const { place } = deployment.bucket
+    await deployment.plantEntry(50)
+    await place.put('replicas/51-1', Buffer.from('{"addresses":'))
+    const get = place.get.bind(place)
+    place.get = (key) => (key === 'replicas/50-1' ? Promise.reject(new Error('403')) : get(key))
+    const { replica } = await deployment.service.add()
+
+    expect(await deployment.world.reaches(() => replica.isReady, 6_000)).toBe(true)
+  })
+
   test('still counts after that while its replica answers', async () => {
     const deployment = new Deployment(newWorld(), { bootstrap: false })
     const [revoked, other] = await deployment.service.addMany(2)
@@ -201,6 +235,32 @@ describe('an empty replica', () => {
     expect(service.reopenings.map(({ pod }) => pod.port)).toEqual([other.port])
   })
 
+  test('that could not reach the service lets its replicas go first after a full stop', async () => {
+    const deployment = await deployed(1)
+    const { service, world, pods } = deployment
+    const stray = await service.add()
+    deployment.cutOff([stray])
+    await world.advance(20_000)
+    await deployment.retire(pods)
+    await world.advance(20_000)
+    expect(waitOf(stray)).toContain('lets other replicas go first')
+    const next = await service.add()
+    deployment.cutOff([stray])
+    await replaced(deployment, 3_000)
+
+    expect(service.reopenings.map(({ pod }) => pod.port)).toEqual([next.port])
+  })
+
+  test('does not beat a survivor that it cannot reach', async () => {
+    const deployment = await deployed(2)
+    const { service, pods } = deployment
+    service.lose(pods[0]!)
+    deployment.cutOff([await service.add()])
+    await replaced(deployment)
+
+    expect(reopeningsIn(service)).toEqual(['recover'])
+  })
+
   test('without the bucket does not delay a survivor', async () => {
     const deployment = await deployed(2)
     const { service, world, pods } = deployment
@@ -212,6 +272,24 @@ describe('an empty replica', () => {
 
     expect(reopeningsIn(service)).toEqual(['recover'])
   })
+})
+
+test('a replaced replica keeps its files aside while it cannot read the registry', async () => {
+  const deployment = await deployed(2)
+  const { service, world, pods } = deployment
+  service.crash(pods[0]!)
+  await replaced(deployment)
+  await world.advance(20_000)
+  service.onReopening = (pod) => {
+    deployment.denyBucket([pod], 'refuses')
+    return true
+  }
+  await service.start(pods[0]!)
+  await world.advance(25_000)
+  deployment.denyBucket([])
+  await deployment.settle(10_000)
+
+  expect(reopeningsIn(service)).toEqual(['recover', 'set-aside'])
 })
 
 describe('an ensemble that has lost its claim joins the owner', () => {

@@ -57,6 +57,15 @@ describe('isolated voters stop before the other member continues', () => {
     expect(waitOf(leader)).toContain('reaches neither')
   })
 
+  test('although their leader answers probes while its steps stall', async () => {
+    const deployment = await deployed(3)
+    const { world, pods } = deployment
+    isolateVoters(deployment).replica.pause()
+    await world.advance(19_000)
+
+    expect(factsOf(pods[1]!).ownership?.leaseMs).toBe(0)
+  })
+
   test('although a long session begins after the cut', async () => {
     const deployment = await deployed(2)
     const leader = isolateVoters(deployment)

@@ -349,7 +349,7 @@ const rows: readonly Row[] = [
     'B10',
     'a rewind lets a replica without the secret in',
     'rewind',
-    '{ ...profile, epoch }',
+    '{ ...profile, epoch, savedUpToMs: 0 }',
     'profile',
     'lets the service go first',
   ],

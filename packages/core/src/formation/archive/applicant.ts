@@ -28,6 +28,8 @@ export interface Intent {
 }
 
 export class Applicant {
+  /** See `Claimant`. */
+  isStray = false
   readonly #parts: TenureParts
   #logged: OwnData | null = null
   #blocker: ArchiveBlocker | null = null
@@ -52,6 +54,12 @@ export class Applicant {
     if (!head?.chain || !this.#parts.options.replacesData) return noRestore
     const enoughCount = head.isClosed ? 1 : (profileOf(head)?.replicaCount ?? Infinity)
     return { enoughCount, isClosed: head.isClosed, holdsClaim }
+  }
+
+  /** When this peer has last seen that a living owner had written the head. */
+  get ownerSeenMs(): number {
+    const { hasSeenOwnerAlive, changedMs } = this.#parts.watch
+    return hasSeenOwnerAlive ? changedMs : -Infinity
   }
 
   /** The ensembles that have owned the head. */
@@ -139,6 +147,7 @@ export class Applicant {
     return {
       data,
       ensembleId,
+      isStray: this.isStray,
       mayRestore: true,
       mayStartEmpty: mayStartEmpty || data.lineage.length > 0,
     }

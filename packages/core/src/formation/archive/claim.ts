@@ -39,6 +39,7 @@ import {
   pollMs,
   renewMs,
   strangerHoldMs,
+  strayHoldMs,
   usualSessionMs,
 } from './timing.ts'
 
@@ -59,6 +60,8 @@ export interface Claimant {
   readonly mayRestore: boolean
   /** False with `bootstrap=false`. */
   readonly mayStartEmpty: boolean
+  /** True for an empty replica with a registry that has not reached replicas which were alive (U5). */
+  readonly isStray?: boolean
 }
 
 /** A restore of one chain. The driver builds the new store while this peer renews the claim. */
@@ -113,7 +116,8 @@ export class Claim {
   }
 
   /** Returns why the claimant could not claim the head now, or `null` if it could. */
-  blockerOf({ data, ensembleId, mayRestore, mayStartEmpty }: Claimant): ArchiveBlocker | null {
+  blockerOf(claimant: Claimant): ArchiveBlocker | null {
+    const { data, mayRestore, mayStartEmpty } = claimant
     const { access, options } = this.#parts
     const { reading, failure } = access
     if (reading === undefined)
@@ -127,7 +131,7 @@ export class Claim {
     if (head === null) return null
     if (this.isDrill(head, data)) return { type: 'drill' }
     if (isChainNewer(head, data) && !mayRestore) return { type: 'data-is-older' }
-    return this.#waitFor(head, data, ensembleId)
+    return this.#waitFor(head, claimant)
   }
 
   /** Returns true if the data is from a backup file, and its ensemble has seen another owner alive. */
@@ -137,7 +141,7 @@ export class Claim {
   }
 
   /** Returns the blocker that only time removes, if there is one. */
-  #waitFor(head: Head, data: OwnData, ensembleId: EnsembleId): ArchiveBlocker | null {
+  #waitFor(head: Head, { data, ensembleId, isStray }: Claimant): ArchiveBlocker | null {
     const { unchangedMs, claimant, ownerSilentMs } = this.#parts.watch.record
     const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, claimant]
     if (head.claimant !== 0 && ownIds.includes(head.claimant)) return null
@@ -146,8 +150,9 @@ export class Claim {
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
     const holdMs =
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
-    if (unchangedMs >= holdMs && unchangedMs >= this.#leaseHoldMs(head, data)) return null
-    return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
+    const overMs = unchangedMs - Math.max(holdMs, this.#leaseHoldMs(head, data))
+    if (overMs < 0) return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
+    return isStray === true && overMs < strayHoldMs ? { type: 'stray' } : null
   }
 
   /** With a registry, the owner may still serve while its lease lasts, and its sessions expire only after that (U1). */

@@ -8,7 +8,7 @@ export type ArchiveBlocker =
     }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
-  | { readonly type: 'leader-isolated' }
+  | { readonly type: 'leader-isolated' | 'stray' }
   | { readonly type: 'foreign'; readonly name: string | null }
 
 /** `label` is the URL of the archive. */
@@ -29,6 +29,8 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `accepts no writes, because it reaches neither ${label} nor ${blocker.missed.join(', ')}, so other replicas may continue the service. It resumes when either is back. The request to the bucket has failed: ${blocker.failure}`
     case 'leader-isolated':
       return `accepts no writes until the leader reaches either ${label} or all replicas; the leader's status says which are missing`
+    case 'stray':
+      return `could not reach the service at ${label} while that ran, so it lets other replicas go first for a minute`
     case 'head-missing':
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':

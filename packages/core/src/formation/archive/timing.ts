@@ -9,6 +9,8 @@ export const leaseMs = 18_000
 /** A claimant then waits this long, and for the longest session, which counts as at least `usualSessionMs`. */
 export const claimAfterMs = 20_000
 export const usualSessionMs = 10_000
+/** An empty replica that cannot reach a living service waits this much longer, so that the service's replicas go first. */
+export const strayHoldMs = 60_000
 /** If the wall clock gains more on the monotonic one, the machine may have slept, and the lease ends. */
 export const maxClockJumpMs = 1_000
 /** The least time between two writes of the head for new members. R2 and Google allow one write a second to a key. */

@@ -13,17 +13,18 @@ export class RegisteredAddress {
   /** No probe of itself tells this peer anything. */
   readonly watched = undefined
   readonly #directoryId: DirectoryId
-  readonly #stored: MemberAddress | undefined
+  /** The last address that has worked. It is missing among the candidates while its interface is down. */
+  #proven: MemberAddress | undefined
   #candidates: readonly MemberAddress[] = []
 
   constructor(directoryId: DirectoryId, stored: MemberAddress | undefined) {
     this.#directoryId = directoryId
-    this.#stored = stored
+    this.#proven = stored
   }
 
   onLocated(candidates: readonly MemberAddress[]): void {
     this.#candidates = candidates
-    this.#takeFirstOf([this.value, this.#stored, ...candidates])
+    this.value = this.#firstOwnOf([this.#proven, ...candidates])
   }
 
   /** Takes the interface that leads to the leader, so that all members use the leader's network. */
@@ -41,12 +42,15 @@ export class RegisteredAddress {
     const reachedAt = sightings
       .filter(({ directoryId }) => directoryId === this.#directoryId)
       .map(({ address }) => address)
-    if (!reachedAt.some((one) => sameAddress(one, this.value))) this.#takeFirstOf(reachedAt)
+    this.#takeFirstOf([reachedAt.find((one) => sameAddress(one, this.value)), ...reachedAt])
   }
 
   #takeFirstOf(addresses: readonly (MemberAddress | undefined)[]): void {
-    const isOwn = (one: MemberAddress | undefined): boolean =>
-      this.#candidates.some((candidate) => sameAddress(candidate, one))
-    this.value = addresses.find(isOwn) ?? this.value
+    const found = this.#firstOwnOf(addresses)
+    if (found !== undefined) this.value = this.#proven = found
+  }
+
+  #firstOwnOf(addresses: readonly (MemberAddress | undefined)[]): MemberAddress | undefined {
+    return addresses.find((one) => this.#candidates.some((own) => sameAddress(own, one)))
   }
 }

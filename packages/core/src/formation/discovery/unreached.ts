@@ -1,17 +1,27 @@
 /** Says which of the members that a registry's head names do not answer, and what usually causes that. */
 import { formatAddress } from '../../ensemble/configuration.ts'
+import type { Registration } from '../../step/registry.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
+
+function unreachedMembers(discovered: DiscoveredPeers, ownId: string): readonly Registration[] {
+  return (discovered.listing?.members ?? []).filter(
+    ({ directoryId }) => directoryId !== ownId && !discovered.isDirectoryListed(directoryId),
+  )
+}
+
+/** Returns true if such a member has an entry, which shows that it runs, and searches too. */
+export function hasUnreachedSurvivor(discovered: DiscoveredPeers, ownId: string): boolean {
+  return unreachedMembers(discovered, ownId).some(({ directoryId }) =>
+    discovered.listing?.entries.some((one) => one.directoryId === directoryId),
+  )
+}
 
 /** Returns `null` if all answer, or none has failed yet. */
 export function describeUnreached(discovered: DiscoveredPeers, ownId: string): string | null {
-  const members = discovered.listing?.members ?? []
-  const unreached = members.filter(
-    ({ directoryId }) => directoryId !== ownId && !discovered.isDirectoryListed(directoryId),
-  )
-  const addresses = unreached.flatMap((one) => one.addresses)
+  const addresses = unreachedMembers(discovered, ownId).flatMap((one) => one.addresses)
   const results = addresses.flatMap((one) => discovered.contactAt(one)?.last?.result ?? [])
   if (results.length === 0) return null
-  const hostname = members[0]?.hostname
+  const hostname = discovered.listing?.members[0]?.hostname
   const leader = hostname === undefined ? '' : ` (their last leader ran on ${hostname})`
   const tried = `cannot reach the other replicas at ${addresses.map(formatAddress).join(', ')}${leader}`
   const refusal = results.find((one) => 'failure' in one && one.isRefused && !one.isTimedOut)

@@ -263,8 +263,11 @@ export class AutoRecovery {
    */
   #maybeTakeBack(introduced: readonly Heard[]): RecoveryAction | null {
     const { nowMs } = this.#parts.state
-    if (this.#leaderSeenMs === undefined || introduced.some((one) => this.#hasLiveLeader(one)))
-      this.#leaderSeenMs = nowMs
+    const { hasRegistry, listing, lookupProblem } = this.#parts.discovered
+    // A settled successor with a registry looks for nobody, so its silence says nothing until this peer can find it.
+    const isBlind = hasRegistry && (listing === null || lookupProblem !== null)
+    const mayLive = isBlind || introduced.some((one) => this.#hasLiveLeader(one))
+    if (this.#leaderSeenMs === undefined || mayLive) this.#leaderSeenMs = nowMs
     return nowMs - this.#leaderSeenMs >= takeBackMs ? { type: 'take-back' } : null
   }
 
