@@ -19,7 +19,7 @@ export const serveFlags = {
   ensemble: {
     value: 'WHERE',
     about:
-      'discover replicas at s3://bucket/shop, dns://name:7000, srv://name or a:7000,b:7000,c:7000; or list all peers',
+      'discover replicas at s3://bucket/shop, dns://name:7000, srv://name or a:7000,b:7000; or list all peers',
   },
   volumes: {
     value: 'true|false',
