@@ -1,4 +1,4 @@
-# Identical replicas of service.mjs on one machine. docs/deploy.md says how to update them.
+# Identical replicas of service.mjs on one machine, with DNS and volumes: docs/dns-and-volumes.md.
 #   echo "SECRET=$(openssl rand -hex 32)" > .env
 #   docker compose --file compose.replicas.yaml up --build --detach --wait --scale shop=3
 services:

@@ -1,4 +1,4 @@
-# Identical replicas of service.mjs, without volumes. Before you apply this file, create the secret:
+# Identical replicas of service.mjs that find each other by DNS, without volumes. Before you apply this file, create the secret:
 #   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
 # The data ends with the last pod, unless it is kept in a bucket. For that, write
 # BACKUP=s3://bucket/shop into backup.env, with AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods

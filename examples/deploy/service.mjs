@@ -1,11 +1,11 @@
-// One replica of a service. deployment.yaml and compose.replicas.yaml run several of them, and single.yaml runs one.
+// One replica of a service. kubernetes.yaml and compose.bucket.yaml run any number of them.
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
 import { httpHandler } from 'conclave/http'
 import { join } from 'conclave/recipes'
 
 const { ENSEMBLE, SECRET, BACKUP, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
-// BACKUP is optional. With a URL such as s3://bucket/shop, the data outlives the replicas.
+// ENSEMBLE is a URL such as s3://bucket/shop. Only its other forms, such as dns://, need BACKUP to name a bucket.
 const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 // It does not wait for the ensemble, so that the probes answer meanwhile. /readyz says what is missing.
 const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false })

@@ -24,7 +24,7 @@ const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8'
 const unit = textOf('conclave.service')
 const kinds = { ConfigMap, Deployment, NetworkPolicy, PodDisruptionBudget, Service, StatefulSet }
 
-test.each(['compose.yaml', 'compose.replicas.yaml'])(
+test.each(['compose.yaml', 'compose.bucket.yaml', 'compose.replicas.yaml'])(
   '%s has the schema of Compose files',
   (name) => {
     // Ajv knows another draft, which has all that this schema needs.
@@ -82,6 +82,13 @@ test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node
   expect(objects.find(({ metadata }) => metadata.name === 'shop-peers')).toMatchObject({
     spec: { clusterIP: 'None', publishNotReadyAddresses: true },
   })
+})
+
+test('kubernetes.yaml has the schemas of Kubernetes, the default strategy and no Service', () => {
+  const objects = manifestsIn('kubernetes.yaml')
+
+  expect(objects.map(({ kind }) => kind)).toEqual(['Deployment', 'PodDisruptionBudget'])
+  expect(objects[0]).not.toHaveProperty('spec.strategy')
 })
 
 test('single.yaml has the schema of Kubernetes, and stops its pod before the next one starts', () => {

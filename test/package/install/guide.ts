@@ -11,7 +11,7 @@ import { readCode } from '../../support/source-files.ts'
 import { clean, replaced } from './project.ts'
 
 const page = 'docs/getting-started.md'
-const port = /\b[78]00\d\b/g
+const port = /\b800\d\b/g
 const invoice = /invoice \d+/g
 /** The first start is announced, a busy machine makes calls wait, and the crash can interrupt a report. */
 const expectedWarning = /\[CONCLAVE_(BOOTSTRAP|WAITING)\]|was interrupted in/
@@ -21,11 +21,16 @@ async function scriptFor(tarball: string): Promise<string> {
   const [program = ''] = readCode(page, 'js')
   const commands = steps.join('')
   const named = [...new Set(commands.match(port))]
-  const free = await freePorts(named.length)
+  const free = await freePorts(2 * named.length)
+  const peerPorts = Object.fromEntries(named.map((_, at) => [free[at]!, free[named.length + at]]))
+  const listen = `listen: { host: '127.0.0.1', port: ${JSON.stringify(peerPorts)}[PORT] }`
   return [
     replaced(install, { '../conclave': `'${tarball}'` }),
     `cat > shop.mjs <<'END'`,
-    replaced(program, { 'listen(PORT)': "listen(PORT, '127.0.0.1')" }),
+    replaced(program, {
+      'listen(PORT)': "listen(PORT, '127.0.0.1')",
+      'secret: SECRET': `secret: SECRET, ${listen}`,
+    }),
     'END',
     commands.replace(port, (one) => String(free[named.indexOf(one)])),
   ].join('\n')

@@ -17,9 +17,21 @@ export function hasBucket(): boolean {
 /** Starts the server, and creates the secret that gives it to all later pods. */
 export async function createBucket(): Promise<void> {
   server = await Server.start(stateFolder)
-  const variables = Object.entries({ BACKUP: server.urlOf('shop'), ...server.credentials })
-  writeFileSync('backup.env', variables.map(([name, value]) => `${name}=${value}\n`).join(''))
+  writeVariables('backup.env', { BACKUP: server.urlOf('shop'), ...server.credentials })
   await documented('create secret generic shop-backup')
+}
+
+/** Starts the server, and creates the secret of kubernetes.yaml, which makes it the ensemble. */
+export async function createRegistry(): Promise<void> {
+  server = await Server.start(stateFolder)
+  const variables = { ENSEMBLE: server.urlOf('shop'), SECRET: crypto.randomUUID() }
+  writeVariables('shop.env', { ...variables, ...server.credentials })
+  await documented('create secret generic shop-env')
+}
+
+function writeVariables(file: string, variables: Readonly<Record<string, string>>): void {
+  const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
+  writeFileSync(file, lines.join(''))
 }
 
 /** Forwards the server's port from a network namespace, if there is a bucket. */

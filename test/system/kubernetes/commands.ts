@@ -1,18 +1,21 @@
-/** The `kubectl` commands of deploy.md and of the manifests' comments. They are run as they are written there. */
+/** The `kubectl` commands of the manual and of the manifests' comments. They are run as they are written there. */
 import { readFileSync } from 'node:fs'
 import { checkout, log, shell } from './shell.ts'
 
 const sources = [
   'docs/deploy.md',
+  'docs/dns-and-volumes.md',
   'examples/deploy/deployment.yaml',
   'examples/deploy/single.yaml',
   'examples/deploy/stateful-set.yaml',
 ]
-const commands = sources.flatMap(
-  (file) => readFileSync(checkout + file, 'utf8').match(/kubectl [^`\n]+/g) ?? [],
-)
+const commandsIn = (file: string): string[] =>
+  readFileSync(checkout + file, 'utf8').match(/kubectl [^`\n]+/g) ?? []
+const ofRegistry = commandsIn('examples/deploy/kubernetes.yaml')
+const commands = [...sources.flatMap(commandsIn), ...ofRegistry]
 
-export const unusedCommands = new Set<string>(commands)
+/** Omits the commands of kubernetes.yaml, which registry/ runs in a cluster of its own. */
+export const unusedCommands = new Set(commands.filter((one) => !ofRegistry.includes(one)))
 
 export function kubectl(words: string): Promise<string> {
   log(`kubectl ${words}`)

@@ -1,16 +1,22 @@
 /**
- * `npx tsx test/system/kubernetes/run.ts [EVENT…]`: the manifests of examples/deploy on a real control plane. It needs root,
+ * `npx tsx test/system/kubernetes/run.ts [--registry] [EVENT…]`: the manifests of examples/deploy on a real control plane. It needs root,
  * and the programs that `.ci/run kubernetes` installs. The cluster has its own namespaces, without a route to anywhere else.
+ * With `--registry` it runs kubernetes.yaml, whose replicas find each other in a bucket, and otherwise the other manifests.
  */
 import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import sdk from '@aws-sdk/client-s3/package.json' with { type: 'json' }
-import { events } from './events.ts'
+import { events as dnsEvents } from './events.ts'
+import { events as registryEvents } from './registry/events.ts'
 import { checkout, logFolder, shell } from './shell.ts'
 
-const wanted = process.argv.slice(2)
+const options = { registry: { type: 'boolean' } } as const
+const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true })
+const events = values.registry ? registryEvents : dnsEvents
+const main = values.registry ? 'registry/cluster-process.ts' : 'cluster-process.ts'
 if (!wanted.every((name) => name in events)) {
   throw new Error(`the events are ${Object.keys(events).join(', ')}`)
 }
@@ -27,7 +33,7 @@ try {
     npm install --no-audit ./conclave-*.tgz @aws-sdk/client-s3@${sdk.version}`
   await shell(steps, project)
   const isolation = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
-  const program = ['--import', 'tsx', 'test/system/kubernetes/cluster-process.ts', project]
+  const program = ['--import', 'tsx', `test/system/kubernetes/${main}`, project]
   const words = [...isolation, process.execPath, ...program, ...wanted]
   process.exitCode = spawnSync('unshare', words, { cwd: checkout, stdio: 'inherit' }).status ?? 1
 } finally {

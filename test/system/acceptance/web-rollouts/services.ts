@@ -80,7 +80,7 @@ function express(
   packages: readonly string[] = [],
 ): Promise<string> {
   const option = 'closeOnSignals: { drain: () => server.close() }'
-  assert.ok(readText('docs/deploy.md').includes(option), `the page no longer has ${option}`)
+  assert.ok(readText('docs/stopping.md').includes(option), `the page no longer has ${option}`)
   const program = `
     import express from 'express'
     import { join } from 'conclave/recipes'
@@ -93,7 +93,7 @@ function express(
 
 function serverSentEvents(project: Project): Promise<string> {
   const addition = `
-    ${codeWith('text/event-stream', 'docs/deploy.md', 'js')}
+    ${codeWith('text/event-stream', 'docs/stopping.md', 'js')}
     setInterval(() => streams.forEach((response) => response.write('data: tick\\n\\n')), 20)`
   return express(project, addition)
 }
@@ -101,7 +101,7 @@ function serverSentEvents(project: Project): Promise<string> {
 function ws(project: Project): Promise<string> {
   const addition = `
     import { WebSocketServer } from 'ws'
-    ${codeWith('WebSocketServer', 'docs/deploy.md', 'js')}
+    ${codeWith('WebSocketServer', 'docs/stopping.md', 'js')}
     setInterval(() => sockets.clients.forEach((socket) => socket.send('tick')), 20)`
   return express(project, addition, ['ws'])
 }
