@@ -194,7 +194,7 @@ export class Namespaces implements Network {
   }
 }
 
-function ip(...args: string[]): void {
+export function ip(...args: string[]): void {
   run('ip', args)
 }
 

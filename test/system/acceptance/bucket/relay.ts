@@ -1,10 +1,14 @@
-/** A TCP relay on loopback before the server. It withholds an answer, so that a kill hits a transfer for certain. */
+/** A TCP relay before the server. It lists the requests, and can withhold an answer, so that a kill hits a transfer for certain. */
 import { once } from 'node:events'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { connect, createServer, isIPv6, type AddressInfo, type Socket } from 'node:net'
 import { until } from '../../../support/processes/waiting.ts'
 
 export class Relay {
-  readonly #listener = createServer((client) => this.#onConnection(client)).unref()
+  /** The method and the path of each request. */
+  readonly requests: string[] = []
+  readonly #listener = createServer({ noDelay: true }, (client) =>
+    this.#onConnection(client),
+  ).unref()
   readonly #serverPort: number
   #awaited: RegExp | null = null
 
@@ -13,9 +17,9 @@ export class Relay {
   }
 
   /** Returns the endpoint. The relay keeps no process alive. */
-  async listen(): Promise<string> {
-    await once(this.#listener.listen(0, '127.0.0.1'), 'listening')
-    return `http://127.0.0.1:${(this.#listener.address() as AddressInfo).port}`
+  async listen(host = '127.0.0.1'): Promise<string> {
+    await once(this.#listener.listen(0, host), 'listening')
+    return `http://${isIPv6(host) ? `[${host}]` : host}:${(this.#listener.address() as AddressInfo).port}`
   }
 
   /** Waits for the next request with this method for an object of a chain. It reaches the server, but gets no answer. */
@@ -25,12 +29,14 @@ export class Relay {
   }
 
   #onConnection(client: Socket): void {
-    const server = connect(this.#serverPort, '127.0.0.1')
+    const server = connect(this.#serverPort, '127.0.0.1').setNoDelay()
     client.pipe(server).pipe(client)
     server.on('error', () => client.destroy())
     client.on('error', () => undefined).on('close', () => server.destroy())
     client.on('data', (chunk: Buffer) => {
-      if (this.#awaited?.test(chunk.toString('latin1')) !== true) return
+      const text = chunk.toString('latin1')
+      this.requests.push(...(/^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []))
+      if (this.#awaited?.test(text) !== true) return
       this.#awaited = null
       server.unpipe(client)
     })

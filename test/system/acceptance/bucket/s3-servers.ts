@@ -41,10 +41,10 @@ export function s3Server(folder: string, port: number, others: readonly number[]
   }
 }
 
-function minio(data: string, port: number): ChildProcess {
+export function minio(data: string, port: number, secret = secretAccessKey): ChildProcess {
   const own = {
     MINIO_ROOT_USER: accessKeyId,
-    MINIO_ROOT_PASSWORD: secretAccessKey,
+    MINIO_ROOT_PASSWORD: secret,
     MINIO_BROWSER: 'off',
     MINIO_UPDATE: 'off',
   }

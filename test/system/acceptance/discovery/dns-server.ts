@@ -1,4 +1,4 @@
-/** A dnsmasq on loopback, with the records of one service. It asks no other server. */
+/** A dnsmasq with the records of one service. It asks no other server. */
 import { Resolver } from 'node:dns/promises'
 import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,6 +17,7 @@ export class DnsServer {
   /** Changes take effect only after this time, as behind a cache. `publish` and `withdraw` then resolve at once. */
   lagMs = 0
   readonly #hostsFile: string
+  readonly #host: string
   readonly #port: number
   readonly #scheme: Scheme
   #records: readonly Address[] = []
@@ -26,11 +27,12 @@ export class DnsServer {
   #version = 0
 
   /** The process starts with the first `publish`. Throws if dnsmasq is not installed. */
-  constructor(directory: string, port: number, scheme: Scheme) {
+  constructor(directory: string, port: number, scheme: Scheme, host = '127.0.0.1') {
     if (!existsSync(dnsmasq)) {
       throw new Error(`${dnsmasq} is missing: install it with \`apt-get install dnsmasq-base\``)
     }
     this.#hostsFile = join(directory, 'hosts')
+    this.#host = host
     this.#port = port
     this.#scheme = scheme
   }
@@ -38,7 +40,7 @@ export class DnsServer {
   /** Returns the option `discover` for these records. */
   discoverAt(peerPort: number): string {
     const service = this.#scheme === 'srv' ? srvName : `${name}:${peerPort}`
-    return `${this.#scheme}://127.0.0.1:${this.#port}/${service}`
+    return `${this.#scheme}://${this.#host}:${this.#port}/${service}`
   }
 
   /** Adds records. Resolves when the server returns them. */
@@ -76,7 +78,7 @@ export class DnsServer {
     else this.#process = new ServiceProcess({ command: this.#command(records), channel: 'text' })
     const server = this.#process
     const resolver = new Resolver({ timeout: 500, tries: 1 })
-    resolver.setServers([`127.0.0.1:${this.#port}`])
+    resolver.setServers([`${this.#host}:${this.#port}`])
     await until('dnsmasq answers', async () => {
       if (!server.isUp) throw new Error(`dnsmasq has ended: ${server.text}`)
       return (await resolver.resolve4(marker).catch(() => [])).length > 0
@@ -88,7 +90,7 @@ export class DnsServer {
     return [
       dnsmasq,
       ...['--no-daemon', '--conf-file=/dev/null', '--no-resolv', '--no-hosts', '--local=/test/'],
-      ...['--bind-interfaces', '--listen-address=127.0.0.1', `--port=${this.#port}`],
+      ...['--bind-interfaces', `--listen-address=${this.#host}`, `--port=${this.#port}`],
       `--addn-hosts=${this.#hostsFile}`,
       ...targets.map(({ id, port }) => `--srv-host=${srvName},replica-${id}.${name},${port}`),
     ]

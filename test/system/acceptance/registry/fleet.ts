@@ -1,0 +1,201 @@
+/** The replicas of one service, from the built package, and their MinIO. Each replica gets a new machine and an empty directory. */
+import assert from 'node:assert/strict'
+import type { ChildProcess } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { App } from 'conclave/recipes'
+import { buildSync } from 'esbuild'
+import { ServiceProcess } from '../../../support/processes/service-process.ts'
+import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { root } from '../../../support/source-files.ts'
+import { Relay } from '../bucket/relay.ts'
+import { minio } from '../bucket/s3-servers.ts'
+import { Server } from '../bucket/server.ts'
+import { bucketName } from '../bucket/vendor.ts'
+import { History, seconds } from './history.ts'
+import type { Notice, Request } from './replica.ts'
+import { Subnet, type Layout } from './subnet.ts'
+
+type Status = ReturnType<App['peer']['status']>['peer']
+
+const patienceMs = 120_000
+/** Below node_modules, so that it finds the built package. */
+const program = join(root, 'node_modules/.cache/registry-replica.mjs')
+buildSync({
+  entryPoints: [join(root, 'test/system/acceptance/registry/replica.ts')],
+  outfile: program,
+  bundle: true,
+  format: 'esm',
+  external: ['conclave'],
+})
+
+export class Fleet {
+  readonly history = new History()
+  readonly folder: string
+  readonly server: Server
+  readonly relay: Relay
+  readonly subnet: Subnet
+  /** The variables of the next replicas, beside the secret and the credentials. */
+  variables: { readonly ENSEMBLE: string; readonly BACKUP?: string } = { ENSEMBLE: '' }
+  /** Their pause between two calls. */
+  pauseMs = 1_000
+  /** Called before a replica starts, and after it has stopped. */
+  onChange: ((id: number, isUp: boolean) => Promise<void>) | undefined
+  /** The only time whose writes may be lost. */
+  mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
+  readonly #replicas = new Map<number, ServiceProcess<Request>>()
+  readonly #stopped = new Set<number>()
+  #credentials: Server['credentials']
+  #restartedServer: ChildProcess | undefined
+  #lastId = 0
+
+  constructor(folder: string, server: Server, layout: Layout) {
+    this.folder = folder
+    this.server = server
+    this.relay = new Relay(server.endpoint)
+    this.subnet = new Subnet(layout)
+    this.#credentials = server.credentials
+  }
+
+  /** Runs `work` with an empty bucket, and ends all processes afterwards. An error gets the replicas' last words. */
+  static async run<T>(layout: Layout, work: (fleet: Fleet) => Promise<T>): Promise<T> {
+    const folder = mkdtempSync(join(tmpdir(), 'conclave-registry-'))
+    const fleet = new Fleet(folder, await Server.start(folder), layout)
+    try {
+      const endpoint = await fleet.relay.listen(fleet.subnet.gateway)
+      fleet.variables = { ENSEMBLE: fleet.server.urlOf('shop', bucketName, endpoint) }
+      return await work(fleet)
+    } catch (cause) {
+      throw new Error(`${String(cause)}\n${await fleet.#describe()}`, { cause })
+    } finally {
+      await Promise.all([...fleet.#replicas.values()].map((one) => one.kill()))
+      fleet.server.stop()
+      fleet.#restartedServer?.kill('SIGKILL')
+      rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+    }
+  }
+
+  /** The replicas that should be running, the oldest first. */
+  get ids(): number[] {
+    return [...this.#replicas.keys()].filter((id) => !this.#stopped.has(id))
+  }
+
+  /** Starts replicas at the same time, and waits until each has written. */
+  async start(count = 1): Promise<void> {
+    const ids = Array.from({ length: count }, () => (this.#lastId += 1))
+    for (const id of ids) await this.onChange?.(id, true)
+    for (const id of ids) this.#spawn(id)
+    await this.written(ids, 0)
+  }
+
+  async stop(ids: readonly number[]): Promise<void> {
+    const replicas = ids.map((id) => this.#retire(id))
+    await Promise.all(replicas.map((one) => one.ask('drain')))
+    for (const one of replicas) one.signal('SIGTERM')
+    await until('the replicas end', () => replicas.every(({ isUp }) => !isUp))
+    for (const one of replicas) assert.equal(await one.ended, 0)
+    for (const id of ids) await this.onChange?.(id, false)
+  }
+
+  /** Ends the machines as a power cut does: no connection is closed or refused. */
+  async lose(ids: readonly number[]): Promise<void> {
+    for (const id of ids) this.subnet.unplug(id)
+    await Promise.all(ids.map((id) => this.#retire(id).kill()))
+  }
+
+  /** Replaces the replicas one at a time. An old one stops when a new one has written. */
+  async roll(): Promise<void> {
+    for (const id of this.ids) {
+      await this.start()
+      await this.stop([id])
+    }
+    await this.written()
+  }
+
+  /** Restarts MinIO with another key, which only the next replicas get. */
+  async revokeKey(): Promise<void> {
+    const { endpoint } = this.server
+    const isUp = (): Promise<boolean> =>
+      fetch(`${endpoint}/minio/health/cluster`).then(
+        ({ ok }) => ok,
+        () => false,
+      )
+    const secret = 'the-next-secret-of-this-test'
+    this.server.stop()
+    await until('MinIO has ended', async () => !(await isUp()))
+    this.#restartedServer = minio(
+      join(this.folder, 'server'),
+      Number(new URL(endpoint).port),
+      secret,
+    )
+    this.#credentials = { ...this.#credentials, AWS_SECRET_ACCESS_KEY: secret }
+    await until('MinIO answers', isUp)
+  }
+
+  /** Waits until each of the replicas has written since that time. Returns the time of the first such write. */
+  async written(ids = this.ids, sinceMs = nowMs()): Promise<number> {
+    const writes = () => this.history.of('count', sinceMs).filter(({ id }) => ids.includes(id))
+    const haveAll = (): boolean => new Set(writes().map(({ id }) => id)).size === ids.length
+    await until(`replicas ${ids.join(', ')} write`, haveAll, patienceMs)
+    return writes()[0]!.atMs
+  }
+
+  /** Waits until the replicas are one ensemble with all the voters that their number allows. Returns them, the leader first. */
+  async settled(): Promise<number[]> {
+    const { ids } = this
+    let leader = 0
+    const isSettled = async (): Promise<boolean> => {
+      await sleep(250)
+      const all = await Promise.all(ids.map((id) => this.statusOf(id)))
+      const having = (role: string): number[] => ids.filter((_, at) => all[at]?.role === role)
+      const areReady = all.every((one) => one?.ready && one.ensembleId === all[0]?.ensembleId)
+      leader = having('leader')[0] ?? 0
+      return areReady && leader !== 0 && having('follower').length === (ids.length < 3 ? 0 : 2)
+    }
+    await until('the ensemble settles', isSettled, patienceMs)
+    return [leader, ...ids.filter((id) => id !== leader)]
+  }
+
+  statusOf(id: number): Promise<Status> {
+    return this.#replicas.get(id)!.ask('status', 20_000)
+  }
+
+  #retire(id: number): ServiceProcess<Request> {
+    this.#stopped.add(id)
+    return this.#replicas.get(id)!
+  }
+
+  #spawn(id: number): void {
+    const cwd = mkdtempSync(join(this.folder, 'replica-'))
+    const machine = {
+      PATH: process.env['PATH'],
+      HOME: cwd,
+      NODE_NO_WARNINGS: '1',
+      ...this.#credentials,
+    }
+    const replica = new ServiceProcess<Request>({
+      command: [...this.subnet.add(id), process.execPath, program, String(this.pauseMs)],
+      cwd,
+      env: { ...machine, ...this.variables, SECRET: 'a'.repeat(64) },
+      isGroup: true,
+      onNotice: (notice: Notice) => this.history.add(id, notice),
+    })
+    this.#replicas.set(id, replica)
+  }
+
+  async #describe(): Promise<string> {
+    const notices = [
+      ...this.history.of('warning').slice(-20),
+      ...this.history.of('failure').slice(-10),
+    ]
+    const lines = notices.map(
+      ({ id, atMs, code, message }) =>
+        `${id}, ${seconds(nowMs() - atMs)} ago: ${String(code)}: ${message}`,
+    )
+    const statuses = this.ids.map(
+      async (id) => `${id}: ${JSON.stringify(await this.statusOf(id).catch(String))}`,
+    )
+    return [...lines, ...(await Promise.all(statuses))].join('\n')
+  }
+}

@@ -1,0 +1,48 @@
+/** What the replicas of one service have reported, and the checks of that. They share one monotonic clock. */
+import assert from 'node:assert/strict'
+import { inspect } from 'node:util'
+import type { Notice } from './replica.ts'
+
+type Entry = Notice & { readonly id: number }
+
+export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`
+
+export class History {
+  readonly #entries: Entry[] = []
+
+  add(id: number, notice: Notice): void {
+    this.#entries.push({ ...notice, id })
+  }
+
+  /** Returns the entries of one type, ordered by time. */
+  of<Type extends Entry['type']>(type: Type, sinceMs = 0): (Entry & { type: Type })[] {
+    return this.#entries
+      .filter((one): one is Entry & { type: Type } => one.type === type && one.atMs >= sinceMs)
+      .sort((a, b) => a.atMs - b.atMs)
+  }
+
+  /** Returns the longest time between two writes of the service. */
+  longestPauseMs(sinceMs: number): number {
+    const times = [sinceMs, ...this.of('count', sinceMs).map(({ atMs }) => atMs)]
+    return Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]!))
+  }
+
+  /** Throws if an owner has acted after its successor, or if a successor's token is not higher. Returns the number of owners. */
+  assertOneOwner(type: 'lock' | 'leadership'): number {
+    const acts = this.of(type)
+    assert(acts.length > 0, `nobody has had the ${type}`)
+    for (const [index, act] of acts.slice(1).entries()) {
+      const before = acts[index]!
+      const isInOrder = act.id === before.id ? act.token >= before.token : act.token > before.token
+      assert(isInOrder, `two owners, or a token that does not rise: ${inspect([before, act])}`)
+    }
+    return new Set(acts.map(({ token }) => token)).size
+  }
+
+  /** Throws if the counter has lost an acknowledged write, except one of the given time. */
+  assertNoLoss([fromMs, toMs]: readonly [number, number]): void {
+    const kept = this.of('count').filter(({ atMs }) => atMs < fromMs || atMs >= toMs)
+    for (const [index, { count }] of kept.slice(1).entries())
+      assert(count > kept[index]!.count, `the counter went from ${kept[index]!.count} to ${count}`)
+  }
+}

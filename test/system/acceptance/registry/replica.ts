@@ -1,0 +1,76 @@
+/**
+ * A replica with the options of the README. It campaigns for a leadership, and raises a counter under a lock, with a pause of
+ * `argv[2]` ms between two calls. With `Infinity` it is idle after the first.
+ */
+import { join } from 'conclave/recipes'
+import { answerRequests, tell } from '../../../support/processes/ipc.ts'
+import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+
+export type Notice = { readonly atMs: number } & (
+  | { readonly type: 'joining' }
+  /** The replica was the owner at `atMs`, as far as its signal knew. */
+  | { readonly type: 'lock' | 'leadership'; readonly token: bigint }
+  | { readonly type: 'count'; readonly count: number }
+  | { readonly type: 'failure' | 'warning'; readonly code: unknown; readonly message: string }
+)
+
+/** `drain` ends the calls, as a load balancer does before SIGTERM. */
+export type Request = 'status' | 'drain'
+
+interface Owned {
+  readonly token: bigint
+  readonly signal: AbortSignal
+}
+
+const report: (notice: Notice) => void = tell
+
+/** Returns false if the ownership has ended. The clock is read first, so a stall cannot make a report late. */
+function reportOwned(type: 'lock' | 'leadership', { token, signal }: Owned): boolean {
+  const atMs = nowMs()
+  if (signal.aborted) return false
+  report({ type, token, atMs })
+  return true
+}
+
+function reportError(type: 'failure' | 'warning', error: unknown): void {
+  const { code, message } = error as NodeJS.ErrnoException
+  report({ type, code, message, atMs: nowMs() })
+}
+
+const pauseMs = Number(process.argv[2])
+const { ENSEMBLE = '', SECRET, BACKUP } = process.env
+const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
+process.on('warning', (warning) => reportError('warning', warning))
+report({ type: 'joining', atMs: nowMs() })
+const app = await join(options, '/shop', { closeOnSignals: true })
+
+app.lead('leader', async (leadership) => {
+  while (reportOwned('leadership', leadership)) await sleep(100)
+})
+
+async function raiseCounter(): Promise<void> {
+  await app.lock('count', async (held) => {
+    reportOwned('lock', held)
+    const count = await app.counter('count').add(1, { signal: held.signal })
+    report({ type: 'count', count, atMs: nowMs() })
+    reportOwned('lock', held)
+  })
+}
+
+let isDraining = false
+
+async function keepCalling(): Promise<void> {
+  for (;;) {
+    await raiseCounter().catch((error: unknown) => reportError('failure', error))
+    if (pauseMs === Infinity) return
+    await sleep(pauseMs)
+    if (isDraining) return
+  }
+}
+
+const calling = keepCalling()
+answerRequests((request: Request) => {
+  if (request === 'status') return app.peer.status().peer
+  isDraining = true
+  return calling
+})

@@ -1,0 +1,177 @@
+/**
+ * `npm run acceptance:registry [-- --short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
+ * Outcomes are judged, and times only printed. Needs a build, root, iproute2, dnsmasq and `minio`.
+ */
+import assert from 'node:assert/strict'
+import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { DnsServer } from '../discovery/dns-server.ts'
+import { Runner, type ProgramOf } from '../runner.ts'
+import { Fleet } from './fleet.ts'
+import { seconds } from './history.ts'
+import { isolate, type Layout } from './subnet.ts'
+
+interface Extent {
+  readonly outageMs: number
+}
+
+type Say = (line: string) => void
+type Steps = (fleet: Fleet, say: Say, extent: Extent) => Promise<void>
+
+/** Outlasts both the owner's lease and a claimant's hold. */
+const beyondHoldMs = 40_000
+
+/** Every program ends with a full stop and a restore, and then its whole history is judged. */
+function program(layout: Layout, steps: Steps): ProgramOf<Extent> {
+  return (extent, say) =>
+    Fleet.run(layout, async (fleet) => {
+      const { history } = fleet
+      await steps(fleet, say, extent)
+      await fleet.stop(fleet.ids)
+      await fleet.start()
+      const [locks, leaderships] = [
+        history.assertOneOwner('lock'),
+        history.assertOneOwner('leadership'),
+      ]
+      history.assertNoLoss(fleet.mayLose)
+      say(
+        `${locks} locks and ${leaderships} leaderships in the order of their tokens; the counter survives a full stop`,
+      )
+    })
+}
+
+async function withoutFailure(
+  fleet: Fleet,
+  what: string,
+  work = () => fleet.roll(),
+): Promise<string> {
+  const [{ history }, begunMs] = [fleet, nowMs()]
+  await work()
+  await fleet.written()
+  assert.deepEqual(history.of('failure', begunMs), [], `calls have failed during ${what}`)
+  const calls = `${history.of('count', begunMs).length} calls in ${seconds(nowMs() - begunMs)}`
+  return `${what}: ${calls}, none fails; the longest pause is ${seconds(history.longestPauseMs(begunMs))}`
+}
+
+async function backupFailureOf(fleet: Fleet): Promise<string | undefined> {
+  const [leader = 0] = await fleet.settled()
+  return (await fleet.statusOf(leader))?.backup?.failure
+}
+
+const failoverAndRollout: Steps = async (fleet, say) => {
+  const begunMs = nowMs()
+  await fleet.start(3)
+  const [leader = 0] = await fleet.settled()
+  say(`three replicas vote after ${seconds(nowMs() - begunMs)}`)
+  const { ensembleId } = (await fleet.statusOf(leader))!
+  await fleet.lose([leader])
+  const lostMs = nowMs()
+  say(`a write ${seconds((await fleet.written()) - lostMs)} after the loss of the leader's machine`)
+  await fleet.start()
+  await fleet.settled()
+  say(await withoutFailure(fleet, 'a rollout'))
+  assert.equal((await fleet.statusOf(fleet.ids[0]!))?.ensembleId, ensembleId, 'it took a recovery')
+}
+
+/** All replicas but one lose that one and the bucket. They have a quorum and the leadership, and keep running. */
+function isolatedVoters(replicaCount: number, fault: 'unplug' | 'cutOff'): Steps {
+  return async (fleet, say) => {
+    const { history, subnet } = fleet
+    await fleet.start()
+    await fleet.start(replicaCount - 1)
+    await sleep(5_000)
+    const voters = await fleet.settled()
+    const survivor = voters.pop()!
+    // The survivor has all writes up to its own last one.
+    const sharedMs = await fleet.written([survivor])
+    await sleep(100)
+    for (const id of voters) subnet[fault](id)
+    const cutMs = nowMs()
+    const resumedMs = await fleet.written([survivor], cutMs + 5_000)
+    fleet.mayLose = [sharedMs + 1, resumedMs]
+    await sleep(15_000)
+
+    const lastMsOf = (type: 'count' | 'leadership'): number =>
+      history.of(type).findLast(({ id }) => id !== survivor)!.atMs - cutMs
+    const successor = history.of('leadership', cutMs).find(({ id }) => id === survivor)
+    assert(successor !== undefined, 'the survivor does not lead')
+    say(
+      `the voters write for ${seconds(lastMsOf('count'))}, and lead for ${seconds(lastMsOf('leadership'))}`,
+    )
+    say(
+      `the survivor writes after ${seconds(resumedMs - cutMs)}, and leads after ${seconds(successor.atMs - cutMs)}`,
+    )
+    for (const id of voters) {
+      const { waitsFor } = (await fleet.statusOf(id))!
+      assert(waitsFor !== undefined, `replica ${id} does not say why it waits`)
+      say(`replica ${id}: ${waitsFor}`)
+    }
+
+    for (const id of voters) subnet.reconnect(id)
+    const mendedMs = nowMs()
+    await fleet.written()
+    await fleet.settled()
+    say(`all are one ensemble ${seconds(nowMs() - mendedMs)} after the network's return`)
+  }
+}
+
+function revokedKey(replicaCount: number): Steps {
+  return async (fleet, say) => {
+    await fleet.start(replicaCount)
+    await fleet.settled()
+    const revoke = (): Promise<void> => fleet.revokeKey().then(() => sleep(beyondHoldMs))
+    say(await withoutFailure(fleet, 'a revoked key', revoke))
+    assert.match((await backupFailureOf(fleet)) ?? '', /signature/i)
+    say(await withoutFailure(fleet, 'a rollout to a good key'))
+  }
+}
+
+const outage: Steps = async (fleet, say, { outageMs }) => {
+  await fleet.start(3)
+  await fleet.settled()
+  const [thaw, frozenMs] = [fleet.server.freeze(), nowMs()]
+  say(await withoutFailure(fleet, 'an outage of the bucket', () => sleep(outageMs)))
+  const leaderships = new Set(fleet.history.of('leadership', frozenMs).map(({ token }) => token))
+  assert.equal(leaderships.size, 1, 'the outage has ended a leadership')
+  assert(fleet.history.of('warning').some(({ code }) => code === 'CONCLAVE_BACKUP_FAILED'))
+  thaw()
+  const isMended = async (): Promise<boolean> => (await backupFailureOf(fleet)) === undefined
+  say(await withoutFailure(fleet, 'its return', () => until('the backup works', isMended, 180_000)))
+}
+
+/** DNS lists every replica of either form, as a headless Service does that is kept during the move. */
+const move: Steps = async (fleet, say) => {
+  const { subnet, variables: withUrl } = fleet
+  const port = 7_000
+  const dns = new DnsServer(fleet.folder, 53, 'dns', subnet.gateway)
+  const withDns = { ENSEMBLE: `${dns.discoverAt(port)}?volumes=false`, BACKUP: withUrl.ENSEMBLE }
+  fleet.onChange = (id, isUp) =>
+    isUp ? dns.publish([{ id, host: subnet.hostOf(id), port }]) : dns.withdraw(id)
+  try {
+    fleet.variables = withDns
+    await fleet.start(3)
+    await fleet.settled()
+    fleet.variables = withUrl
+    say(await withoutFailure(fleet, 'a rollout from DNS to the URL'))
+    fleet.variables = withDns
+    say(await withoutFailure(fleet, 'a rollout back'))
+  } finally {
+    fleet.onChange = undefined
+    fleet.variables = withUrl
+    await dns.end()
+  }
+}
+
+isolate()
+const programs = {
+  outage: program('ipv4', outage),
+  interfaces: program('several-interfaces', failoverAndRollout),
+  'isolated-voter': program('ipv4', isolatedVoters(2, 'unplug')),
+  'isolated-majority': program('ipv4', isolatedVoters(3, 'cutOff')),
+  ipv6: program('ipv6', failoverAndRollout),
+  'revoked-key': program('ipv4', revokedKey(3)),
+  'revoked-key-alone': program('ipv4', revokedKey(1)),
+  move: program('ipv4', move),
+}
+const runner = new Runner(programs, { outageMs: 300_000 }, { outageMs: 60_000 })
+await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs), 3)
+runner.finish()
