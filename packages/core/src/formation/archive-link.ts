@@ -8,7 +8,7 @@ import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
 import { describe, describePendingRestore } from './support/reasons.ts'
-import { leaderlessMs, silentAgreementMs } from './support/timing.ts'
+import { leaderlessMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
   readonly applicant: Applicant
@@ -42,7 +42,7 @@ export class ArchiveLink {
     if (hasData && this.#state.nowMs - leaderlessSinceMs < leaderlessMs) return false
     if (hearsLeader && this.#discovered.hasRegistry) this.#applicant.restartHold()
     // The time without a leader begins again whenever an empty peer finds an ensemble, or loses it.
-    const hasMissedOwner = this.#applicant.ownerSeenMs > leaderlessSinceMs + silentAgreementMs
+    const hasMissedOwner = this.#applicant.ownerSeenMs > leaderlessSinceMs + silentAddressMs
     const hasMissedSurvivor =
       !this.#applicant.hasSeenClosedHead &&
       hasUnreachedSurvivor(this.#discovered, this.#directoryId)

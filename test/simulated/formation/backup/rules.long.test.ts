@@ -302,6 +302,20 @@ describe('B8: corrupt stores', () => {
     expect(allHave(service, service.auditor.saved[0]!.path)).toBe(true)
   })
 
+  test('are replaced although one has set older files aside', async () => {
+    const service = await backedUp()
+    const [pod] = three(service)
+    service.crash(pod)
+    pod.disk.order = { type: 'set-aside', successorId: 1 }
+    await service.start(pod)
+    await service.world.settle()
+    await corrupt(service, service.running)
+    await service.timeToWrite(60_000)
+    await service.world.settle()
+
+    expect(allHave(service, service.auditor.saved[0]!.path)).toBe(true)
+  })
+
   test('leave the recovery to an intact store', async () => {
     const service = await backedUp()
     await create(three(service)[0], '/not-uploaded')

@@ -30,6 +30,11 @@ describe('the service continues', () => {
   test('although a probe restarts its replicas within the hold', async () => {
     expect(await survives({ ending: 'crash', upMs: 20_000 })).toBe(true)
   })
+
+  test('beside a dead address, although its replicas restart too often to agree', async () => {
+    const plan = { scaledTo: 1, hasDeadAddress: true, staleMs: 2_000, upMs: 10_282 }
+    expect(await survives(plan)).toBe(true)
+  })
 })
 
 describe('a closed head stays closed', () => {

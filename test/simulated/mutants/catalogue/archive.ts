@@ -189,7 +189,7 @@ const rows: readonly Row[] = [
     'B8',
     'the chain replaces a corrupt store beside an intact one',
     '../recovery/hold',
-    'if (!replicas.every(isEmpty)) return undefined',
+    'if (!replicas.every((one) => isEmpty(one) || isCorrupt(one))) return undefined',
     '',
     'leave the recovery to an intact store',
   ],
@@ -261,8 +261,8 @@ const rows: readonly Row[] = [
     'B9',
     'a restore gives a silent address no time',
     '../membership/search',
-    '? silentAgreementMs',
-    '? 0',
+    '>= silentAddressMs',
+    '>= 0',
     'even if that answers late',
   ],
   [
@@ -401,6 +401,8 @@ const rows: readonly Row[] = [
     'false',
     'stops before it has served',
   ],
+  ['B9','a restore beside a silent address needs agreement','../membership/search','mayActAlone || (hasLasted && isActor)','hasLasted && (mayActAlone || isActor)','restart too often to agree'],
+  ['B8','files that were set aside keep a corrupt store from being replaced','../recovery/hold',' || isCorrupt(one)','','has set older files aside'],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

@@ -3,7 +3,7 @@
  * enough. Peers agree if they announce the same view: a hash of the peers that their discovery finds. `own` is the
  * state that this peer announces. bootstrap.ts has the stateless rules.
  */
-import type { Configuration, Member } from '../../ensemble/configuration.ts'
+import { formatAddress, type Configuration, type Member } from '../../ensemble/configuration.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
 import type { Announcement } from '../../step/announcement.ts'
@@ -23,7 +23,7 @@ import type { Neighbours } from '../discovery/neighbours.ts'
 import type { SearchObstacle } from '../support/obstacle.ts'
 import type { DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
-import { agreementMs, silentAgreementMs } from '../support/timing.ts'
+import { agreementMs, silentAddressMs } from '../support/timing.ts'
 
 /** What a peer without data does next. */
 export type Choice =
@@ -57,6 +57,8 @@ export class Search {
   view = 0
   readonly #parts: SearchParts
   #agreement: Agreement | null = null
+  /** Since when each listed address has not answered, while no ensemble was in sight. */
+  #silentSinceMs = new Map<string, number>()
 
   constructor(parts: SearchParts) {
     this.#parts = parts
@@ -69,6 +71,7 @@ export class Search {
     this.#agreement = null
     const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
+    if (first !== undefined) this.#silentSinceMs.clear()
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
     if (first === undefined && this.#parts.discovered.hasRegistry)
       return this.#startAlone(own, nowMs)
@@ -99,6 +102,7 @@ export class Search {
     const someKeepDisks = discovered.introduced.some(({ healing }) => healing === undefined)
     const terms = applicant === undefined || someKeepDisks ? noRestore : applicant.terms
     const answers = survey(own, discovered, nowMs, terms)
+    const silentMs = this.#measureSilence(own, nowMs)
     const allAnswered = Array.isArray(answers)
     if (allAnswered) this.view = viewOf(answers)
     if (own.founderCount === 0) {
@@ -112,24 +116,35 @@ export class Search {
     }
     if (!allAnswered) return waitFor(answers)
     const obstacle = disagreement(own, answers, terms)
-    if (obstacle !== null) return waitFor(obstacle)
+    // Empty replicas that keep restarting may never agree beside a silent address. The claim chooses among them (B9).
+    const hasWaited = (silentMs !== null && silentMs >= silentAddressMs) || terms.holdsClaim
+    const mayActAlone = hasWaited && discovered.lookupCount > confirmations.ofFew
+    if (obstacle !== null && !(mayActAlone && obstacle.type === 'view-mismatch')) return waitFor(obstacle)
     const { view } = this
     const { lookupCount } = discovered
     const agreement = before?.view === view ? before : { view, sinceMs: nowMs, lookupCount }
     this.#agreement = agreement
-    const isAnySilent = collectAnswers(own, discovered, nowMs).problems.length > 0
-    const neededMs = isAnySilent && !terms.holdsClaim ? silentAgreementMs : agreementMs
     const needed =
       Math.min(own.founderCount, answers.length) < voterCount
         ? confirmations.ofFew
         : confirmations.usual
     const hasLasted =
-      nowMs - agreement.sinceMs >= neededMs && lookupCount - agreement.lookupCount >= needed
-    const isActor = answers[0]?.boot === own.boot || terms.holdsClaim
-    if (!hasLasted || !isActor || awaitsIntroduction(discovered, nowMs)) {
+      nowMs - agreement.sinceMs >= agreementMs && lookupCount - agreement.lookupCount >= needed
+    const isActor = silentMs === null && answers[0]?.boot === own.boot
+    const mayAct = mayActAlone || (hasLasted && isActor)
+    if (!mayAct || awaitsIntroduction(discovered, nowMs)) {
       return waitFor({ type: 'bootstrap-pending', count: answers.length })
     }
     return bootstrapOf(random.identifier(), foundersAmong(answers, voterCount), bootstrapCause)
+  }
+
+  /** Returns the shortest silence of a listed address, or `null` if all answer. A failed lookup begins each anew. */
+  #measureSilence(own: Announcement, nowMs: number): number | null {
+    const { discovered } = this.#parts
+    if (discovered.failure !== null) this.#silentSinceMs.clear()
+    const silent = collectAnswers(own, discovered, nowMs).problems.map(({ address }) => formatAddress(address))
+    this.#silentSinceMs = new Map(silent.map((one) => [one, this.#silentSinceMs.get(one) ?? nowMs]))
+    return silent.length === 0 ? null : nowMs - Math.max(...this.#silentSinceMs.values())
   }
 }
 

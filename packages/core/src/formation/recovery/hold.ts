@@ -196,7 +196,9 @@ export class Hold {
 
   /** Returns the replica that replaces its corrupt store by the archive, unless an intact store is among them. */
   #restorerAmong(replicas: readonly Announcement[]): Announcement | undefined {
-    if (!replicas.every(isEmpty)) return undefined
+    // Files that were set aside before the store turned corrupt are never taken back, so they do not count.
+    const isCorrupt = (one: Announcement): boolean => one.hasData && one.healing?.isDamaged === true
+    if (!replicas.every((one) => isEmpty(one) || isCorrupt(one))) return undefined
     return replicas
       .filter((one) => one.hasData && this.#parts.applicant?.replacesCorrupt(one.ensembleId))
       .sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))[0]

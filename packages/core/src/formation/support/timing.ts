@@ -47,8 +47,8 @@ export const freshRequestMs = 20 * probeMs.urgent
 
 /** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
 export const agreementMs = 2 * lookupMs.searching
-/** The same before a restore beside addresses that do not answer. The network of a new pod may need some seconds. */
-export const silentAgreementMs = 10_000
+/** How long a restore waits for an address that does not answer. The network of a new pod may need some seconds. */
+export const silentAddressMs = 10_000
 /** With a registry: how long a start waits for the first answer of an address. An open head makes it wait much longer. */
 export const firstAnswerMs = 500
 /** The time allowed for an election. An older announcement is stale. */
