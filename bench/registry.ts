@@ -26,8 +26,11 @@ function print(name: string, timesMs: readonly number[]): void {
 /** Starts a replica, and returns the time from its call of `join` until it has a lock. */
 async function timeStart(fleet: Fleet): Promise<number> {
   await fleet.start()
-  const joining = fleet.history.of('joining').at(-1)!
-  return fleet.history.of('lock').find(({ id }) => id === joining.id)!.atMs - joining.atMs
+  const joining = fleet.history.of('joining').at(-1)
+  const lock = fleet.history.of('lock').find(({ id }) => id === joining?.id)
+  if (joining === undefined || lock === undefined)
+    throw new Error('the replica has reported no lock')
+  return lock.atMs - joining.atMs
 }
 
 async function starts(): Promise<void> {

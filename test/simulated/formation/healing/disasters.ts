@@ -127,7 +127,8 @@ export class Run {
     // Corrupt stores without any intact one wait for an operator, who replaces their pods.
     if (!service.running.some(hasIntactData)) {
       for (const pod of service.running.filter((one) => !isBackedUp(one)))
-        if (factsOf(pod).hasData || factsOf(pod).isDamaged === true || pod.disk.hasSetCorruptAside) service.lose(pod)
+        if (factsOf(pod).hasData || factsOf(pod).isDamaged === true || pod.disk.hasSetCorruptAside)
+          service.lose(pod)
     }
     for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.replace()

@@ -401,8 +401,22 @@ const rows: readonly Row[] = [
     'false',
     'stops before it has served',
   ],
-  ['B9','a restore beside a silent address needs agreement','../membership/search','mayActAlone || (hasLasted && isActor)','hasLasted && (mayActAlone || isActor)','restart too often to agree'],
-  ['B8','files that were set aside keep a corrupt store from being replaced','../recovery/hold',' || isCorrupt(one)','','has set older files aside'],
+  [
+    'B9',
+    'a restore beside a silent address needs agreement',
+    '../membership/search',
+    'mayActAlone || (hasLasted && isActor)',
+    'hasLasted && (mayActAlone || isActor)',
+    'restart too often to agree',
+  ],
+  [
+    'B8',
+    'files that were set aside keep a corrupt store from being replaced',
+    '../recovery/hold',
+    ' || isCorrupt(one)',
+    '',
+    'has set older files aside',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

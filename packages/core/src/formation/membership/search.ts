@@ -119,7 +119,8 @@ export class Search {
     // Empty replicas that keep restarting may never agree beside a silent address. The claim chooses among them (B9).
     const hasWaited = (silentMs !== null && silentMs >= silentAddressMs) || terms.holdsClaim
     const mayActAlone = hasWaited && discovered.lookupCount > confirmations.ofFew
-    if (obstacle !== null && !(mayActAlone && obstacle.type === 'view-mismatch')) return waitFor(obstacle)
+    if (obstacle !== null && !(mayActAlone && obstacle.type === 'view-mismatch'))
+      return waitFor(obstacle)
     const { view } = this
     const { lookupCount } = discovered
     const agreement = before?.view === view ? before : { view, sinceMs: nowMs, lookupCount }
@@ -142,7 +143,9 @@ export class Search {
   #measureSilence(own: Announcement, nowMs: number): number | null {
     const { discovered } = this.#parts
     if (discovered.failure !== null) this.#silentSinceMs.clear()
-    const silent = collectAnswers(own, discovered, nowMs).problems.map(({ address }) => formatAddress(address))
+    const silent = collectAnswers(own, discovered, nowMs).problems.map(({ address }) =>
+      formatAddress(address),
+    )
     this.#silentSinceMs = new Map(silent.map((one) => [one, this.#silentSinceMs.get(one) ?? nowMs]))
     return silent.length === 0 ? null : nowMs - Math.max(...this.#silentSinceMs.values())
   }
