@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { PeerStatus } from 'conclave'
+import type { SharedPeer } from 'conclave'
 import { buildSync } from 'esbuild'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
@@ -17,7 +17,7 @@ import { History, seconds } from './history.ts'
 import type { Notice, Request } from './replica.ts'
 import { Subnet, type Layout } from './subnet.ts'
 
-type Status = PeerStatus | undefined
+type Status = ReturnType<SharedPeer['status']>['peer']
 
 const patienceMs = 120_000
 /** Below node_modules, so that it finds the built package. */
