@@ -173,10 +173,17 @@ function joinWith(
       'ConclaveTestWarning',
     )
   }
-  if (acl === undefined) return joinSource(open, path, others, { peer, owned })
+  // Apps with a clock of their own are the replicas of a test, not a reloaded program.
+  const host = { peer, owned, source: others.clock === undefined ? identityOf(source) : undefined }
+  if (acl === undefined) return joinSource(open, path, others, host)
   const lines = defaultAclOf(acl)
   const protectedOpen: Opener = async (given) => withDefaultAcl(await open(given), lines)
-  return joinSource(protectedOpen, path, others, { peer, owned })
+  return joinSource(protectedOpen, path, others, host)
+}
+
+/** Returns what stays equal when a program is evaluated again. Each `share()` returns a new handle. */
+function identityOf(source: SessionSource | string): unknown {
+  return typeof source === 'object' && 'sharedDir' in source ? source.sharedDir : source
 }
 
 function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | undefined {

@@ -126,6 +126,11 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     return this.#keeper.peer?.id ?? this.#inspection.id
   }
 
+  /** Lets `join` recognize two handles of one peer. */
+  get sharedDir(): string {
+    return this.#options.dir
+  }
+
   status(): SharedStatus {
     const { place, peer, failure } = this.#keeper
     return { place, peer: peer?.status(), failure }

@@ -92,6 +92,8 @@ export interface AppPeer<Peer> {
   readonly peer: Peer
   /** Set if `join` opened the peer, in which case `close()` closes it too. */
   readonly owned?: OwnedPeer | undefined
+  /** Equal for apps that have joined through the same peer, directory or address. */
+  readonly source?: unknown
 }
 
 /**

@@ -98,6 +98,7 @@ export async function join(
     clock,
     entropy,
     onError,
+    origin: host.source === undefined ? undefined : { source: host.source, path, id: options.id },
   })
   return new App(path, id, reconnecting, member, host)
 }

@@ -32,6 +32,7 @@ import {
   type Wait,
   type WaitTimeout,
 } from '../support/calls/wait-timeout.ts'
+import { warnIfReloaded, type Origin } from './reloaded-tasks.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
@@ -54,6 +55,8 @@ export interface ReconnectingOptions {
   readonly entropy: Entropy
   /** Receives each error of repeated work, with the name of the work. */
   readonly onError: (error: unknown, work: string) => void
+  /** Set if the app takes part in the detection of hot reloads. */
+  readonly origin?: Origin | undefined
 }
 
 export class ReconnectingSession {
@@ -187,6 +190,7 @@ export class ReconnectingSession {
     const repeated = new RepeatedWork({ name, work, ...options }, this.closing, this)
     const named = this.#works.get(name) ?? new Set()
     this.#reportIfRepeated(repeated, named)
+    if (this.#options.origin) warnIfReloaded(repeated, this.#options.origin)
     this.#works.set(name, named.add(repeated))
     void this.#track(name, repeated.ended).finally(() => {
       named.delete(repeated)
@@ -308,7 +312,8 @@ export class ReconnectingSession {
   }
 
   /** Reports a task name that is used with two different definitions, or started suspiciously often. */
-  #reportIfRepeated({ name, identity }: RepeatedWork, named: ReadonlySet<RepeatedWork>): void {
+  #reportIfRepeated(work: RepeatedWork, named: ReadonlySet<RepeatedWork>): void {
+    const { name } = work
     const report = (message: string): void =>
       this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
     if (named.size === leakCount) {
@@ -319,10 +324,7 @@ export class ReconnectingSession {
     // Compare only if exactly one other task of this name is running, so that a mismatch is reported once.
     const [first, ...others] =
       named.size < 4 ? [...named].filter(({ isStopped }) => !isStopped) : []
-    if (
-      others.length === 0 &&
-      first?.identity?.some((part, at) => part !== identity?.[at]) === true
-    ) {
+    if (others.length === 0 && first?.differsFrom(work) === true) {
       report(
         `${name} was started twice in this process, with different functions or schedules. A name is one task, so each of them gets only a part of it; give each its own name`,
       )

@@ -150,6 +150,11 @@ export class RepeatedWork {
     return this.#stopping.aborted
   }
 
+  /** Returns true if the other task has another `identity`. */
+  differsFrom({ identity }: RepeatedWork): boolean {
+    return this.identity?.some((part, at) => part !== identity?.[at]) === true
+  }
+
   /** Returns the public handle of the task. */
   handle(): Work {
     const stop = (): Promise<void> => this.stop()
