@@ -82,7 +82,16 @@ export type { RetryOptions, RunOptions } from './jobs/runs/run-rules.ts'
 export type { Missed } from './jobs/times/next-run.ts'
 export type { When } from './jobs/times/scheduled-times.ts'
 export { Schedule, type JobOptions, type ScheduleOptions } from './jobs/schedule/schedule.ts'
-export { SharedMap, type MapOptions, type MapWriteOptions } from './map/shared-map.ts'
+export type { ChannelGapReason } from './channels/backlog.ts'
+export { Channels, type ListenerOptions } from './channels/channels.ts'
+export type { ChannelSubscription } from './channels/router.ts'
+export { openMap } from './map/open-map.ts'
+export {
+  SharedMap,
+  type MapOptions,
+  type MapWriteOptions,
+  type PrefixOptions,
+} from './map/shared-map.ts'
 export { Limiter, type LimiterOptions, type TakeOptions } from './limiter/limiter.ts'
 export type { Take, Usage } from './limiter/counts.ts'
 export type { SizeLimits } from './table/table.ts'

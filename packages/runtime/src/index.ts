@@ -36,6 +36,7 @@ export {
   flagOption,
   hostOption,
   integerOption,
+  isMisspelling,
   isRecord,
   isSignal,
   portOption,

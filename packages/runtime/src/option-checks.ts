@@ -36,9 +36,11 @@ export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = '
 
 function unknownKey(bag: Bag, key: string, known: readonly string[], prefix = ''): Error {
   const near = nearest(key, known)
+  // A name as short as `ttl` is near to nothing.
+  const remedy = known.includes(`${key}Ms`) ? `write ${prefix}${key}Ms, in ms` : 'leave it out'
   const advice =
     near === undefined
-      ? `there is no such option, leave it out; known are ${known.join(', ')}`
+      ? `there is no such option, ${remedy}; known are ${known.join(', ')}`
       : `there is no such option, did you mean ${prefix}${near}?`
   return badSecretOption(`${prefix}${key}`, bag[key], advice)
 }
@@ -162,7 +164,7 @@ export function checkCall(call: object | undefined): void {
  * Returns true if a key differs from the name of an option only by its case, its unit, or one typo. It is stricter than
  * `nearest`, because a context can have legitimate keys such as `ready`, `thread` and `session`.
  */
-function isMisspelling(key: string, name: string): boolean {
+export function isMisspelling(key: string, name: string): boolean {
   const [a, b] = [stemOf(key), stemOf(name)]
   if (a === b || a === `abort${b}`) return true
   if (Math.abs(a.length - b.length) > 1) return false

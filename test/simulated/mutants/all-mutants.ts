@@ -4,6 +4,7 @@ import { agreementMutants } from './catalogue/agreement.ts'
 import { archiveMutants } from './catalogue/archive.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
+import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
@@ -62,6 +63,7 @@ export const allMutants: readonly Mutant[] = [
   ...topicMutants,
   ...checkerMutants,
   ...memoryMutants,
+  ...channelAndKeyMutants,
 ]
 
 function byId(a: Mutant, b: Mutant): number {

@@ -99,6 +99,11 @@ const calls: Record<string, WritingCall> = {
     effectCount: async (app) => 1 - (await inMap(app)),
     defaultMs: 4_000,
   },
+  'map.take': {
+    prepare: mapWith(1, (map) => (key, call) => map.take(key, call)),
+    effectCount: async (app) => 1 - (await inMap(app)),
+    defaultMs: 4_000,
+  },
   'limiter.take': {
     prepare: limiterWith(1, (limiter) => (key, call) => limiter.take(key, call)),
     effectCount: async (app) => 4 - (await remaining(app)),

@@ -52,7 +52,7 @@ describe('a write', () => {
     [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: expected ms'],
     [
       { ttl: 5 },
-      'option mode.ttl is a number: there is no such option, leave it out; known are ttlMs',
+      'option mode.ttl is a number: there is no such option, write mode.ttlMs, in ms; known are ttlMs',
     ],
   ])('create refuses the invalid mode %j', async (mode, message) => {
     const host = new ScriptedHost()

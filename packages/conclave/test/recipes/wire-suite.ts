@@ -33,6 +33,46 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       expect(owned[1]?.size).toBe(0)
     })
 
+    test('channels route messages, and continue in a new session', async () => {
+      const address = await servers()
+      const apps = await Promise.all([join(address, '/routing'), join(address, '/routing')])
+      const [sender, users] = [apps[0].channels('users'), apps[1].channels('users')]
+      const [exact, prefixed]: [unknown[], unknown[]] = [[], []]
+      await users.subscribe({ prefix: 'a' }, async (message) => prefixed.push(message))
+      await sender.publish('ada', 'early')
+      const subscription = await users.subscribe('ada', (message) => exact.push(message))
+      await (await apps[1].session()).close()
+      await Promise.all(['amy', 'bob', 'ada'].map((name) => sender.publish(name, name)))
+      await expect.poll(() => exact).toEqual(['ada'])
+      subscription.stop()
+      await sender.publish('ada', 'late')
+
+      await expect.poll(() => prefixed).toEqual(['early', 'amy', 'ada', 'late'])
+      expect(exact).toEqual(['ada'])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
+    test('a map finds keys by prefix, gives a value to one taker, and reads after its own writes', async () => {
+      const address = await servers()
+      const apps = await Promise.all([join(address, '/prefixes'), join(address, '/prefixes')])
+      const [one, other] = [apps[0].map('m'), apps[1].map('m')]
+      const written = ['a:1', 'a/2', 'b:1', 'b/2'].map((key) =>
+        one.set(key, key, { ttlMs: 900_000 }),
+      )
+      expect(await one.get('b/2', { read: 'linearizable' })).toBe('b/2')
+      await Promise.all(written)
+
+      expect((await other.keys({ prefix: 'a' })).sort()).toEqual(['a/2', 'a:1'])
+      expect((await other.entries({ prefix: 'b/' }).next()).value).toEqual(['b/2', 'b/2'])
+      expect(await other.ttl('a:1')).toBeCloseTo(851_000, -5)
+      expect((await Promise.all([one.take('b:1'), other.take('b:1')])).filter(Boolean)).toEqual([
+        'b:1',
+      ])
+      await other.clear({ prefix: 'a' })
+      expect(await one.keys()).toEqual(['b/2'])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
     test('locks: free ones have distinct tokens, taken ones have one owner, and a deleted one is reported', async () => {
       const address = await servers()
       const errors: unknown[] = []

@@ -2,11 +2,13 @@
  * `App`, the facade that `join` returns. Each method is a thin wrapper that builds a recipe on the current session.
  * reconnecting-session.ts replaces expired sessions, and restarts long-running tasks.
  */
-import type { Call, ReadOptions, Session } from '@conclave/core'
+import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
+import { Channels } from '../channels/channels.ts'
+import { Routers } from '../channels/routers.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
 import type { Leadership } from '../election/leadership.ts'
@@ -115,6 +117,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #tables: Tables
   readonly #localLimiters: LocalLimiters
   #topics: Topics | undefined
+  #routers: Routers | undefined
 
   /** @internal Call `join`. */
   constructor(
@@ -255,6 +258,11 @@ export class App<Peer = any> implements AsyncDisposable {
     fn: (held: HeldLock) => T | PromiseLike<T>,
     call?: HoldCall,
   ): Promise<Ran<T> | undefined> {
+    if (Array.isArray(name)) {
+      const message =
+        'tryLock() got a list: expected a string; for several locks, call tryLockAll()'
+      throw new CoordinationError('BAD_ARGUMENT', message)
+    }
     return this.#locks.run(this.#locks.named(name), fn, checkHoldCall(call), 'try')
   }
 
@@ -449,6 +457,17 @@ export class App<Peer = any> implements AsyncDisposable {
     const dependencies = { sessions, onError: sessions.onError, ...this.#context }
     this.#topics ??= new Topics(childPath(this.path, 'topics'), dependencies)
     return new Topic(this.#topics, this.#pathOf('topics', name), options)
+  }
+
+  /**
+   * Returns a channel for each string, such as a user's id: `await app.channels('users').subscribe('ada', listener)`.
+   * They share the topic `channels/NAME`, whose retention `options` set.
+   */
+  channels<T = unknown>(name: string, options?: TopicOptions): Channels<T> {
+    // The topic's own check would accept `channels/undefined`.
+    encodeName(name, 'the channels')
+    this.#routers ??= new Routers(this.#reconnecting)
+    return new Channels(this.#routers, name, this.topic(`channels/${name}`, options))
   }
 
   /**

@@ -15,9 +15,11 @@ import {
 } from '@conclave/runtime'
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { maxChunkSize } from '../table/cursor.ts'
 import type { DigestGate } from '../table/digest-gate.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
+import { prefixOf } from './prefix.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
@@ -47,6 +49,12 @@ export interface MapWriteOptions extends Call {
   readonly ttlMs?: number | undefined
 }
 
+/** Options of `keys`, `entries` and `clear`. They take several steps, and `timeoutMs` limits each. */
+export interface PrefixOptions extends Call {
+  /** Selects the keys that begin with this text. It is not a pattern. Default: all keys. */
+  readonly prefix?: string | undefined
+}
+
 /** @internal A value with its expiry, by the leader's clock. */
 export interface Expiring<T> {
   readonly value: T
@@ -65,6 +73,11 @@ export interface Revision<T, Result> {
 const remove: Mutation<boolean> = {
   isStrict: true,
   apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) !== undefined }),
+}
+
+const take: Mutation<Entry | undefined> = {
+  isStrict: true,
+  apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) }),
 }
 
 /**
@@ -89,7 +102,8 @@ export class SharedMap<T = unknown> {
 
   /**
    * Returns the value, or `undefined` if the key is absent or has expired. It sees all writes of this process that have
-   * resolved. With `read: 'linearizable'`, it also sees those of the others.
+   * resolved. With `read: 'linearizable'`, it also sees those of the others, and waits for this app's earlier writes of
+   * the key.
    */
   async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return this.#valueOf(await this.#find(key, options))
@@ -98,6 +112,14 @@ export class SharedMap<T = unknown> {
   /** Returns true if `get` would return a value. */
   async has(key: string, options?: ReadOptions): Promise<boolean> {
     return (await this.#find(key, options)) !== undefined
+  }
+
+  /** Returns the time until the key expires, in ms: `Infinity` if it never does, `undefined` if `get` finds no value. */
+  async ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
+    const { clock } = this.#table.reader
+    const expiresMs = (await this.#find(key, options))?.expiresMs
+    if (expiresMs === undefined || expiresMs === Infinity) return expiresMs
+    return Math.max(1, Math.floor(expiresMs - clock.latestMs))
   }
 
   /** Stores a value, and replaces the earlier one and its expiry. */
@@ -150,19 +172,26 @@ export class SharedMap<T = unknown> {
   async delete(key: string, call?: Call): Promise<boolean> {
     checkKey(key, this.#name)
     checkCallOptions(call)
-    const table = this.#table
-    return table.change(`delete of ${this.#name}`, table.reader.layout.pathOf(key), remove, call)
+    return this.#table.write(`delete of ${this.#name}`, key, remove, call)
+  }
+
+  /** Removes a key, and returns its value. Of several callers, exactly one gets it, and the others `undefined`. */
+  async take(key: string, call?: Call): Promise<T | undefined> {
+    checkKey(key, this.#name)
+    checkCallOptions(call)
+    return this.#valueOf(await this.#table.write(`take of ${this.#name}`, key, take, call))
   }
 
   /**
    * Returns the keys with their values, in no fixed order. A key that exists throughout the iteration appears exactly
    * once; one that is added or removed meanwhile may be missing. `timeoutMs` limits each step.
    */
-  async *entries(options?: ReadOptions): AsyncIterableIterator<[string, T]> {
-    checkRead(options)
+  async *entries(options?: ReadOptions & PrefixOptions): AsyncIterableIterator<[string, T]> {
     const what = `entries of ${this.#name}`
+    const prefix = prefixOf(options, what)
+    checkRead(options)
     const table = this.#table
-    for await (const { found } of table.chunks(what, options, () => true)) {
+    for await (const { found } of table.chunks(what, options, () => true, prefix)) {
       for (const { path, znode, entry } of found) {
         if (await table.isLive(what, entry, options)) {
           yield [keyOf(path, znode), unpackValue(entry.payload) as T]
@@ -171,23 +200,40 @@ export class SharedMap<T = unknown> {
     }
   }
 
-  /** Removes all keys that were written before the call. It takes several writes, and `timeoutMs` limits each. */
-  async clear(call?: Call): Promise<void> {
-    checkCallOptions(call)
+  /**
+   * Removes the keys that were written before the call: all, or those with `prefix`. It takes several writes, and can
+   * also remove keys that are written meanwhile.
+   */
+  async clear(call?: PrefixOptions): Promise<void> {
     const what = `clear of ${this.#name}`
+    const prefix = prefixOf(call, what)
+    checkCallOptions(call)
     const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
     const options = { ...limits, read: 'linearizable' } as const
-    for await (const { unread } of this.#table.chunks(what, options, () => false)) {
-      const table = this.#table
-      await Promise.all(unread.map(async (path) => table.change(what, path, remove, limits)))
+    const paths: string[] = []
+    const removeListed = (): Promise<unknown> =>
+      Promise.all(
+        paths.splice(0).map(async (path) => this.#table.change(what, path, remove, limits)),
+      )
+    for await (const chunk of this.#table.chunks(what, options, () => false, prefix)) {
+      paths.push(...chunk.unread, ...chunk.found.map(({ path }) => path))
+      if (paths.length >= maxChunkSize) await removeListed()
     }
+    await removeListed()
   }
 
-  /** @internal Returns the keys that have not expired, after all acknowledged writes. */
-  async keys(call: Call): Promise<string[]> {
+  /**
+   * Returns the keys that have not expired, in no fixed order. It sees what a linearizable `get` sees. A key that is
+   * added or removed meanwhile may be missing.
+   */
+  async keys(options?: PrefixOptions): Promise<string[]> {
+    const what = `keys of ${this.#name}`
+    const prefix = prefixOf(options, what)
+    checkCallOptions(options)
+    const limits = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const keys: string[] = []
     const isHashed = (path: string): boolean => plainKeyOf(path) === undefined
-    for await (const chunk of this.#table.liveChunks(`keys of ${this.#name}`, call, isHashed)) {
+    for await (const chunk of this.#table.liveChunks(what, limits, isHashed, prefix)) {
       for (const { path, znode } of chunk.found) keys.push(keyOf(path, znode))
       keys.push(...chunk.unread.flatMap((path) => plainKeyOf(path) ?? []))
     }
@@ -261,7 +307,7 @@ export class SharedMap<T = unknown> {
     const table = this.#table
     const adds = { key, capacity: this.#capacity, bytes: bytes + key.length }
     const change = { apply, adds, isStrict }
-    return table.change(`${verb} of ${this.#name}`, table.reader.layout.pathOf(key), change, call)
+    return table.write(`${verb} of ${this.#name}`, key, change, call)
   }
 
   #valueOf(entry: Entry | undefined): T | undefined {

@@ -4,12 +4,14 @@
  */
 import type { ReadResult, Session } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
-import { decodeEntry, type Entry, type Layout } from './layout.ts'
+import { decodeEntry, isDigest, keyOf, plainKeyOf, type Entry, type Layout } from './layout.ts'
 import type { Size } from './size.ts'
 
 export const maxChunkSize = 256
 export const minChunkSize = 8
 export const chunkBytes = 1024 * 1024
+/** A search by prefix lists several buckets at once: as many as have about `nameCount` names. */
+const listing = { nameCount: 16_384, firstBuckets: 4, maxBuckets: 64 }
 
 /** Returns how many entries of a table of this size are read at once. 256 large values can be all of a container's memory. */
 export function chunkSizeOf({ keyCount, bytes }: Size): number {
@@ -29,20 +31,31 @@ export interface Chunk {
   readonly unread: readonly string[]
 }
 
+export interface CursorOptions {
+  /** Selects the first bucket; in [0, 1). */
+  readonly start?: number
+  /** Arranges the entries within a bucket. */
+  readonly order?: (paths: string[]) => string[]
+  /** Skips the keys that do not begin with it. */
+  readonly prefix?: string
+}
+
 export class Cursor {
   readonly #layout: Layout
   readonly #start: number
   readonly #order: (paths: string[]) => string[]
+  readonly #prefix: string
+  #listedAtOnce = listing.firstBuckets
   /** The buckets that are not listed yet. */
   #buckets: string[] | undefined
   /** The entries that are listed, and not read yet. */
   #paths: string[] = []
 
-  /** `start`, in [0, 1), selects the first bucket. `order` arranges the entries within a bucket. */
-  constructor(layout: Layout, start = 0, order = (paths: string[]) => paths) {
+  constructor(layout: Layout, { start = 0, order = (paths) => paths, prefix = '' }: CursorOptions) {
     this.#layout = layout
     this.#start = start
     this.#order = order
+    this.#prefix = prefix
   }
 
   get isDone(): boolean {
@@ -54,33 +67,56 @@ export class Cursor {
     return (await this.nextChunk(session, () => true, chunkSize)).found
   }
 
-  /** Lists the next entries, and reads only those that `mustRead` selects. */
+  /** Lists the next entries, and reads those that `mustRead` selects, or whose names do not show their prefix. */
   async nextChunk(
     session: Session,
     mustRead: (path: string) => boolean,
     chunkSize = maxChunkSize,
   ): Promise<Chunk> {
-    const list = async (path: string): Promise<string[]> => {
-      const names = await session.children(path).catch(ignoring('NO_NODE'))
-      return names?.map((name) => `${path}/${name}`) ?? []
-    }
+    const prefix = this.#prefix
     if (this.#buckets === undefined) {
-      const all = await list(this.#layout.keys)
+      const { keys } = this.#layout
+      const all = (await namesIn(session, keys)).map((name) => `${keys}/${name}`)
       this.#buckets = [...all.splice(Math.floor(this.#start * all.length)), ...all]
     }
-    while (this.#paths.length < chunkSize && this.#buckets[0] !== undefined) {
-      this.#paths = this.#paths.concat(this.#order(await list(this.#buckets[0])))
-      this.#buckets.shift()
+    while (this.#paths.length < chunkSize && this.#buckets.length > 0) {
+      await this.#list(session, this.#buckets)
+      // A rare prefix never fills a chunk, and one step must not take as long as the whole table.
+      if (prefix !== '') break
     }
+    const isUnsure = (path: string): boolean => prefix !== '' && plainKeyOf(path) === undefined
     const [paths, unread]: [string[], string[]] = [[], []]
-    for (const path of this.#paths.slice(0, chunkSize)) (mustRead(path) ? paths : unread).push(path)
+    for (const path of this.#paths.slice(0, chunkSize))
+      (isUnsure(path) || mustRead(path) ? paths : unread).push(path)
     const znodes = await Promise.all(paths.map((path) => session.find(path)))
     this.#paths = this.#paths.slice(chunkSize)
     const found = paths.flatMap((path, at) => {
       const znode = znodes[at]
       const entry = decodeEntry(znode)
-      return znode && entry ? [{ path, znode, entry }] : []
+      if (znode === undefined || entry === undefined) return []
+      return prefix === '' || keyOf(path, znode).startsWith(prefix) ? [{ path, znode, entry }] : []
     })
     return { found, unread }
   }
+
+  /** Lists the first of `buckets`, and then removes them from that array. */
+  async #list(session: Session, buckets: string[]): Promise<void> {
+    const prefix = this.#prefix
+    let longest = 1
+    const pathsIn = async (bucket: string): Promise<string[]> => {
+      const names = await namesIn(session, bucket)
+      longest = Math.max(longest, names.length)
+      const candidates = names.filter((name) => name.startsWith(prefix) || isDigest(name))
+      return this.#order(candidates.map((name) => `${bucket}/${name}`))
+    }
+    const count = prefix === '' ? 1 : this.#listedAtOnce
+    const listed = await Promise.all(buckets.slice(0, count).map(pathsIn))
+    this.#paths = this.#paths.concat(...listed)
+    buckets.splice(0, count)
+    this.#listedAtOnce = Math.min(Math.ceil(listing.nameCount / longest), listing.maxBuckets)
+  }
+}
+
+async function namesIn(session: Session, path: string): Promise<string[]> {
+  return (await session.children(path).catch(ignoring('NO_NODE'))) ?? []
 }

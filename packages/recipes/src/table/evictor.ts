@@ -96,7 +96,10 @@ export class Evictor {
       if (this.#cursor?.isDone !== false) {
         if (hasRestarted) break
         hasRestarted = true
-        this.#cursor = new Cursor(this.#layout, this.#entropy.fraction(), this.#shuffle)
+        this.#cursor = new Cursor(this.#layout, {
+          start: this.#entropy.fraction(),
+          order: this.#shuffle,
+        })
       }
       for (const found of await this.#cursor.next(session, chunkSize)) {
         if (!spared.has(found.path)) sample.set(found.path, sampledOf(found))

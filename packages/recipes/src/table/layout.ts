@@ -145,7 +145,12 @@ export function decodeEntry(znode: ReadResult | undefined): Entry | undefined {
 /** Returns the key of the entry at a path, or `undefined` if only its data has the key. */
 export function plainKeyOf(path: string): string | undefined {
   const name = path.slice(path.lastIndexOf('/') + 1)
-  return name.startsWith('#') ? undefined : name
+  return isDigest(name) ? undefined : name
+}
+
+/** Returns true for the name of an entry whose key is in its data. */
+export function isDigest(name: string): boolean {
+  return name.startsWith('#')
 }
 
 /** Returns the key of the entry in a znode. */

@@ -91,7 +91,10 @@ export class Sweeper {
   async #scan(session: Session, ledger: Ledger, signal: AbortSignal): Promise<void> {
     const { layout, clock, context } = this.#reader
     const index = new ExpiryIndex(ledger)
-    for (const cursor = new Cursor(layout, context.entropy.fraction()); !cursor.isDone;) {
+    for (
+      const cursor = new Cursor(layout, { start: context.entropy.fraction() });
+      !cursor.isDone;
+    ) {
       const found = await cursor.next(session, chunkSizeOf(ledger.size))
       const { earliestMs } = clock
       const expired: string[] = []

@@ -22,6 +22,8 @@ const maxCommits = 4
 export interface TableSessions extends Sessions {
   readonly currentSession: Session | undefined
   readonly onError: (error: unknown, work: string) => void
+  /** True for an operator tool. It does not run the sweeper. */
+  readonly isGuest?: boolean
 }
 
 export class TableContext {

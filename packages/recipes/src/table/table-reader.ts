@@ -17,7 +17,7 @@ import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
 import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
-import { noSize, readLedger, type Size } from './size.ts'
+import { noSize, readLedger, type Ledger, type Size } from './size.ts'
 
 /** The cached size is reused for `ms`, if the table has at least this much headroom in keys and bytes. */
 const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
@@ -127,7 +127,7 @@ export class TableReader {
     // A small table is searched whole, and a large one from where the last search has ended.
     const isSmall = this.#size.keyCount < search.readCount / 2
     if (isSmall || this.#cursor?.isDone !== false) {
-      this.#cursor = new Cursor(this.layout, this.context.entropy.fraction())
+      this.#cursor = new Cursor(this.layout, { start: this.context.entropy.fraction() })
     }
     const { chunkSize } = this
     for (let count = 0; count < search.readCount && !this.#cursor.isDone; count += chunkSize) {
@@ -140,9 +140,11 @@ export class TableReader {
     return paths
   }
 
-  /** Updates `chunkSize`, because other processes may have filled the table. */
-  async measure(session: Session): Promise<void> {
-    this.#measuredChunkSize = chunkSizeOf((await readLedger(session, this.layout)).size)
+  /** Updates `chunkSize`, because other processes may have filled the table. Returns what it has read. */
+  async measure(session: Session): Promise<Ledger> {
+    const ledger = await readLedger(session, this.layout)
+    this.#measuredChunkSize = chunkSizeOf(ledger.size)
+    return ledger
   }
 
   async #readSize(session: Session, { maxKeys, maxBytes }: Capacity): Promise<Size> {

@@ -11,12 +11,12 @@ import { inSession } from '../support/calls/sessions.ts'
 import { Cursor, type Chunk } from './cursor.ts'
 import { DigestGate } from './digest-gate.ts'
 import { ExpiryIndex } from './expiry-index.ts'
-import { readLedger } from './size.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
 import { decodeEntry, type Entry } from './layout.ts'
 import type { Mutation, Capacity } from './write-set.ts'
 import { TableReader } from './table-reader.ts'
 import { Sweeper } from './sweeper.ts'
+import { UnsettledWrites } from './unsettled-writes.ts'
 import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
@@ -36,11 +36,21 @@ export interface SizeLimits {
   readonly maxBytes?: number | undefined
 }
 
+export const highestLimits = { maxKeys: 1e6, maxBytes: 2 ** 30 }
+
 /** Checks the limits. Throws `BAD_OPTION`. */
 export function capacityOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): Capacity {
   return {
-    maxKeys: integerOption(maxKeys, 'maxKeys', { min: 1, max: 1e6, what: 'a number of keys' }),
-    maxBytes: integerOption(maxBytes, 'maxBytes', { min: 1, max: 2 ** 30, what: 'a size' }),
+    maxKeys: integerOption(maxKeys, 'maxKeys', {
+      min: 1,
+      max: highestLimits.maxKeys,
+      what: 'a number of keys',
+    }),
+    maxBytes: integerOption(maxBytes, 'maxBytes', {
+      min: 1,
+      max: highestLimits.maxBytes,
+      what: 'a size',
+    }),
   }
 }
 
@@ -48,6 +58,7 @@ export class Table {
   readonly reader: TableReader
   readonly sweeper: Sweeper
   readonly #paths = new Map<string, string>()
+  readonly #unsettled = new UnsettledWrites()
 
   constructor(reader: TableReader) {
     this.reader = reader
@@ -65,12 +76,27 @@ export class Table {
     return withCaller(submit(this.reader, what, path, change, options))
   }
 
+  /** Like `change`, and later linearizable reads of the key wait for it. */
+  write<T>(what: string, key: string, change: Mutation<T>, options?: Call): Promise<T> {
+    const path = this.reader.layout.pathOf(key)
+    const written = submit(this.reader, what, path, change, options)
+    this.#unsettled.add(path, written)
+    return withCaller(written)
+  }
+
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const { context, layout } = this.reader
     const path = this.#paths.get(key) ?? this.#cachePath(key)
-    const call = context.timeouts.begin<Entry | undefined>(what, options)
+    const call = this.reader.context.timeouts.begin<Entry | undefined>(what, options)
     const read = options?.read
+    const earlier = read === 'linearizable' ? this.#unsettled.of(path) : undefined
+    if (earlier === undefined) this.#findFor(call, path, read)
+    else void earlier.then(() => this.#findFor(call, path, read))
+    return call.promise
+  }
+
+  #findFor(call: PendingCall<Entry | undefined>, path: string, read: ReadOptions['read']): void {
+    const { context, layout } = this.reader
     const inAnySession = (): void =>
       this.#read(call, (session, signal) => this.#find(session, path, { read, signal }))
     const { currentSession } = context.sessions
@@ -85,25 +111,34 @@ export class Table {
             : call.fail(layout.redact(error)),
       )
     } else inAnySession()
-    return call.promise
   }
 
-  /** Lists all entries, including expired ones, and reads those that `mustRead` selects. `options` limit each read. */
+  /**
+   * Lists the entries whose keys begin with `prefix`, including expired ones, and reads at least those that `mustRead`
+   * selects. `options` limit each read.
+   */
   async *chunks(
     what: string,
     options: ReadOptions | undefined,
     mustRead: (path: string) => boolean,
+    prefix = '',
   ): AsyncGenerator<Chunk> {
     const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
+      const earlier = this.#unsettled.ofAll()
       // The size limits the batches of a `clear`, which may be this process's first write.
       await this.#timedRead(what, options, async (session, signal) => {
+        if (earlier) await earlier
         await session.sync({ signal })
         await this.reader.measure(session)
       })
     }
-    for (const cursor = new Cursor(layout); ;) {
-      yield await this.#timedRead(what, options, (session) => cursor.nextChunk(session, mustRead))
+    // A search by prefix reads values that nobody has asked for, so it takes large ones a few at a time.
+    const size = prefix === '' ? undefined : this.reader.chunkSize
+    for (const cursor = new Cursor(layout, { prefix }); ;) {
+      yield await this.#timedRead(what, options, (session) =>
+        cursor.nextChunk(session, mustRead, size),
+      )
       if (cursor.isDone) return
       // Yield to the event loop: reads from a peer in this thread never do.
       await context.clock.sleep(0)
@@ -118,21 +153,25 @@ export class Table {
     what: string,
     call: Call,
     mustRead: (path: string) => boolean,
+    prefix = '',
   ): AsyncGenerator<Chunk> {
-    const { layout, clock } = this.reader
+    const { clock } = this.reader
+    const earlier = this.#unsettled.ofAll()
     const { session, ledger } = await this.#timedRead(what, call, async (current, signal) => {
+      if (earlier) await earlier
       await current.sync({ signal })
       // The ledger is the set of znodes that count the table's keys, including how many can expire.
-      const read = await readLedger(current, layout)
+      const read = await this.reader.measure(current)
       if (read.size.expiringCount > 0 && !clock.isKnown(current)) await clock.learn(current)
       return { session: current, ledger: read }
     })
     const nowMs = ledger.size.expiringCount > 0 ? clock.latestMs : -Infinity
     // `due` has the paths that may have expired. If the expiry index cannot tell, read all entries, and rebuild it.
     const due = this.reader.indexOf(session).due(ledger, nowMs)
-    const index = due ? undefined : new ExpiryIndex(ledger)
+    // An index of only some keys would hide the expiry of the others.
+    const index = due || prefix !== '' ? undefined : new ExpiryIndex(ledger)
     const isRead = (path: string): boolean => due?.has(path) !== false || mustRead(path)
-    for await (const { found, unread } of this.chunks(what, call, isRead)) {
+    for await (const { found, unread } of this.chunks(what, call, isRead, prefix)) {
       for (const { path, entry } of found) index?.set(path, entry.expiresMs)
       yield { found: found.filter(({ entry }) => entry.expiresMs > nowMs), unread }
     }
@@ -232,6 +271,7 @@ export class Tables {
     }
     const table = new Table(new TableReader(this.context, name, path))
     this.#open.set(path, table)
+    if (this.context.sessions.isGuest === true) return table
     table.sweeper.run().then(
       () => this.#open.delete(path),
       // The app is closing. Keep the table for callbacks that are still running.

@@ -43,6 +43,7 @@ export class BatchReader {
   count = 0
   readonly #bytes: Buffer
   #at = headerBytes
+  #lastStart = 0
 
   constructor(data: Uint8Array) {
     this.#bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
@@ -50,6 +51,11 @@ export class BatchReader {
 
   get id(): string {
     return this.#bytes.toString('latin1', 1, headerBytes)
+  }
+
+  /** A view of the message that was read last. */
+  get lastBytes(): Uint8Array {
+    return this.#bytes.subarray(this.#lastStart, this.#at)
   }
 
   get isAtEnd(): boolean {
@@ -73,6 +79,7 @@ export class BatchReader {
   read(): unknown {
     const start = this.skip()
     if (start === undefined) throw new RangeError('the batch is damaged')
+    this.#lastStart = start
     return unpackValue(this.#bytes, { start, end: this.#at })
   }
 }

@@ -108,6 +108,11 @@ export class Subscriber<T> implements Subscription<T> {
     })
   }
 
+  /** A view of the encoded message that `next` has just returned. It is empty once the subscription has ended. */
+  get lastBytes(): Uint8Array {
+    return this.#batch?.reader.lastBytes ?? new Uint8Array()
+  }
+
   async next(): Promise<Result<T>> {
     while (!this.#isOver) {
       const value = this.#take()

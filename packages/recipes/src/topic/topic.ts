@@ -1,10 +1,17 @@
 /** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
+import { emitWarning } from 'node:process'
 import { CoordinationError, type Call } from '@conclave/core'
-import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  integerOption,
+  isRecord,
+} from '@conclave/runtime'
 import { encodeMessage } from './batch.ts'
 import { maxNameBytes, maxStoredBytes } from './limits.ts'
 import { cursorOf } from './position.ts'
-import type { Subscription } from './subscription.ts'
+import type { Subscriber, Subscription } from './subscription.ts'
 import type { Retention } from './topic-znodes.ts'
 import type { Topics } from './topics.ts'
 
@@ -97,7 +104,19 @@ export class Topic<T = unknown> {
    * is delivered once; a `gap` event reports any that were missed. The subscription continues across sessions, until
    * the loop is left or the app closes.
    */
-  async subscribe(options: SubscribeOptions = {}): Promise<Subscription<T>> {
+  subscribe(options?: SubscribeOptions): Promise<Subscription<T>>
+  subscribe(options: SubscribeOptions = {}, listener?: unknown): Promise<Subscription<T>> {
+    if (typeof options === 'function' || typeof listener === 'function') {
+      const message = `subscribe to ${this.path} got a function, which it never calls: write for await (const event of await topic.subscribe()), or app.channels(name).subscribe(channel, listener)`
+      if (!isRecord(options)) return Promise.reject(new CoordinationError('BAD_OPTION', message))
+      // With valid options, the caller gets a subscription that works.
+      emitWarning(message, 'ConclaveWarning')
+    }
+    return this.subscriber(options)
+  }
+
+  /** @internal `subscribe`, with access to the encoded messages. */
+  async subscriber(options: SubscribeOptions): Promise<Subscriber<T>> {
     checkCallOptions(options, subscribeKeys)
     const { since, signal, timeoutMs } = options
     const from = since === undefined || since === 'oldest' ? since : cursorOf(since)

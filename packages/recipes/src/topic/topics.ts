@@ -16,12 +16,7 @@ import { defaultTimeoutMs, maxBacklogBytes, maxSentBytes } from './limits.ts'
 import { startOf, type Cursor } from './position.ts'
 import { minWeight, Publisher } from './publisher.ts'
 import { RecentBatches } from './recent-batches.ts'
-import {
-  maxReadCount,
-  Subscriber,
-  type SubscriberDependencies,
-  type Subscription,
-} from './subscription.ts'
+import { maxReadCount, Subscriber, type SubscriberDependencies } from './subscription.ts'
 import { Sweeper } from './sweeper.ts'
 import { Tail } from './tail.ts'
 import { openTopic, type OpenTopic, type Retention } from './topic-znodes.ts'
@@ -86,7 +81,7 @@ export class Topics {
     retention: Partial<Retention> | undefined,
     since: Cursor | 'oldest' | undefined,
     call: Call,
-  ): Promise<Subscription<T>> {
+  ): Promise<Subscriber<T>> {
     if (!this.#hasBegun) this.#begin()
     const { header, end } = await this.#open(path, retention, call)
     this.#sweeper.onOpened(header.maxAgeMs)

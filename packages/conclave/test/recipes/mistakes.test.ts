@@ -1,0 +1,81 @@
+/** What a mistaken call, or a hot reload, is told. */
+import { join, type JoinOptions } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryFolder } from '../workspace.ts'
+
+/** Returns a function that counts the warnings with this text. */
+function countWarnings(text: string): () => Promise<number> {
+  let count = 0
+  const listener = ({ message }: Error): void => void (count += Number(message.includes(text)))
+  process.on('warning', listener)
+  onTestFinished(() => void process.off('warning', listener))
+  return () => new Promise((resolve) => process.nextTick(() => resolve(count)))
+}
+
+test('a mistaken call names the right one', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const [fn, users] = [vi.fn(), app.channels('users')]
+  const topic = app.topic('t') as { subscribe(...args: unknown[]): Promise<unknown> }
+  const mistakes = [
+    [() => app.map('m').set('k', 1, { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
+    [async () => app.map('m', { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
+    [() => app.map('m').keys('user:*' as never), 'BAD_OPTION', 'write { prefix'],
+    [() => app.tryLock(['a', 'b'] as never, fn), 'BAD_ARGUMENT', 'tryLockAll()'],
+    [() => topic.subscribe(fn), 'BAD_OPTION', 'for await'],
+    [() => topic.subscribe('ada', fn), 'BAD_OPTION', 'app.channels'],
+    [() => users.subscribe(/a/ as never, fn), 'BAD_ARGUMENT', '{ prefix }'],
+    [() => users.subscribe('ada', undefined as never), 'BAD_ARGUMENT', 'expected a function'],
+    [() => users.subscribe('ada', fn, { onGap: 1 as never }), 'BAD_OPTION', 'expected a function'],
+    [() => users.publish(7 as never, 1), 'BAD_ARGUMENT', 'expected a string'],
+    [async () => app.channels(''), 'BAD_ARGUMENT', 'at least one character'],
+  ] as const
+  for (const [call, code, text] of mistakes) {
+    await expect(call()).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(text) as string,
+    })
+  }
+
+  const warningCount = countWarnings('which it never calls')
+  expect(await topic.subscribe({}, fn)).toHaveProperty('offset')
+  expect(await warningCount()).toBe(1)
+})
+
+test('an option that seems to mean prefix warns once, and a context object does not', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await join(group.peer(1), '/shop', { clock: group.clock })).map('m')
+  const warningCount = countWarnings('so it takes all keys')
+  await map.clear({ user: 'ada', prefix: undefined } as never)
+  expect(await warningCount()).toBe(0)
+
+  await map.keys({ match: 'a*' } as never)
+  await map.keys({ match: 'b*' } as never)
+  await map.clear({ prefx: 'a' } as never)
+  expect(await warningCount()).toBe(2)
+})
+
+test('a program that joins again warns of its old job, and deliberate apps do not', async () => {
+  const dir = await temporaryFolder()
+  const warningCount = countWarnings('schedule report runs in two apps')
+  const onError = vi.fn()
+  const load = async (path: string, options?: JoinOptions, fn = () => 0) => {
+    const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, path, {
+      onError,
+      ...options,
+    })
+    onTestFinished(() => app.close())
+    return app.schedule('report', '0 0 1 1 *', fn)
+  }
+  await (await load('/shop')).stop()
+  await load('/shop')
+  await load('/shop', { id: 'second' })
+  const same = (): number => 0
+  await load('/other', {}, same)
+  await load('/other', {}, same)
+  expect(await warningCount()).toBe(0)
+
+  await load('/shop')
+  expect([await warningCount(), onError.mock.calls]).toEqual([1, []])
+})
