@@ -12,6 +12,7 @@ import { handover } from './ensemble/handover.ts'
 import { health } from './ensemble/health.ts'
 import { jobs } from './ensemble/jobs.ts'
 import { locks, unlock } from './ensemble/locks.ts'
+import { maps } from './ensemble/maps.ts'
 import { members } from './ensemble/members.ts'
 import { sessions } from './ensemble/sessions.ts'
 import { status } from './ensemble/status.ts'
@@ -39,7 +40,7 @@ const groups: readonly CommandGroup[] = [
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   {
     title: 'The ensemble',
-    commands: [status, health, members, sessions, locks, unlock, jobs, handover, doctor],
+    commands: [status, health, members, sessions, locks, unlock, jobs, maps, handover, doctor],
   },
   {
     title: 'Backups',

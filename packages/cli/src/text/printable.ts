@@ -22,6 +22,16 @@ export function jsonLine(value: unknown): string {
   return `${text.replace(unsafe, (one) => `\\u${hex(one, 4)}`)}\n`
 }
 
+/** Converts the values that JSON cannot represent: `undefined`, bigints and bytes. */
+export function printable(value: unknown): unknown {
+  if (value === undefined) return null
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value !== 'object' || value === null || value instanceof Date) return value
+  if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') }
+  if (Array.isArray(value)) return value.map(printable)
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, printable(one)]))
+}
+
 /** Returns JSON with escapes for all characters outside ASCII, so that it means the same in every code page. */
 export function asciiJson(json: string): string {
   return json.replace(/[\u0080-\uffff]/g, (one) => `\\u${hex(one, 4)}`)

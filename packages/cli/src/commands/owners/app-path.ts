@@ -98,7 +98,7 @@ async function hasMembers(session: Session, joined: string, limits: Limits): Pro
  * Returns a session that creates znodes with the ACL of `path`. ACLs are not inherited, and the open default would let
  * anyone delete a protected service's lock or `once` record.
  */
-async function withAclOf(session: Session, path: string, limits: Limits): Promise<Session> {
+export async function withAclOf(session: Session, path: string, limits: Limits): Promise<Session> {
   const { acl } = await session.getAcl(path, limits)
   if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x'))) {
     throw new UsageError(

@@ -3,7 +3,7 @@ import type { TopicEvent } from 'conclave/recipes'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
-import { jsonLine } from '../../text/printable.ts'
+import { jsonLine, printable } from '../../text/printable.ts'
 import { appFlag, resolveZnode } from './app-path.ts'
 
 export const follow = defineCommand({
@@ -41,14 +41,4 @@ missing there.`,
 function textOf(event: TopicEvent<unknown>): string {
   if (event.type === 'gap') return `gap: messages are missing here (${event.reason})\n`
   return `${event.offset}  ${jsonLine(printable(event.message))}`
-}
-
-/** Converts the values that JSON cannot represent: `undefined`, bigints and bytes. */
-function printable(value: unknown): unknown {
-  if (value === undefined) return null
-  if (typeof value === 'bigint') return String(value)
-  if (typeof value !== 'object' || value === null || value instanceof Date) return value
-  if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') }
-  if (Array.isArray(value)) return value.map(printable)
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, printable(one)]))
 }
