@@ -18,6 +18,7 @@ import { compareOptions, type CompareOptions } from './options.ts'
 import { compareRecipes } from './recipes/compare-recipes.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
 import { joined, stubName, type Comparison, type Results, type Row } from './report/rows.ts'
+import { compareScale, scaleLines } from './scale/compare-scale.ts'
 import { stub } from './systems/stub.ts'
 import { MissingProgram, type System } from './systems/system.ts'
 import { headOf, textOf } from './report/table.ts'
@@ -96,6 +97,7 @@ for (const [kind, lines, measure] of [
   [options.zones ? 'zones' : 'recipes', recipeLines, compareRecipes],
   ['memory', memoryLines, compareMemory],
   ['backlogs', backlogLines, compareBacklogs],
+  ['scale', scaleLines, compareScale],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {
   if (!lines.some(({ name }) => options.names.includes(name))) continue

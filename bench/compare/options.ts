@@ -4,6 +4,7 @@ import { backlogLines } from './backlog/compare-backlogs.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'
 import { memoryLines } from './memory/compare-memory.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
+import { scaleLines } from './scale/compare-scale.ts'
 
 export interface CompareOptions extends LineOptions {
   /** The lines to measure. With `from`, there may be none. */
@@ -53,7 +54,7 @@ export function compareOptions(): CompareOptions {
   const lines = [
     ...ofRecipes.map((name) => ({ name, isSlow: false })),
     ...memoryLines.map(({ name }) => ({ name, isSlow: name !== 'memory' })),
-    ...backlogLines.map(({ name }) => ({ name, isSlow: true })),
+    ...[...backlogLines, ...scaleLines].map(({ name }) => ({ name, isSlow: true })),
     ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
   ]
   const named = positionals.flatMap((name) => (name === 'recipes' ? ofRecipes : [name]))

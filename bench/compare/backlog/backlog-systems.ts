@@ -1,5 +1,5 @@
 /** The systems of the line `backlog`. Each has three worker processes, and makes every write durable. */
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { runMigrations } from 'bullmq'
 import type { OpenOptions } from 'conclave'
@@ -10,7 +10,8 @@ import { startPostgres } from '../../../test/system/fencing/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import { releasedLaunch, releasedName } from '../systems/last-release.ts'
-import { MissingProgram, requireProgram } from '../systems/system.ts'
+import { startDurableRedis } from '../systems/redis.ts'
+import { MissingProgram } from '../systems/system.ts'
 import type { BacklogRequest } from './backlog-worker.ts'
 import type { Connection } from './bullmq-worker.ts'
 
@@ -51,20 +52,7 @@ function startBullMq(options: Connection, endings: Endings): Promise<BacklogSyst
 }
 
 async function startOnRedis(endings: Endings): Promise<BacklogSystem> {
-  requireProgram('redis-server', "install Debian's package redis-server")
-  const host = '127.0.0.1'
-  const redis = await Ensemble.start({
-    count: 1,
-    parent: benchDirectory(),
-    launch({ dir, clientPort }) {
-      mkdirSync(dir)
-      const place = ['--bind', host, '--port', String(clientPort), '--dir', dir]
-      const durable = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always']
-      return { command: ['redis-server', ...place, ...durable], channel: 'none' }
-    },
-  })
-  endings.push(() => redis.end())
-  const workers = await startBullMq({ host, port: redis.member(1).clientPort }, endings)
+  const workers = await startBullMq(await startDurableRedis(endings), endings)
   return { about: `BullMQ ${version} on one Redis with appendfsync always`, workers }
 }
 

@@ -8,7 +8,14 @@ import { markdownOf } from './table.ts'
 const docs = fileURLToPath(new URL('../../../docs/', import.meta.url))
 const end = '\n<!-- Until here -->'
 
-export function writeDocuments({ requests, recipes, backlogs, memory, zones }: Results): void {
+export function writeDocuments({
+  requests,
+  recipes,
+  backlogs,
+  scale,
+  memory,
+  zones,
+}: Results): void {
   if (requests !== undefined) {
     writeFileSync(`${docs}comparison.svg`, chartOf(requests))
     replaceTable('<!-- Written by bench:compare -->\n\n', requests)
@@ -16,6 +23,7 @@ export function writeDocuments({ requests, recipes, backlogs, memory, zones }: R
   if (recipes !== undefined) replaceTable('<!-- Written by bench:compare: recipes -->\n\n', recipes)
   if (backlogs !== undefined)
     replaceTable('<!-- Written by bench:compare: backlogs -->\n\n', backlogs)
+  if (scale !== undefined) replaceTable('<!-- Written by bench:compare: scale -->\n\n', scale)
   if (memory !== undefined) replaceTable('<!-- Written by bench:compare: memory -->\n\n', memory)
   if (zones !== undefined) replaceTable('<!-- Written by bench:compare: zones -->\n\n', zones)
   console.log('written to docs')

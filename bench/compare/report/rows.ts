@@ -29,6 +29,7 @@ export interface Results {
   requests?: Comparison
   recipes?: Comparison
   backlogs?: Comparison
+  scale?: Comparison
   memory?: Comparison
   /** The recipes with `--zones`. */
   zones?: Comparison
