@@ -4,6 +4,7 @@ import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '@conclave/runtime'
+import { whyNotReady } from '../src/peer/monitoring/ready-waits.ts'
 import { waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
 import { ensembleOptions, freePorts, openPeer } from './workspace.ts'
@@ -82,6 +83,21 @@ test('a shared peer says why it serves no session, until it is closed', async ()
   expect(await opening).toMatchObject({ code: 'PEER_CLOSED' })
 })
 
+test.each([{ start: open }, { start: share }])(
+  'a timeout of join() says why the peer of $start.name serves no session',
+  async ({ start }) => {
+    await using peer = await start(await lonely({ thread: 'inline' }))
+    await vi.waitFor(
+      () => expect(JSON.stringify(peer.status())).toContain('do not answer'),
+      patience,
+    )
+
+    const joining = join(peer, '/shop', { timeoutMs: 100 })
+    await expect(joining).rejects.toThrow(/no session in time: .*voters 2, 3 do not answer/)
+    await expect(joining).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' })
+  },
+)
+
 test('open() says that it waits for its directory', async () => {
   const { onWait, told } = handler()
   const options = await lonely({ thread: 'inline' })
@@ -119,6 +135,22 @@ describe('in virtual time', () => {
 
     expect(messages).toEqual([expect.stringMatching(/^ready\(\) of peer 3 has waited 5 s: /)])
     expect(warnings).toEqual([])
+  })
+
+  test('a peer that catches up calls that normal, unless discovery fails', async () => {
+    await using group = await ensemble({ peers: 3, seed: 1 })
+    group.partition([3])
+    await group.advance(10_000)
+    group.heal()
+    // `until` takes steps that are longer than the whole synchronization.
+    while (group.peer(3).status().phase === 'election') await group.advance(1)
+    const status = group.peer(3).status()
+    const meaning = /^this replica is joining the others, which is normal/
+
+    expect(waitReasonsOf(status)[0]?.text).toMatch(meaning)
+    expect(whyNotReady(status)).toMatch(meaning)
+    expect(whyNotReady(status)).toContain(status.reason)
+    expect(whyNotReady({ ...status, discoveryFailure: 'no answer' })).not.toContain('normal')
   })
 
   test('an app whose source rejects again and again says so once', async () => {

@@ -173,7 +173,7 @@ function secretBytes(value: unknown): Uint8Array {
   if (isBytes(value) && value.length > 0) return Uint8Array.from(value)
   throw new CoordinationError(
     'BAD_OPTION',
-    'option secret is empty, or of another type: give every peer the same string or Uint8Array',
+    'option secret is empty, or of another type: give every peer the same string or Uint8Array, such as the output of `openssl rand -hex 32`',
   )
 }
 

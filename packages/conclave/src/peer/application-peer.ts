@@ -25,7 +25,7 @@ import {
   type ReconfigureOptions,
 } from './api/reconfiguration.ts'
 import { Reopener } from './reopener.ts'
-import { waitReasonsOf } from './monitoring/wait-reasons.ts'
+import { explainedTimeout, waitReasonsOf } from './monitoring/wait-reasons.ts'
 
 export class ApplicationPeer implements Peer, InspectedPeer {
   readonly closed: Promise<CoordinationError | undefined>
@@ -93,7 +93,11 @@ export class ApplicationPeer implements Peer, InspectedPeer {
         opener: () => this.#backend.sessionOpener,
       }),
     )
-    return this.#reported('session()', opening, options?.onWait)
+    const explain = (error: unknown): never => {
+      throw explainedTimeout(error, waitReasonsOf(this.status()))
+    }
+    const explained = options?.timeoutMs === undefined ? opening : opening.catch(explain)
+    return this.#reported('session()', explained, options?.onWait)
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {

@@ -30,7 +30,7 @@ import {
 import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/api/shared-peer.ts'
 import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-budget.ts'
 import { noteSession } from '../peer/ports/sharer-sessions.ts'
-import { waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
+import { explainedTimeout, waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { warn } from '../platform/warning.ts'
@@ -90,7 +90,7 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
   const text =
     place === 'elsewhere'
       ? `the peer runs in another process, and serves no session; \`conclave status --dir ${dir}\` says why`
-      : `no process has opened the peer yet${failure === undefined ? '' : `: ${failure}`}`
+      : `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`
   return [{ key: text.replace(/\d+/g, ''), text }]
 }
 
@@ -257,7 +257,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     } catch (error) {
       this.#closed.signal.throwIfAborted()
       fatal.throwIfAborted()
-      throw error
+      throw explainedTimeout(error, reasonsOf(this.#keeper, this.#options.dir))
     } finally {
       for (const removeListener of removers) removeListener()
     }

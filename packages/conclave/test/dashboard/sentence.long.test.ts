@@ -20,17 +20,27 @@ function say(places: readonly Place[], status: Partial<SentenceStatus>, term?: L
 }
 
 describe('the sentence on the state', () => {
+  test('names the leader of a peer that is not ready', () => {
+    expect(say(even(3), { ready: false, silentVoters: [3] })).toBe(
+      'This replica is not ready: 2 of 3 voters, peer 2 leads',
+    )
+  })
+
   test('names the leader and how many voters may fail', () => {
     const term = { leader: 2, epoch: 7, sinceMs: 1, isExact: true }
 
-    expect(say(even(3), {}, term)).toBe('3 of 3 voters, peer 2 leads since 14:02, one may fail')
+    expect(say(even(3), {}, term)).toBe(
+      '3 of 3 voters, peer 2 leads since 14:02, one may fail without an outage',
+    )
     expect(say(even(3), {}, { ...term, isExact: false })).toContain('since 14:02 or earlier')
     expect(say(even(3), {}, { ...term, leader: 3 })).toBe(
-      '3 of 3 voters, peer 2 leads, one may fail',
+      '3 of 3 voters, peer 2 leads, one may fail without an outage',
     )
     expect(say(even(4), {})).toContain('one may fail')
     expect(say(even(5), {})).toContain('two may fail')
-    expect(say(even(1), { leader: 1 })).toBe('1 of 1 voter, peer 1 leads, none may fail')
+    expect(say(even(1), { leader: 1 })).toBe(
+      '1 of 1 voter, peer 1 leads, none may fail without an outage',
+    )
   })
 
   test('names a silent voter, and what may still fail', () => {

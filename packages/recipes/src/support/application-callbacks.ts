@@ -10,10 +10,19 @@ export function asMinor<E extends Error>(error: E): E {
   return error
 }
 
+const notices = new WeakSet<object>()
+
+/** Marks an error that no code has thrown, so that the default handler omits its stack. */
+export function asNotice<E extends Error>(error: E): E {
+  notices.add(error)
+  return error
+}
+
 /** Emits a process warning for a background error. This is the default `onError`. */
 export function warnOfError(error: unknown, work: string): void {
   if (minorErrors.has(error as object)) return
-  const text = textPropertyOf(error, 'stack') ?? messageOf(error)
+  const stack = notices.has(error as object) ? undefined : textPropertyOf(error, 'stack')
+  const text = stack ?? messageOf(error)
   emitWarning(`${work} failed: ${text}`, 'ConclaveWarning')
 }
 

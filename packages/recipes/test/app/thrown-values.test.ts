@@ -72,6 +72,23 @@ test('the default onError names the work, even if its error cannot be read', asy
   expect(warnings).toContain('lead a failed: a value that cannot be shown as text')
 })
 
+test('the default onError reports the times that a job has missed in one line', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group, { onError: undefined })
+  const warnings: string[] = []
+  const note = ({ message }: Error): unknown => warnings.push(message)
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  const job = app.schedule('report', '*/5 * * * * *', () => undefined)
+  await group.advance(6_000)
+  await job.stop()
+  await group.advance(90_000)
+  app.schedule('report', '*/5 * * * * *', () => undefined)
+  await group.advance(6_000)
+
+  expect(warnings).toContainEqual(expect.stringMatching(/^schedule report .* did not run for .*$/))
+})
+
 test('a result that the ensemble refuses ends the run, and the function does not run again', async () => {
   await using group = await ensemble({ peers: 1, limits: { maxDataBytes: 1_024 } })
   const [first, second] = [await memberOf(group), await memberOf(group)]

@@ -8,6 +8,7 @@ import {
   type SchedulesState,
 } from '@conclave/recipes'
 import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
+import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { peerCards } from './peer-cards.ts'
@@ -279,16 +280,8 @@ function eventList(events: readonly Omit<RecentEvent, 'type'>[]): Markup {
 
 /** Returns the warnings for the top of the page. Missing voters are reported in the headline instead. */
 export function warningsOf(status: Status): readonly string[] {
-  const {
-    damaged,
-    purgeFailure,
-    exceededQuotas,
-    membership,
-    refusals,
-    ready,
-    reason,
-    silentVoters,
-  } = status
+  const { damaged, purgeFailure, exceededQuotas, membership, refusals, ready, silentVoters } =
+    status
   const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
   const { failure: backupFailure, votersWithout = [] } = backup ?? {}
   return [
@@ -296,7 +289,9 @@ export function warningsOf(status: Status): readonly string[] {
       .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
       .map(otherEnsembleWarning),
     // Skip the reason if the headline names missing voters, except with discovery, where it includes the remedy.
-    !ready && (silentVoters.length === 0 || directoryId !== undefined) && `${reason}.`,
+    !ready &&
+      (silentVoters.length === 0 || directoryId !== undefined) &&
+      `${explainedReason(status)}.`,
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,

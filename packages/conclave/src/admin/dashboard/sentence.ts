@@ -37,6 +37,9 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
   const quorum = quorumFor(voters)
   const count = `${present.length} of ${voters.length} ${voters.length === 1 ? 'voter' : 'voters'}`
+  if (!ready && leader !== undefined && quorum.includes(present)) {
+    return { tone: 'bad', parts: [`This replica is not ready: ${count}, peer ${leader} leads`] }
+  }
   if (!ready || leader === undefined) return withoutLeader(count, quorum, present, silent)
   const isSince = term !== undefined && term.leader === leader
   const since = isSince ? [' since ', term.sinceMs, term.isExact ? '' : ' or earlier'] : []
@@ -47,7 +50,10 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   const spare = tolerated ?? mayFail(quorum, present)
   if (silent.length === 0) {
     const tone = spare < mayFail(quorum, present) ? 'warning' : 'good'
-    return { tone, parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail`] }
+    return {
+      tone,
+      parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail without an outage`],
+    }
   }
   const rest = spare === 0 ? 'no other may fail' : `${numberWord(spare)} more may fail`
   return { tone: 'warning', parts: [`${count}: ${doNotAnswer(silent)}, `, ...leads, `, ${rest}`] }

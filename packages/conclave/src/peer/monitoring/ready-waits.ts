@@ -4,6 +4,7 @@ import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
 import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { Status } from '../api/peer.ts'
+import { explainedReason } from './explained-reason.ts'
 
 interface ReadyWait {
   readonly resolve: () => void
@@ -63,15 +64,9 @@ export class ReadyWaits {
 }
 
 /** Says why the peer is not ready, as far as it knows. */
-export function whyNotReady({
-  role,
-  phase,
-  reason,
-  silentVoters,
-  refusals,
-  members,
-}: Status): string {
-  const parts = [`it is ${role}, in ${phase}: ${reason}`]
+export function whyNotReady(status: Status): string {
+  const { role, phase, silentVoters, refusals, members } = status
+  const parts = [explainedReason(status)]
   if (silentVoters.length > 0) {
     const voters = silentVoters.map((id) => {
       const member = members.find((one) => one.id === id)
@@ -81,7 +76,7 @@ export function whyNotReady({
     parts.push(`no link to voter ${voters.join(', ')}`)
   }
   parts.push(...refusals)
-  return parts.join('; ')
+  return `${parts.join('; ')} (it is ${role}, in ${phase})`
 }
 
 function refusalOf({ refusals }: Status): CoordinationError | undefined {

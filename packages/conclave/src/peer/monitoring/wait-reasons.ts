@@ -2,8 +2,10 @@
  * Explains from a peer's status why its calls are waiting. Each reason has a key, by which repeated reports are
  * suppressed.
  */
+import { CoordinationError } from '@conclave/core/internal'
 import type { WaitReason } from '../../platform/wait-reports.ts'
 import type { Status } from '../api/peer.ts'
+import { explainedReason } from './explained-reason.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
@@ -11,7 +13,7 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
   // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')
-    : { key: reason.replace(/\(.*|[\d, ]+/gs, ''), text: reason }
+    : { key: reason.replace(/\(.*|[\d, ]+/gs, ''), text: explainedReason(status) }
   const silent = members
     .filter(({ id }) => !ready && silentVoters.includes(id))
     // Skip voters with a refused link: the refusal below is more specific.
@@ -26,6 +28,15 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
       ? []
       : [named(`discovery fails: ${discoveryFailure}`)]
   return [state, ...silent, ...refused, ...failing]
+}
+
+/** Adds the peer's reasons to the timeout of a new session. Returns any other error unchanged. */
+export function explainedTimeout(error: unknown, reasons: readonly WaitReason[]): unknown {
+  if (!(error instanceof CoordinationError) || error.code !== 'TIMEOUT') return error
+  const why = reasons.map(({ text }) => text).filter((text) => !error.message.includes(text))
+  if (why.length === 0) return error
+  const message = `this replica has opened no session in time: ${why.join('; ')} (${error.message})`
+  return new CoordinationError('TIMEOUT', message, { outcome: error.outcome, cause: error.cause })
 }
 
 function named(text: string): WaitReason {

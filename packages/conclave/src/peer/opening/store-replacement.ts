@@ -157,7 +157,7 @@ export class StoreReplacement {
   #changeFor(reopening: Reopening): readonly [why: string, change: Change<unknown>] {
     switch (reopening.type) {
       case 'recover': {
-        const cause = 'its quorum is gone and volumes is false'
+        const cause = 'its quorum is gone and has not returned'
         const seeding = { minEpoch: 0, chosen: reopening, check: () => [] }
         return ['it starts its ensemble again', this.#seed(cause, seeding)]
       }
@@ -225,7 +225,7 @@ export class StoreReplacement {
    * Stops the peer synchronously, then applies `change`. `why` goes into the error of its sessions and pending calls.
    */
   #replace<T>(why: string, change: Change<T>): Promise<T> {
-    const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
+    const message = `this peer has stopped, because ${why}, and opens again by itself. An app of join() continues, and needs no action; replace only a session that you opened yourself`
     const ending = new CoordinationError('PEER_CLOSED', message)
     const { backend, core } = this.#started
     return backend.endFor(ending, () =>

@@ -34,9 +34,9 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'head-missing':
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
-      return `another ensemble uses ${backup}, or has done so lately: this one continues when that has closed, or has been silent for 30 s and the timeout of its sessions`
+      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. This one continues by itself when they have closed, or after a crash when they have been silent for 30 s and their sessions have expired`
     case 'claimed':
-      return `another replica restores ${backup}, or takes it into use; its status says more. This one takes over after 30 s of silence`
+      return `another replica restores ${backup}, or starts the service with it. That is normal: this one joins it afterwards, or takes over if it is silent for 30 s`
     case 'data-is-older':
       return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
     case 'nothing-to-restore':

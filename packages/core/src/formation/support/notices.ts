@@ -11,15 +11,10 @@ export function bootstrapWarning(
   volumes: boolean | undefined,
   backup: string | undefined,
 ): Warning {
-  const tokens =
-    volumes === false
-      ? 'rise only if the clock has passed its last epoch, so set minToken if a database refuses them'
-      : 'start low again'
-  const unused =
-    backup === undefined
-      ? ''
-      : `. It begins empty because the backup at ${backup} has no data: if it should have some, check that URL`
-  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens ${tokens}: bootstrap=false makes the replicas wait instead${unused}`
+  const tokens = volumes === false ? 'may be lower than before' : 'start low again'
+  const why = backup === undefined ? '' : `, because the backup at ${backup} has no data`
+  const check = backup === undefined ? '' : 'check that URL. If it is correct, '
+  const message = `this service begins empty${why}. That is right for a first deploy, and needs no action. Otherwise ${check}the former data is lost, and fencing tokens ${tokens}: set minToken if a database refuses them. The replicas have begun a new ensemble, ${String(ensembleId)}; bootstrap=false makes them wait instead`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 

@@ -1,6 +1,6 @@
 /** Run statistics and throttled error reports, for the monitors of jobs and stored schedules. */
 import { CoordinationError } from '@conclave/core'
-import { asMinor } from '../../support/application-callbacks.ts'
+import { asMinor, asNotice } from '../../support/application-callbacks.ts'
 import type { Clock } from '../../support/clock.ts'
 import { isLost, type StoredRun } from './run-record.ts'
 
@@ -125,6 +125,6 @@ export class ThrottledReports<Kind> {
     this.#reports.set(kind, { reportedMs: this.#clock.now(), error, count: 0 })
     const message = `${error.message} (the last of ${String(count)} such cases within a minute)`
     const report = count > 1 ? new CoordinationError(error.code, message, { cause: error }) : error
-    this.#onError(kind === 'overtaken' ? asMinor(report) : report)
+    this.#onError(kind === 'overtaken' ? asMinor(report) : asNotice(report))
   }
 }
