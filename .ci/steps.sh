@@ -3,6 +3,9 @@
 scratch=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
+# For a command that downloads nothing. With this variable, Node 20 parses all certificates at each start: up to 0.2 s of CPU time.
+readonly offline=(env -u NODE_EXTRA_CA_CERTS)
+
 # count PASSED FAILED NAME. The counts are in a file, because some steps run in other processes.
 count() {
   printf '%s %d %d %s\n' "$group" "$1" "$2" "$3" >>"$scratch/counts"
@@ -46,7 +49,7 @@ tests() {
   shift 2
   local report="$scratch/tests-$name.json"
   printf '\n== %s: %s, node %s\n' "$name" "$*" "$(node --version)"
-  timeout --kill-after=10 "$seconds" "$@" --reporter=default --reporter=json --outputFile="$report" </dev/null || status=$?
+  timeout --kill-after=10 "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" </dev/null || status=$?
   counts=$(node -p "const r = require('$report'); r.numPassedTests + ' ' + r.numFailedTests") || counts='0 0'
   read -r passed failed <<<"$counts"
   if ((status != 0)); then
