@@ -2,7 +2,7 @@
  * An archive: the head and the chains in one place. The core decides what to write and when; chain-reader.ts restores.
  * Every method rejects with the errors of the place.
  */
-import { gunzip, gzip } from 'node:zlib'
+import { gunzip, gunzipSync, gzip } from 'node:zlib'
 import { promisify } from 'node:util'
 import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
@@ -30,7 +30,9 @@ export interface Compression {
 /** The fastest level, because the service shares its CPU with the uploads. */
 const pooledGzip: Compression = {
   pack: (bytes) => promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
-  unpack: (bytes) => promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
+  // The pool would cost a small object more than its decompression does.
+  unpack: (bytes) =>
+    bytes.length < 1024 ? gunzipSync(bytes) : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
 }
 
 /** The size of an object before compression. It bounds the memory of a transfer. */

@@ -383,6 +383,7 @@ describe('a second ensemble', () => {
       await world.leader!.peer.handOver()
       await world.until('a leader', () => world.leader !== undefined)
     }
+    await create(first[0]!, '/in-the-higher-epoch')
     service.dns.apart = []
     bucket.outageOf = () => undefined
     await world.until('the restore', () => reopeningsIn(service).length > 1, 60_000)
@@ -531,4 +532,17 @@ describe('a running ensemble', () => {
 
 test.each([1, 2])('survives random losses, seed %i', async (seed) => {
   expect((await runSeed(seed, 'backup')).failure).toBeUndefined()
+})
+
+test('little data gets a new snapshot after 100 runs, so that a restore needs few requests', async () => {
+  const service = await backedUp()
+  const { world, bucket } = service
+  const pods = await stopAll(service)
+  const chain = { ...bucket.head!.chain!, runCount: 98 }
+  await bucket.place.put(headKey, encodeHead({ ...bucket.head!, chain }))
+  for (const pod of pods) await service.start(pod)
+  await world.until('two more runs', () => bucket.head!.chain!.runCount === 100)
+  await world.advance(21_000)
+
+  expect(bucket.head!.chain!.id).not.toBe(chain.id)
 })

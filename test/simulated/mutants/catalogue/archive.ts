@@ -403,10 +403,10 @@ const rows: readonly Row[] = [
   ],
   [
     'B9',
-    'a restore beside a silent address needs agreement',
+    'a restore beside a silent address needs the agreement of a hold',
     '../membership/search',
-    'mayActAlone || (hasLasted && isActor)',
-    'hasLasted && (mayActAlone || isActor)',
+    '(silentMs !== null && silentMs >= silentAddressMs)',
+    'false',
     'restart too often to agree',
   ],
   [

@@ -45,6 +45,13 @@ export const epochsSkippedAfterCrash = 100
 
 /** Bounds the average rate of uploads under a flood of writes: 4 MiB a second, before compression. */
 export const maxBytesPerMs = 4_194
-/** A chain gets a new snapshot when its runs are this many, or larger than both the data and `minLogBytes`. */
-export const maxRunCount = 1_000
+/** A chain gets a new snapshot when its runs are larger than both the data and this. */
 export const minLogBytes = 4 * 1024 * 1024
+
+/**
+ * Returns the number of runs after which it gets one too. Each costs a restore a request, however small it is. So little data
+ * gets its snapshots sooner, which adds at most 8 KiB to the bucket for each run.
+ */
+export function maxRunCountOf(dataBytes: number): number {
+  return Math.min(Math.max(dataBytes / (8 * 1024), 100), 1_000)
+}

@@ -12,7 +12,7 @@ import {
   backoffMs,
   checkChainMs,
   maxBytesPerMs,
-  maxRunCount,
+  maxRunCountOf,
   minLogBytes,
   pollMs,
   renewMs,
@@ -90,7 +90,8 @@ export class Uploads {
       chain === null ||
       backlogBytes > Math.max(dataBytes, minLogBytes) ||
       (!isUrgent &&
-        (chain.runCount >= maxRunCount || chain.logBytes > Math.max(dataBytes, minLogBytes)))
+        (chain.runCount >= maxRunCountOf(dataBytes) ||
+          chain.logBytes > Math.max(dataBytes, minLogBytes)))
     if (isOutgrown && (isUrgent || nowMs >= this.#nextSnapshotMs)) {
       this.#nextMs = nowMs + renewMs
       this.#nextSnapshotMs = nowMs + dataBytes / maxBytesPerMs
