@@ -303,3 +303,40 @@ describe('on a small disk', () => {
       .toBeLessThan(3)
   })
 })
+
+describe('a checkpoint of 6 MiB', () => {
+  const withFree = (freeMib: number) => ({
+    limitBytes: 4_096 * mib,
+    usedBytes: (4_096 - freeMib) * mib,
+  })
+
+  test.each([
+    ['is deferred while as much is deleted', { container: 600, machine: 600, deletes: true }, true],
+    ['is not without deletes', { container: 600, machine: 600, deletes: false }, false],
+    ['is not in a tight container', { container: 400, machine: 600, deletes: true }, false],
+    ['is not on a tight machine', { container: 600, machine: 400, deletes: true }, false],
+  ])('%s', async (_, { container, machine, deletes }, isDeferred) => {
+    const started = await openFull({ limits: { checkpointMs: 600_000 } })
+    const { core, driver, peer, warn } = started
+    const shared = () => [{ scope: 'machine' as const, ...withFree(machine) }]
+    const watch = new MemoryWatch({
+      container: () => withFree(container),
+      shared,
+      limitsTree: false,
+      warn,
+    })
+    let nowMs = 0
+    driver.afterStep = () => watch.poll(started, (nowMs += 1_000))
+    const [session, data] = [await peer.session(), new Uint8Array(mib / 2)]
+    for (let index = 0; index < 12; index += 1) await session.create(`/old-${index}`, data)
+    driver.request({ type: 'checkpoint-requested' })
+    await expect.poll(() => core.snapshotUpTo).toBe(core.replica.lastApplied)
+
+    for (let index = 0; index < 12; index += 1) {
+      if (deletes) await session.delete(`/old-${index}`)
+      await session.create(`/new-${index}`, data)
+    }
+
+    expect(core.replica.dirtyBytes >= 6 * mib).toBe(isDeferred)
+  })
+})

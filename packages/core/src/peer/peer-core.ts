@@ -257,6 +257,7 @@ export class PeerCore {
       case 'memory-measured':
         this.#router.memory = event.budget
         this.#checkpoints.maxBacklogBytes = event.maxBacklogBytes
+        this.#checkpoints.hasSpareMemory = event.hasSpareMemory
         return
       case 'disk-measured':
         this.#state.retention = event.retention

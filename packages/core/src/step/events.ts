@@ -92,6 +92,8 @@ export type Event =
       readonly type: 'memory-measured'
       readonly budget: MemoryBudget
       readonly maxBacklogBytes: number
+      /** True if a large checkpoint would fit easily. */
+      readonly hasSpareMemory: boolean
     }
   /** The driver has measured the free space of the disk. `retention` takes the place of the same `limits`. */
   | { readonly type: 'disk-measured'; readonly retention: LogRetention }

@@ -34,6 +34,8 @@ export class DirtySet<Item extends Dirtyable> {
   #takenCount = 0
   /** The size of the changed items' data. Their owner counts it, and a freeze resets it. */
   bytes = 0
+  /** The same for the data of deleted items. */
+  deletedBytes = 0
 
   /** `recordOf` returns the record of an item as it is now. `borrows` is that of `Checkpoint.take`. */
   constructor(recordOf: (item: Item, borrows?: boolean) => SnapshotRecord) {
@@ -92,6 +94,7 @@ export class DirtySet<Item extends Dirtyable> {
     this.#frozen = this.#changed
     this.#changed = []
     this.bytes = 0
+    this.deletedBytes = 0
     this.#generation += 1
   }
 

@@ -222,6 +222,7 @@ export class Tree {
     if (this.#lastParent === znode) this.#lastParent = undefined
     this.#bytes -= path.length + znode.dataLength
     this.dirty.bytes -= znode.dataLength
+    this.dirty.deletedBytes += znode.dataLength
     parent.removeChild(znode)
     parent.pzxid = zxid
     if (znode.reap !== neverReaped) this.reapables.forget(znode)

@@ -37,6 +37,7 @@ export class Checkpoints {
   #rebuildAtMs: number | null = null
   /** The changed data that may wait for a running checkpoint. See `memory-measured` in events.ts. */
   maxBacklogBytes = Infinity
+  hasSpareMemory = false
 
   /** `replica` is the state that was loaded from the snapshot. */
   constructor(state: ZabState, replica: Replica) {
@@ -121,7 +122,9 @@ export class Checkpoints {
     if (replica.end.last === this.#written.last) return false
     if (this.#isRequested) return true
     if (replica.dirtyCount >= checkpointZnodes) return true
-    if (replica.dirtyBytes >= maxDirtyBytes) return true
+    // While data is deleted about as fast as it is written, as in a topic, much of it is gone before a later checkpoint.
+    const deferredBytes = this.hasSpareMemory ? 2 * replica.tree.dirty.deletedBytes : 0
+    if (replica.dirtyBytes >= maxDirtyBytes + deferredBytes) return true
     if (history.totalBytes - this.#begunBytes >= retention.checkpointLogBytes) return true
     return nowMs - this.#begunMs >= checkpointMs
   }

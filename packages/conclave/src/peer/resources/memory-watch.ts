@@ -27,6 +27,8 @@ const pollMs = { busy: 25, container: 100, idle: 1_000 }
 const minBacklogBytes = 2 * 1024 * 1024
 /** A reader thread takes up to 60 MiB, most of it garbage. The peer's thread has the memory for that already. */
 const minThreadRoomBytes = 256 * 1024 * 1024
+/** A checkpoint may be deferred if every limit leaves this much. It can then take about 200 MiB. */
+const minSpareBytes = 512 * 1024 * 1024
 /** A smaller tree is no real part of any shared limit, so those are not read. */
 const minSharedTreeBytes = 2 * 1024 * 1024
 
@@ -50,6 +52,7 @@ export class MemoryWatch {
   /** The size of the tree when it became full. A snapshot from the leader can take it far beyond the capacity at once. */
   #filledBytes: number | undefined
   #maxBacklogBytes = Infinity
+  #hasSpareMemory = false
   #polledMs = -Infinity
   #containerPolledMs = -Infinity
   #polledZxid = 0
@@ -71,7 +74,9 @@ export class MemoryWatch {
     if (nowMs - this.#containerPolledMs < pollMs.busy) return
     this.#containerPolledMs = nowMs
     const own = this.#options.container?.()
-    const memory = own && isMemoryLow(own, treeBytes) ? own : this.#lowSharedMemory(treeBytes)
+    const memory = [own, ...this.#sharedMemory(treeBytes)].find(
+      (one) => one && isMemoryLow(one, treeBytes),
+    )
     if (memory === undefined) return
     this.#lowWarning.emit(
       nowMs,
@@ -86,29 +91,38 @@ export class MemoryWatch {
     if (nowMs - this.#polledMs < (isIdle ? pollMs.idle : pollMs.busy)) return
     this.#polledMs = nowMs
     this.#polledZxid = lastApplied
-    const before = this.#budget
+    const [before, hadSpareMemory] = [this.#budget, this.#hasSpareMemory]
     const maxZnodes = this.#heap.measure(heapUse(), tree.size)
     if (maxZnodes !== before.maxZnodes) this.#budget = { ...before, maxZnodes }
     if (nowMs - this.#containerPolledMs >= pollMs.container) {
       this.#containerPolledMs = nowMs
       const treeBytes = footprintOf(tree.size, tree.bytes)
       const memory = this.#options.container?.()
+      const shared = this.#sharedMemory(treeBytes)
+      this.#hasSpareMemory =
+        shared.length > 0 &&
+        [memory ?? [], shared]
+          .flat()
+          .every((one) => one.limitBytes - one.usedBytes >= minSpareBytes)
       if (memory !== undefined) this.#onMeasured(peer, memory, treeBytes, nowMs)
       if (memory === undefined || !isMemoryLow(memory, treeBytes))
-        this.#maybeWarnOfShared(treeBytes, nowMs)
+        this.#maybeWarnOfShared(shared, treeBytes, nowMs)
     }
-    if (this.#budget === before) return
-    const measured = { budget: this.#budget, maxBacklogBytes: this.#maxBacklogBytes }
+    if (this.#budget === before && this.#hasSpareMemory === hadSpareMemory) return
+    const measured = {
+      budget: this.#budget,
+      maxBacklogBytes: this.#maxBacklogBytes,
+      hasSpareMemory: this.#hasSpareMemory,
+    }
     peer.driver.events.add({ type: 'memory-measured', ...measured }, 'world')
   }
 
-  #lowSharedMemory(treeBytes: number): SharedMemory | undefined {
-    if (treeBytes < minSharedTreeBytes) return undefined
-    return this.#options.shared().find((one) => isMemoryLow(one, treeBytes))
+  #sharedMemory(treeBytes: number): readonly SharedMemory[] {
+    return treeBytes < minSharedTreeBytes ? [] : this.#options.shared()
   }
 
-  #maybeWarnOfShared(treeBytes: number, nowMs: number): void {
-    const memory = this.#lowSharedMemory(treeBytes)
+  #maybeWarnOfShared(shared: readonly SharedMemory[], treeBytes: number, nowMs: number): void {
+    const memory = shared.find((one) => isMemoryLow(one, treeBytes))
     if (memory === undefined) return
     this.#lowWarning.emit(
       nowMs,
