@@ -2,6 +2,7 @@
 import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { Worker } from 'node:worker_threads'
 import type { Peer, Session } from 'conclave'
 import {
   checkBackup,
@@ -93,6 +94,19 @@ test('a start on an unused prefix says once that it begins empty', async () => {
   expect(warnings).toEqual([
     expect.stringContaining(`begins empty, because the backup at ${shop.backup}`),
   ])
+})
+
+test('a restore needs no second thread, and leaves none behind', async () => {
+  const shop = await newShop()
+  await shop.create('/a')
+  const threads: Worker[] = []
+  const onThread = (thread: Worker): void => void threads.push(thread)
+  process.on('worker', onThread)
+  onTestFinished(() => void process.off('worker', onThread))
+  shop.thread = 'worker'
+
+  expect(await shop.restored()).toEqual([['a'], undefined])
+  expect(threads.map(({ threadId }) => threadId)).toEqual([-1])
 })
 
 test('a standalone peer keeps its data without its directory, and its tokens rise', async () => {

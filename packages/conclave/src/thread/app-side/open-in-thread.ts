@@ -16,13 +16,19 @@ import type { ProgramData } from '../worker-side/program.ts'
 import { answerDiscovery } from './discovery-relay.ts'
 import { ThreadBackend } from './thread-backend.ts'
 
-/** Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. */
+/**
+ * Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. `onIdle` takes
+ * over the thread if the peer has stopped for a new store, and the thread can open that.
+ */
 export async function openInThread(
   given: OpenOptions | ReplicaOptions,
   options: PeerOptions,
-  readyThread?: Worker,
+  readyThread: Worker | undefined,
+  onIdle: (thread: Worker) => void,
 ): Promise<ThreadBackend> {
-  const worker = readyThread ?? (await startThread(options.id, 'peer', options.dir))
+  // The id of a thread that has ended is -1.
+  const isReady = readyThread !== undefined && readyThread.threadId !== -1
+  const worker = isReady ? readyThread : await startThread(options.id, 'peer', options.dir)
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()
   const sharedState = new SharedPeerState()
@@ -40,6 +46,7 @@ export async function openInThread(
   worker.postMessage(data, [data.port, data.urgentPort])
   const thread = new WorkerChannel({
     worker,
+    onIdle: () => onIdle(worker),
     port,
     urgentPort: urgent.port1,
     sharedState,

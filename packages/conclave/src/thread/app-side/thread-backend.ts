@@ -218,7 +218,7 @@ export class ThreadBackend implements PeerBackend {
         const { reply } = message
         this.#status = message.status
         const error = reply.error === undefined ? undefined : unpackOwnError(reply.error)
-        this.#end(error, error ?? closedError(this.id))
+        this.#end(error, error ?? closedError(this.id), message.isReusable)
         return
       }
       default:
@@ -227,12 +227,12 @@ export class ThreadBackend implements PeerBackend {
   }
 
   /** Ends the thread. Later calls throw `over`, and `closed` resolves with `error`. */
-  #end(error: CoordinationError | undefined, over: CoordinationError): void {
+  #end(error: CoordinationError | undefined, over: CoordinationError, keepsThread = false): void {
     if (this.#finalError !== undefined) return
     this.#finalError = over
     this.#host.end(this.#finalError, new Set())
     const settle = (): void => this.#settleClosed(error)
-    this.#thread.end(over).then(settle, settle)
+    this.#thread.end(over, keepsThread).then(settle, settle)
   }
 
   /** Tells the peer's thread which diagnostics channels have subscribers, if that has changed. */

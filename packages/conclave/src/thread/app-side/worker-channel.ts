@@ -49,6 +49,8 @@ export type PeerMessage = Exclude<ToApplication, { readonly type: 'reply' | 'par
 /** The worker, and the channels to it. */
 export interface ThreadParts {
   readonly worker: Pick<Worker, 'terminate'>
+  /** Called instead of terminating a thread that is kept. */
+  readonly onIdle?: () => void
   readonly port: MessagePort
   /** Only for answers that block this thread. All other messages stay in `port` until a later turn. */
   readonly urgentPort: MessagePort
@@ -237,8 +239,8 @@ export class WorkerChannel {
     }
   }
 
-  /** Ends the thread, and rejects everything unanswered with `error`. Idempotent. */
-  async end(error: Error): Promise<void> {
+  /** Ends the thread, unless it is kept, and rejects everything unanswered with `error`. */
+  async end(error: Error, keepsThread = false): Promise<void> {
     if (this.#finalError === undefined) {
       this.#finalError = error
       this.#ending.abort()
@@ -252,7 +254,8 @@ export class WorkerChannel {
       this.#thread.port.close()
       this.#thread.urgentPort.close()
     }
-    await this.#thread.worker.terminate()
+    if (keepsThread) this.#thread.onIdle?.()
+    else await this.#thread.worker.terminate()
   }
 
   /**

@@ -136,8 +136,13 @@ export type ToApplication =
       readonly error: PackedError
       readonly unsent: ReadonlySet<CallId>
     }
-  /** The peer is closed, or has failed. Nothing follows, and the thread ends. */
-  | { readonly type: 'closed'; readonly reply: Reply; readonly status: Status }
+  /** The peer is closed, or has failed. Nothing follows, and the thread ends unless it can open the next store. */
+  | {
+      readonly type: 'closed'
+      readonly reply: Reply
+      readonly status: Status
+      readonly isReusable: boolean
+    }
 
 /** The messages of the peer's thread in one turn, and the applied zxid after it. */
 export interface Mail {

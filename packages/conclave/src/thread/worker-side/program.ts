@@ -1,4 +1,5 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until the peer is closed. */
+import { memoryUsage } from 'node:process'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
@@ -235,8 +236,16 @@ function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
   return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null }
 }
 
+/** A thread that uses more memory than this is not reused, because only its end frees that at once. */
+const maxReusedBytes = 64 * 1024 * 1024
+
+function usedBytes(): number {
+  const { heapUsed, external } = memoryUsage()
+  return heapUsed + external
+}
+
 /** Opens the peer, sends `opened` or `refused`, serves requests, and sends `closed` at the end. */
-async function serve(data: ProgramData): Promise<void> {
+async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const { port, urgentPort, memory, options, channels } = data
   alignClock(data.wallAheadMs)
   const sharedState = new SharedPeerState(memory)
@@ -283,7 +292,11 @@ async function serve(data: ProgramData): Promise<void> {
   await new Promise(setImmediate)
   sharedState.role = 'looking'
   const reply = error === undefined ? { value: undefined } : { error: packError(error) }
-  send({ type: 'closed', reply, status: peer.status() })
+  // A start from a bucket replaces the store once. A new thread would compile the engine and the cloud's SDK again.
+  const isReusable = isFirst && error?.code === 'PEER_CLOSED' && usedBytes() < maxReusedBytes
+  if (isReusable) parentPort?.once('message', (next: ProgramData) => void serve(next, false))
+  diagnostics.listen([])
+  send({ type: 'closed', reply, status: peer.status(), isReusable })
 }
 
 // A `reader` thread runs no peer. A `spare` thread is started ahead of need, and reports when it has loaded.
