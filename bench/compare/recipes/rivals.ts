@@ -19,6 +19,7 @@ import { MissingProgram, requireProgram, type System } from '../systems/system.t
 import { findZooKeeper } from '../systems/zookeeper.ts'
 import type { Call } from './callers.ts'
 import type { ConclaveRequest } from './conclave-callers.ts'
+import type { ModelRequest } from './model-callers.ts'
 import type { PostgresRequest } from './postgres-callers.ts'
 import type { RedisRequest } from './redis-callers.ts'
 
@@ -142,6 +143,20 @@ const startConclave: StartRivals = async (endings, { released, without }) => {
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
 }
 
+const startModel: StartRivals = async (endings) => {
+  const started: Callers[] = []
+  let leaderPort: number | undefined
+  while (started.length < 3) {
+    const callers = await startScript<ModelRequest>('compare/recipes/model-callers.ts')
+    endings.push(() => callers.kill())
+    const logFile = `${benchDirectory()}/model-${started.length}.log`
+    leaderPort = await callers.ask<number>({ type: 'start', logFile, leaderPort })
+    started.push(callers)
+  }
+  const rivals = [nodeRival('model', () => Promise.resolve(started), ['lock-new', 'lock-paced'])]
+  return { about: 'a bare model of a lock', rivals }
+}
+
 const startRedis: StartRivals = async (endings) => {
   requireProgram('redis-server', "install Debian's package redis-server")
   const start = async (count: number, flags: readonly string[]): Promise<readonly Callers[]> => {
@@ -238,6 +253,7 @@ const startCurator: StartRivals = async (endings) => {
 /** By the name with which `--without` leaves out all their columns. */
 export const allRivals: Readonly<Record<string, StartRivals>> = {
   Conclave: startConclave,
+  model: startModel,
   Redlock: startRedis,
   PostgreSQL: startPostgreSql,
   etcd: startEtcd,
