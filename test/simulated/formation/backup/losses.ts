@@ -114,7 +114,7 @@ async function crashAtStart(service: Service, run: Run): Promise<void> {
   const dead = old.slice(0, world.pick([0, 0, 0, 1]))
   for (const { replica } of dead) world.vanish(replica)
   const added = await service.addMany(world.pick([1, 1, 2, 3]))
-  const claimant = bucket!.head?.claimant
+  const { claimant, isClosed = false } = bucket!.head ?? {}
   const isClaimed = (): boolean => ![0, claimant].includes(bucket!.head?.claimant)
   const isRestored = (): boolean =>
     reopenings.some(({ type, pod }) => type === 'restore' && added.includes(pod))
@@ -122,7 +122,12 @@ async function crashAtStart(service: Service, run: Run): Promise<void> {
   await world.advance(world.pick([0, 0, 300, 5_000]))
   if (isRestored()) {
     world.covered.push('a restore beside crashing pods')
-    if (dns.maxRecords === Infinity && dead.some((pod) => service.listed.includes(pod)))
+    // A closed head needs no answer (B9).
+    if (
+      !isClosed &&
+      dns.maxRecords === Infinity &&
+      dead.some((pod) => service.listed.includes(pod))
+    )
       throw new Error('B7: a restore beside a silent address')
   }
   for (const pod of dead) service.lose(pod)

@@ -30,6 +30,8 @@ export class Relay {
 
   #onConnection(client: Socket): void {
     const server = connect(this.#serverPort, '127.0.0.1').setNoDelay()
+    // The connection of a machine that has lost its power stays open for many minutes.
+    for (const socket of [client, server]) socket.unref()
     client.pipe(server).pipe(client)
     server.on('error', () => client.destroy())
     client.on('error', () => undefined).on('close', () => server.destroy())
