@@ -17,6 +17,8 @@ import { entriesFolder } from './registry.ts'
 
 /** Older versions are deleted. A writer that is further behind could reuse a number, and then finds a higher one. */
 const keptVersionCount = 30
+/** Another process can remove a subfolder that it has emptied, just before a put creates its file there. */
+const maxPutAttempts = 10
 
 export class FolderPlace implements Place {
   readonly #root: string
@@ -30,7 +32,12 @@ export class FolderPlace implements Place {
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#inFolder(() => this.#write(key, bytes, rename))
+    const attempt = (count: number): Promise<void> =>
+      this.#write(key, bytes, rename).catch((error: unknown) => {
+        if (isMissing(error) && count < maxPutAttempts) return attempt(count + 1)
+        throw error
+      })
+    return this.#inFolder(() => attempt(1))
   }
 
   getVersioned(key: string): ReturnType<Place['getVersioned']> {
