@@ -3,9 +3,10 @@ import { connect, open, share, type OpenOptions } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { CoordinationError } from '@conclave/core'
 import { systemClock } from '@conclave/runtime'
 import { whyNotReady } from '../src/peer/monitoring/ready-waits.ts'
-import { waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
+import { explainedTimeout, waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
 import { ensembleOptions, freePorts, openPeer } from './workspace.ts'
 
@@ -97,6 +98,13 @@ test.each([{ start: open }, { start: share }])(
     await expect(joining).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' })
   },
 )
+
+test('a timeout does not wait for the reasons of a peer that hangs', async () => {
+  const timeout = new CoordinationError('TIMEOUT', 'no answer')
+  const never = () => new Promise<never>(() => undefined)
+
+  expect(await explainedTimeout(timeout, systemClock, never)).toBe(timeout)
+})
 
 test('open() says that it waits for its directory', async () => {
   const { onWait, told } = handler()

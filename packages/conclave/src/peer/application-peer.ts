@@ -93,8 +93,10 @@ export class ApplicationPeer implements Peer, InspectedPeer {
         opener: () => this.#backend.sessionOpener,
       }),
     )
-    const explain = (error: unknown): never => {
-      throw explainedTimeout(error, waitReasonsOf(this.status()))
+    const explain = async (error: unknown): Promise<never> => {
+      throw await explainedTimeout(error, this.#clock, async () =>
+        waitReasonsOf(await this.inspect({ about: 'status' })),
+      )
     }
     const explained = options?.timeoutMs === undefined ? opening : opening.catch(explain)
     return this.#reported('session()', explained, options?.onWait)

@@ -257,7 +257,11 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     } catch (error) {
       this.#closed.signal.throwIfAborted()
       fatal.throwIfAborted()
-      throw explainedTimeout(error, reasonsOf(this.#keeper, this.#options.dir))
+      throw await explainedTimeout(error, systemClock, async () =>
+        this.#keeper.peer === undefined
+          ? reasonsOf(this.#keeper, this.#options.dir)
+          : waitReasonsOf(await this.inspect({ about: 'status' })),
+      )
     } finally {
       for (const removeListener of removers) removeListener()
     }

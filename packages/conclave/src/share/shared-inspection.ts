@@ -94,7 +94,7 @@ export class SharedInspection {
       return {
         isReady: this.wasReady && nowhereMs < maxMoveMs,
         hasFailed: false,
-        reason: `this replica is reopening its data, so no process runs the peer: ${failure ?? reason}`,
+        reason: `no process runs the peer: ${failure ?? reason}`,
       }
     }
   }

@@ -3,6 +3,7 @@
  * suppressed.
  */
 import { CoordinationError } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import type { WaitReason } from '../../platform/wait-reports.ts'
 import type { Status } from '../api/peer.ts'
 import { explainedReason } from './explained-reason.ts'
@@ -30,9 +31,20 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
   return [state, ...silent, ...refused, ...failing]
 }
 
+/** The peer's thread may be what has stalled, so an error waits only this long for its reasons. */
+const maxExplainMs = 100
+
 /** Adds the peer's reasons to the timeout of a new session. Returns any other error unchanged. */
-export function explainedTimeout(error: unknown, reasons: readonly WaitReason[]): unknown {
+export async function explainedTimeout(
+  error: unknown,
+  clock: Clock,
+  askReasons: () => Promise<readonly WaitReason[]>,
+): Promise<unknown> {
   if (!(error instanceof CoordinationError) || error.code !== 'TIMEOUT') return error
+  const reasons = await new Promise<readonly WaitReason[]>((resolve) => {
+    const giveUp = (): void => resolve([])
+    void askReasons().then(resolve, giveUp).finally(clock.after(maxExplainMs, giveUp))
+  })
   const why = reasons.map(({ text }) => text).filter((text) => !error.message.includes(text))
   if (why.length === 0) return error
   const message = `this replica has opened no session in time: ${why.join('; ')} (${error.message})`
