@@ -12,13 +12,10 @@ import {
 import { systemEntropy } from './platform/entropy.ts'
 import { warn } from './platform/warning.ts'
 import { WaitReports } from './platform/wait-reports.ts'
-import { readRecoveryOrder } from './admin/backup/recovery-order.ts'
-import {
-  resolveOptions,
-  type OpenOptions,
-  type PeerOptions,
-  type ReplicaOptions,
-} from './options/options.ts'
+import { recoverIfOrdered } from './admin/backup/recover.ts'
+import { adminHandler } from './admin/http/routing.ts'
+import { openHere } from './peer/opening/open-here.ts'
+import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
 import type { Peer } from './peer/api/peer.ts'
 import { BusyDirectory } from './peer/opening/busy-directory.ts'
 import { ApplicationPeer } from './peer/application-peer.ts'
@@ -91,7 +88,9 @@ export async function openWith(
   let thread = sharing?.readyThread
   const openOne = async (): Promise<PeerBackend> => {
     if (resolved.discovery !== null) await recoverIfOrdered(resolved)
-    if (resolved.thread !== 'worker') return openInline(resolved)
+    if (resolved.thread !== 'worker') {
+      return openHere(resolved, adminHandler).then(({ backend }) => backend)
+    }
     // Use a ready thread only once, because a failed attempt terminates it.
     const ready = thread
     thread = undefined
@@ -137,21 +136,6 @@ export async function openWith(
       },
     )
   })
-}
-
-// These two import lazily, so that the application's thread need not compile the engine that the peer's thread runs.
-
-async function openInline(options: PeerOptions): Promise<PeerBackend> {
-  const { openHere } = await import('./peer/opening/open-here.ts')
-  const { adminHandler } = await import('./admin/http/routing.ts')
-  return (await openHere(options, adminHandler)).backend
-}
-
-async function recoverIfOrdered(options: PeerOptions): Promise<void> {
-  const order = await readRecoveryOrder(options.dir)
-  if (order === null) return
-  const { recoverAsOrdered } = await import('./admin/backup/recover.ts')
-  await recoverAsOrdered(options, order)
 }
 
 function whenFree<T>(attempt: () => Promise<T>): Promise<T> {

@@ -3,7 +3,8 @@
  * a new ensemble. A stopped peer's directory is changed directly, and a running peer gets a request. peer/opening/recovery.ts
  * has the steps.
  */
-import { rm } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
 import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
@@ -27,7 +28,6 @@ import {
 } from '../../peer/opening/recovery.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import { HostRequests } from '../http/host-requests.ts'
-import { recoveryOrderIn } from './recovery-order.ts'
 
 /** Options of `recover`. Give `ensemble`, `secret` and `tls` as for `open`, so that it can ask the other replicas. */
 export interface RecoverOptions {
@@ -54,6 +54,8 @@ type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch' |
   readonly force: boolean
 }
 
+/** The file in which `orderRecovery` leaves its request for the peer's next start. */
+const orderName = 'recover-order.json'
 /** A recovery order expires after this time, because the quorum may have returned since. */
 const orderValidMs = 60 * 60 * 1_000
 
@@ -104,12 +106,17 @@ export async function orderRecovery(
   const ensembleId = (await readIdentity(dir))?.ensembleId ?? 0
   if (ensembleId === 0) throw noData(dir)
   const order = { ensembleId, minEpoch, force, untilMs: systemClock.wallMs() + orderValidMs }
-  await replaceFile(recoveryOrderIn(dir), `${JSON.stringify(order)}\n`)
+  await replaceFile(join(dir, orderName), `${JSON.stringify(order)}\n`)
 }
 
 /** Performs a pending `orderRecovery` before the peer opens. Rejects like `open` if the directory cannot be used. */
-export async function recoverAsOrdered(options: PeerOptions, order: Bag): Promise<void> {
+export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
   const { dir, onWait } = options
+  const file = join(dir, orderName)
+  const order = await readFile(file, 'utf8')
+    .then((text) => Object(JSON.parse(text)) as Bag)
+    .catch(() => null)
+  if (order === null) return
   const isOurs = order['ensembleId'] === (await readIdentity(dir))?.ensembleId
   try {
     if (isOurs && !(systemClock.wallMs() <= Number(order['untilMs']))) {
@@ -121,7 +128,7 @@ export async function recoverAsOrdered(options: PeerOptions, order: Bag): Promis
     if (error instanceof CoordinationError && error.code === 'DIR_LOCKED') throw error
     onWait?.(`the recovery that was ordered for ${dir} is not done: ${messageOf(error)}`)
   }
-  await rm(recoveryOrderIn(dir), { force: true })
+  await rm(file, { force: true })
 }
 
 function orderOption({ dir, minToken, force }: Bag): Pick<Recovery, 'dir' | 'minEpoch' | 'force'> {

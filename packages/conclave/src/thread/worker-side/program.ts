@@ -1,5 +1,5 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until the peer is closed. */
-import { memoryUsage } from 'node:process'
+import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
@@ -240,8 +240,8 @@ function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
 const maxReusedBytes = 64 * 1024 * 1024
 
 function usedBytes(): number {
-  const { heapUsed, external } = memoryUsage()
-  return heapUsed + external
+  const heap = getHeapStatistics()
+  return heap.used_heap_size + heap.external_memory
 }
 
 /** Opens the peer, sends `opened` or `refused`, serves requests, and sends `closed` at the end. */
