@@ -43,6 +43,8 @@ export class World {
   readonly trace: string[] = []
   /** The codes of the warnings of each replica. */
   readonly warnings = new Map<Replica, readonly string[]>()
+  /** The messages of all warnings. */
+  readonly warningTexts: string[] = []
   /** How long the service has needed to write again after its last fault, in a run that measures that. */
   healedMs = 0
   /** One entry for each time that something rare has happened, so that a summary can show what its runs have covered. */
@@ -166,7 +168,10 @@ export class World {
         ...parts,
         discover,
         adapt: (given) => stall.adapt(adapt?.(given) ?? given),
-        warn: (code) => this.warnings.set(replica, [...(this.warnings.get(replica) ?? []), code]),
+        warn: (code, message) => {
+          this.warnings.set(replica, [...(this.warnings.get(replica) ?? []), code])
+          this.warningTexts.push(message)
+        },
       },
     )
     this.#names.set(replica, `r${this.#names.size + 1}`)

@@ -54,3 +54,14 @@ test('what an older peer does not say is not known', async () => {
   expect(cards).toMatch(/Peer 2 leads \S+ lag and loop delay not known/)
   expect(cards).toMatch(/Peer 3 answers \S+ lag and loop delay not known/)
 })
+
+test.each([
+  { leader: 1, ageMs: 13_000, failure: undefined, text: 'backup 13 s behind' },
+  { leader: 1, ageMs: 13_000, failure: 'no answer', text: 'backup at least 13 s behind' },
+  { leader: 2, ageMs: undefined, failure: undefined, text: 'its dashboard shows whether' },
+])("the leader's card says: $text", async ({ leader, ageMs, failure, text }) => {
+  await using group = await ensemble()
+  const backup = { url: 's3://bucket/shop', ageMs, failure, votersWithout: [] }
+
+  expect(peerCards({ ...group.peer(1).status(), leader, backup }).text).toContain(text)
+})

@@ -489,7 +489,8 @@ export class Formation {
 
   #noteOvertime(departure: Departure): void {
     const { nowMs, outbox } = this.#state
-    if (!this.#isInOvertime && departure.isInOvertime(nowMs)) outbox.add(overtimeWarning)
+    if (!this.#isInOvertime && departure.isInOvertime(nowMs))
+      outbox.add(overtimeWarning(this.#parts.archiver?.view.failure))
     this.#isInOvertime = departure.isInOvertime(nowMs)
   }
 

@@ -38,6 +38,8 @@ export interface Head {
   readonly epoch: number
   /** The ensemble that is about to replace the owner, or 0. */
   readonly claimant: EnsembleId
+  /** For messages: where the last restore ran. It is stale unless its ensemble is the claimant. */
+  readonly restorer?: { readonly ensembleId: EnsembleId; readonly hostname: string } | undefined
   /** The longest timeout of the owner's sessions. */
   readonly sessionMs: number
   /** True if the owner has stopped accepting writes, and the chain has all of them. */

@@ -46,6 +46,16 @@ describe('the loss of all replicas', () => {
     expect(epochIn(service) - epoch).toBeLessThan(10)
   })
 
+  test('a stop during an outage of the bucket says that it waits because of that', async () => {
+    const service = await backedUp()
+    service.bucket.outageOf = () => 'refuses'
+    await stopAll(service)
+
+    expect(service.world.warningTexts).toContainEqual(
+      expect.stringMatching(/^close\(\) waits .* repair the backup: cannot use the backup/),
+    )
+  })
+
   test('B3, B4: after a crash, new replicas wait for the hold, and skip epochs', async () => {
     const service = await backedUp()
     const { world } = service

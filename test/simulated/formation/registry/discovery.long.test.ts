@@ -40,6 +40,23 @@ describe('a start', () => {
     )
   })
 
+  test('names the replica that restores', async () => {
+    const deployment = await deployed(1)
+    const { service, world, bucket } = deployment
+    const old = deployment.pods[0]!
+    await deployment.retire([old])
+    world.vanish(old.replica)
+    // Without its snapshot, the restore lasts.
+    for (const key of bucket.place.objects.keys())
+      if (key.includes('snapshot')) bucket.place.objects.delete(key)
+    const restorer = await service.add()
+    await world.advance(5_000)
+    const other = await service.add()
+    await world.advance(5_000)
+
+    expect(waitOf(other)).toContain(`, on pod-${restorer.port}. That is normal`)
+  })
+
   test('tries the last members before it restores a closed head', async () => {
     const deployment = await deployed(1)
     const { service, world, bucket } = deployment

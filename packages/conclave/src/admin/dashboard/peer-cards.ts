@@ -33,7 +33,7 @@ function peerCard(member: Member, { id: ownId, peers, leader, backup }: Status):
       ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member)}
     </p>
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
-    ${id === ownId && backup?.ageMs !== undefined && html`<p class="dim">${ageOf(backup.ageMs)}</p>`}
+    ${isLeader && backup !== undefined && html`<p class="dim">${describeBackup(backup, id === ownId)}</p>`}
   </article>`
 }
 
@@ -43,8 +43,11 @@ function placeOf({ directoryId, role, zone }: Member): string {
   return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
 }
 
-function ageOf(ageMs: number): string {
-  return ageMs === 0 ? 'backup up to date' : `backup ${duration(ageMs)} behind`
+/** Only the leader knows the age. If it has never reached the backup, it counts from its election. */
+function describeBackup({ ageMs, failure }: NonNullable<Status['backup']>, isOwn: boolean): string {
+  if (ageMs === undefined) return isOwn ? '' : 'its dashboard shows whether the backup works'
+  if (ageMs === 0) return 'backup up to date'
+  return `backup ${failure === undefined ? '' : 'at least '}${duration(ageMs)} behind`
 }
 
 function toneOf(report: PeerReport | undefined): string {

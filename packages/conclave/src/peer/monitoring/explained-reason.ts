@@ -24,6 +24,10 @@ const routineSteps = [
     ],
   },
   {
+    meaning: 'this replica is becoming the leader, which is normal after a start or a failover',
+    beginnings: ['waits for a quorum to promise', 'synchronizes a quorum'],
+  },
+  {
     meaning: 'this replica is loading the data, which is normal after a full stop or a crash',
     beginnings: ['restores the backup'],
   },

@@ -81,7 +81,7 @@ export class Archiver {
     this.#isolation = lease && new Isolation(parts, lease, given.options.label)
     this.#parts = {
       ...parts,
-      claim: new Claim(parts),
+      claim: new Claim({ ...parts, roster }),
       uploads: new Uploads(parts),
       marker,
       roster,

@@ -32,6 +32,7 @@ import {
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
+import type { Roster } from './roster.ts'
 import {
   backoffMs,
   claimAfterMs,
@@ -48,6 +49,7 @@ export interface ClaimParts {
   readonly options: ArchiveOptions
   readonly access: HeadAccess
   readonly watch: HeadWatch
+  readonly roster: Roster
   readonly random: Random
   readonly wallMs: () => number
 }
@@ -151,7 +153,7 @@ export class Claim {
     const holdMs =
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
     const overMs = unchangedMs - Math.max(holdMs, this.#leaseHoldMs(head, data))
-    if (overMs < 0) return { type: head.claimant === 0 ? 'in-use' : 'claimed' }
+    if (overMs < 0) return occupantOf(head)
     return isStray === true && overMs < strayHoldMs ? { type: 'stray' } : null
   }
 
@@ -207,7 +209,7 @@ export class Claim {
   }
 
   #stepRestore(head: Head, data: OwnData): ArchiveBlocker {
-    const { state, access, random, wallMs } = this.#parts
+    const { state, access, roster, random, wallMs } = this.#parts
     const { nowMs, outbox } = state
     const key = JSON.stringify([head.generation, head.chain, head.lineage, firstEpochAfter(head)])
     if (this.#restore?.key !== key) {
@@ -223,7 +225,9 @@ export class Claim {
     // The last renewal comes after the restore, so that the switch of the stores follows a valid claim at once.
     const renewAfterMs = Math.max(nowMs - renewMs, preparedMs ?? -Infinity)
     if (head.claimant !== ensembleId || access.writtenMs < renewAfterMs) {
-      access.write({ ...head, claimant: ensembleId })
+      const hostname = roster.own?.hostname
+      const restorer = hostname === undefined ? undefined : { ensembleId, hostname }
+      access.write({ ...head, claimant: ensembleId, restorer })
     } else if (preparedMs !== undefined) {
       if (!this.#hasReopened)
         outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !data.isPristine } })
@@ -248,4 +252,9 @@ export class Claim {
     }
     return this.restoreBlocker ?? { type: 'restoring' }
   }
+}
+
+function occupantOf({ claimant, restorer }: Head): ArchiveBlocker {
+  if (claimant === 0) return { type: 'in-use' }
+  return { type: 'claimed', hostname: restorer?.ensembleId === claimant ? restorer.hostname : null }
 }

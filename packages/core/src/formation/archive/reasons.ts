@@ -3,9 +3,8 @@
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
   | { readonly type: 'failing'; readonly failure: string }
-  | {
-      readonly type: 'head-missing' | 'in-use' | 'claimed' | 'data-is-older' | 'nothing-to-restore'
-    }
+  | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
+  | { readonly type: 'claimed'; readonly hostname: string | null }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
   | { readonly type: 'leader-isolated' | 'stray' }
@@ -35,8 +34,11 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
       return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. This one continues by itself when they have closed, or after a crash when they have been silent for 30 s and their sessions have expired`
-    case 'claimed':
-      return `another replica restores ${backup}, or starts the service with it. That is normal: this one joins it afterwards, or takes over if it is silent for 30 s`
+    case 'claimed': {
+      const detail =
+        blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`
+      return `another replica restores ${backup}, ${detail}. That is normal: this one joins it afterwards, or takes over if it is silent for 30 s`
+    }
     case 'data-is-older':
       return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
     case 'nothing-to-restore':

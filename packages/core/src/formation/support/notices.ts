@@ -28,11 +28,14 @@ export function noHandoverWarning(result: 'last' | 'unconfirmed'): Warning {
   return { type: 'warn', code: 'CONCLAVE_NO_HANDOVER', message }
 }
 
-export const overtimeWarning: Warning = {
-  type: 'warn',
-  code: 'CONCLAVE_WAITING',
-  message:
-    'close() waits for a new replica to take over the data, because all voters are leaving: let the rollout wait for readiness, or limit the wait with timeoutMs',
+/** `backupFailure` says why the archive cannot take the data instead. */
+export function overtimeWarning(backupFailure: string | undefined): Warning {
+  const rest =
+    backupFailure === undefined
+      ? ': let the rollout wait for readiness, or limit the wait with timeoutMs'
+      : `, and the backup may lack the last writes. Start a replica, or repair the backup: ${backupFailure}`
+  const message = `close() waits for a new replica to take over the data, because all voters are leaving${rest}`
+  return { type: 'warn', code: 'CONCLAVE_WAITING', message }
 }
 
 /** The error text for two running peers with the same directory id. */

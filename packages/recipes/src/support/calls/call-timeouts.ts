@@ -8,7 +8,7 @@ import { messageOf, TransientSet } from '@conclave/core/internal'
 import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import { noQuorum } from './wait-timeout.ts'
+import { noQuorum, seeLogs } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
@@ -76,7 +76,7 @@ export class PendingCall<T> {
 
   /** Rejects with a `WaitTimeout`. */
   giveUp(ms: number, clock: Clock): void {
-    const message = `${this.what} got no answer within ${ms} ms (timeoutMs): ${noQuorum}, or it is overloaded; try again later`
+    const message = `${this.what} got no answer within ${ms} ms (timeoutMs): ${noQuorum}, or it is overloaded; try again later. ${seeLogs}`
     const error = new CoordinationError('TIMEOUT', withNote(clock, message), this.#details())
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
   }

@@ -14,6 +14,9 @@ export interface WaitTimeout extends CoordinationError {
 /** The usual reason why an ensemble does not answer. */
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
 
+/** The replicas warn of other causes too, such as a bucket that they cannot reach. */
+export const seeLogs = "If this lasts, the replicas' logs say why"
+
 /** The call that has waited. */
 export interface Wait {
   readonly what: string
@@ -41,7 +44,7 @@ export function silenceError(
 ): WaitTimeout {
   const rest =
     details.outcome === 'unknown' ? '. Until it answers, this call may still block others' : ''
-  const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs): ${reason}; try again later${rest}`
+  const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs): ${reason}; try again later${rest}. ${seeLogs}`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }
