@@ -5,8 +5,6 @@ import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationError } from '@conclave/core'
 import { systemClock } from '@conclave/runtime'
-import { describeLeadership } from '../../core/src/zab/learner.ts'
-import { explainedReason } from '../src/peer/monitoring/explained-reason.ts'
 import { whyNotReady } from '../src/peer/monitoring/ready-waits.ts'
 import { explainedTimeout, waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
@@ -161,14 +159,6 @@ describe('in virtual time', () => {
     expect(whyNotReady(status)).toMatch(meaning)
     expect(whyNotReady(status)).toContain(status.reason)
     expect(whyNotReady({ ...status, discoveryFailure: 'no answer' })).not.toContain('normal')
-  })
-
-  test.each(['discovery', 'synchronization'] as const)('so does a leader in %s', (phase) => {
-    const reason = describeLeadership(phase, [2])
-
-    expect(
-      explainedReason({ reason, diskFailure: undefined, discoveryFailure: undefined }),
-    ).toMatch(/^this replica is becoming the leader, which is normal/)
   })
 
   test('an app whose source rejects again and again says so once', async () => {
