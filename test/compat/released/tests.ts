@@ -19,6 +19,11 @@ const tested = releasesSince('3cd0727').reverse()
  */
 const leftOut =
   /(readme|-doc|log-thread)(\.long)?\.test\.ts$|^test\/package\/keyv\.test|^test\/examples\//
+/**
+ * This test corrupts LevelDB's newest file. On a slow disk, that can be the garbage of an interrupted compaction, and then
+ * the test fails with its own release too. Today's large-snapshot.long.test.ts checks the same without that race.
+ */
+const racyTest = 'a large snapshot with a corrupt table is quarantined'
 
 interface Failure {
   readonly file: string
@@ -92,9 +97,10 @@ function copyRelease(release: Release, folder: string, include: readonly string[
   // An alias also matches the paths below its name, so the longer names come first.
   internals.sort(([a], [b]) => b.length - a.length)
   const alias = Object.fromEntries(internals.map(([name, path]) => [name, copyOf(path)]))
+  const testNamePattern = `^(?!.*${racyTest})`
   const config = {
     resolve: { alias },
-    test: { include, pool: 'forks', maxWorkers: 2, testTimeout: 90_000 },
+    test: { include, testNamePattern, pool: 'forks', maxWorkers: 2, testTimeout: 90_000 },
   }
   writeFileSync(join(folder, 'vitest.config.js'), `export default ${JSON.stringify(config)}\n`)
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n')

@@ -50,7 +50,7 @@ test.each(['worker', 'inline'] as const)(
   },
 )
 
-test('a large snapshot with a corrupt table is quarantined', async () => {
+test('a large snapshot with corrupt tables is quarantined', async () => {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
   const first = await open(options)
   const session = await first.session()
@@ -59,17 +59,24 @@ test('a large snapshot with a corrupt table is quarantined', async () => {
   await first.close()
   // Now LevelDB moves the changes from its log into tables.
   await (await open(options)).close()
-  const folder = join(options.dir, 'snapshot', '1')
-  const table = readdirSync(folder).findLast((file) => file.endsWith('.ldb')) ?? ''
-  const bytes = readFileSync(join(folder, table))
-  bytes[1_000] = 0
-  writeFileSync(join(folder, table), bytes)
+  const snapshot = join(options.dir, 'snapshot')
+  // Corrupt every large table. A single one might be the output of a compaction that close() has interrupted, which is garbage.
+  const corrupted = new Map<string, Buffer>()
+  for (const path of readdirSync(snapshot, { recursive: true, encoding: 'utf8' })) {
+    if (!path.endsWith('.ldb')) continue
+    const bytes = readFileSync(join(snapshot, path))
+    if (bytes.length < megabyte.length) continue
+    bytes[1_000]! ^= 0xff
+    writeFileSync(join(snapshot, path), bytes)
+    corrupted.set(path, bytes)
+  }
 
-  await (await open(options)).close()
+  const second = await open(options)
+  const { data } = await (await second.session()).get(`/${valueCount - 1}`)
+  await second.close()
 
-  const kept = readdirSync(options.dir, { recursive: true, encoding: 'utf8' }).filter((path) =>
-    path.endsWith(table),
-  )
-  expect(kept).toEqual([expect.not.stringMatching(/^snapshot/)])
-  expect(bytes.equals(readFileSync(join(options.dir, kept[0]!)))).toBe(true)
+  expect(megabyte.equals(data)).toBe(true)
+  expect(corrupted.size).toBeGreaterThan(0)
+  for (const [path, bytes] of corrupted)
+    expect(bytes.equals(readFileSync(join(options.dir, 'corrupt-snapshot', path))), path).toBe(true)
 })
