@@ -1,6 +1,6 @@
 /** A snapshot that is large enough for a reader thread, which the peer starts from its own program. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { open } from 'conclave'
 import { expect, onTestFinished, test } from 'vitest'
@@ -77,6 +77,10 @@ test('a large snapshot with corrupt tables is quarantined', async () => {
 
   expect(megabyte.equals(data)).toBe(true)
   expect(corrupted.size).toBeGreaterThan(0)
-  for (const [path, bytes] of corrupted)
+  for (const [path, bytes] of corrupted) {
     expect(bytes.equals(readFileSync(join(options.dir, 'corrupt-snapshot', path))), path).toBe(true)
+    // The new snapshot may use the same name.
+    const former = join(snapshot, path)
+    expect(existsSync(former) && bytes.equals(readFileSync(former)), path).toBe(false)
+  }
 })
