@@ -39,7 +39,8 @@ export const events: Readonly<Record<string, Event>> = {
   'stateful-set': { ending: 'continues', cause: rollStatefulSet },
   'bucket-recreate': { ending: 'restores', cause: recreate, needsBucket: true },
   'bucket-scale-to-zero': { ending: 'restores', cause: scaleToZeroAndBack, needsBucket: true },
-  'bucket-crash-loops': { ending: 'keeps its data', cause: rollOverCrashLoops, needsBucket: true },
+  'bucket-crash-loops': { ending: 'restores', cause: rollOverCrashLoops, needsBucket: true },
+  'bucket-killed-loops': { ending: 'keeps its data', cause: rollOverKilled, needsBucket: true },
   'bucket-single': { ending: 'keeps its data', cause: runSingleReplica, needsBucket: true },
 }
 
@@ -193,11 +194,21 @@ async function recreate(shop: Workload): Promise<void> {
   await patch('/spec/strategy', { type: 'RollingUpdate' })
 }
 
-/** All containers crash, and stay in DNS. The rollout of the repair adds one pod, and waits until it is ready. */
+/**
+ * All containers stop cleanly, then crash at every start, and stay in DNS. The rollout of the repair adds one pod, and
+ * waits until it is ready.
+ */
 async function rollOverCrashLoops(shop: Workload): Promise<void> {
   await documented('set image pods', broken)
   await eventually('all pods crash', () => shop.pods.every(isLooping))
   await documented('rollout restart')
+}
+
+/** The same without the clean stop, so the head stays open and the new pod holds first. */
+async function rollOverKilled(shop: Workload): Promise<void> {
+  // A stopped init process forwards no SIGTERM, so each container is killed after its grace period.
+  for (const { sandbox } of shop.pods) sandbox.signal('SIGSTOP')
+  await rollOverCrashLoops(shop)
   await shop.says(/the backup is restored in/)
 }
 
