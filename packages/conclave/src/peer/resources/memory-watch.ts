@@ -10,6 +10,7 @@ import {
 } from '@conclave/core/internal'
 import type { ContainerMemory, SharedMemory } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../../platform/heap-capacity.ts'
+import { compactHeap, CompactionSchedule, oldSpace } from '../../platform/heap-compaction.ts'
 import {
   guaranteedBytesOf,
   headroomOf,
@@ -46,6 +47,7 @@ export class MemoryWatch {
   readonly #options: MemoryWatchOptions
   readonly #heap = new HeapCapacity()
   readonly #memory = new MemoryCapacity()
+  readonly #compactions = new CompactionSchedule()
   readonly #lowWarning: RepeatedWarning
   readonly #fullWarning: RepeatedWarning
   #budget = unlimitedMemory
@@ -147,6 +149,9 @@ export class MemoryWatch {
     this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
     // What deletes have freed is then needed for more than the tree.
     if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) dropSpareSlabs()
+    const isCritical =
+      usedBytes > limitBytes - headroomOf(limitBytes) / 3 && isMemoryLow(memory, treeBytes)
+    if (isCritical && this.#compactions.claim(oldSpace(), nowMs)) void compactHeap()
     driver.measured.memory = { limitBytes, usedBytes, capacityBytes: ownBytes, isFull }
     if (isFull) {
       this.#fullWarning.emit(
