@@ -3,35 +3,55 @@
  * leave holes that it does not reuse, so a leader's heap grows by megabytes a minute even while its tree does not.
  */
 import { getHeapSpaceStatistics } from 'node:v8'
-import { startImmediate } from '@conclave/runtime'
+import { startImmediate, type ContainerMemory } from '@conclave/runtime'
+import { heapUse } from './heap-capacity.ts'
+import { headroomOf } from './memory-capacity.ts'
 
 const mib = 1024 * 1024
 
 /** Smaller holes are not worth the pause. */
 const minHoleBytes = 4 * mib
+/** A heap that has stopped growing gets nobody killed, whatever holes it has. */
+const minGrowthBytes = 4 * mib
 /** The thread pauses for 5 to 10 ms for each MiB, and a leader that is silent for a second is replaced. */
 const maxUsedBytes = 48 * mib
+/** A compaction takes up to this much before it frees anything. */
+const minFreeBytes = 12 * mib
 const minIntervalMs = 60_000
 
-/** The space of the heap that has the long-lived objects. */
-export interface OldSpace {
+export interface HeapLayout {
+  /** All long-lived objects. A compaction does not move the large ones, but takes time for them too. */
   readonly usedBytes: number
-  /** Includes the holes. */
+  /** The size of the old space, including its holes. */
   readonly sizeBytes: number
+  readonly holeBytes: number
 }
 
-export function oldSpace(): OldSpace {
+export function heapLayout(): HeapLayout {
   const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')
-  return { usedBytes: space?.space_used_size ?? 0, sizeBytes: space?.space_size ?? 0 }
+  const sizeBytes = space?.space_size ?? 0
+  const holeBytes = sizeBytes - (space?.space_used_size ?? 0)
+  return { usedBytes: heapUse().usedBytes, sizeBytes, holeBytes }
 }
 
 export class CompactionSchedule {
+  #smallestBytes = Infinity
   #last = { atMs: -Infinity, sizeBytes: 0 }
 
-  /** Returns true if the caller should compact now. A heap that only returns to its former size is left alone. */
-  claim({ usedBytes, sizeBytes }: OldSpace, nowMs: number): boolean {
-    if (usedBytes > maxUsedBytes || sizeBytes - usedBytes < minHoleBytes) return false
-    if (nowMs - this.#last.atMs < minIntervalMs || sizeBytes <= this.#last.sizeBytes) return false
+  /**
+   * Returns true if the caller should compact now. Call this while memory is short: only growth between the calls counts.
+   * A heap that only returns to its size before the last compaction is left alone.
+   */
+  claim(heap: HeapLayout, memory: ContainerMemory, nowMs: number): boolean {
+    const { usedBytes, sizeBytes, holeBytes } = heap
+    this.#smallestBytes = Math.min(this.#smallestBytes, sizeBytes)
+    const freeBytes = memory.limitBytes - memory.usedBytes
+    const hasGrown =
+      sizeBytes >= this.#smallestBytes + minGrowthBytes && sizeBytes > this.#last.sizeBytes
+    const isNeeded =
+      hasGrown && holeBytes >= minHoleBytes && freeBytes < headroomOf(memory.limitBytes) / 3
+    const isAffordable = usedBytes <= maxUsedBytes && freeBytes >= minFreeBytes
+    if (!isNeeded || !isAffordable || nowMs - this.#last.atMs < minIntervalMs) return false
     this.#last = { atMs: nowMs, sizeBytes }
     return true
   }

@@ -10,7 +10,7 @@ import {
 } from '@conclave/core/internal'
 import type { ContainerMemory, SharedMemory } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../../platform/heap-capacity.ts'
-import { compactHeap, CompactionSchedule, oldSpace } from '../../platform/heap-compaction.ts'
+import { compactHeap, CompactionSchedule, heapLayout } from '../../platform/heap-compaction.ts'
 import {
   guaranteedBytesOf,
   headroomOf,
@@ -147,11 +147,12 @@ export class MemoryWatch {
     this.#budget = { ...this.#budget, ...budgetOf(memory, sizes) }
     // LevelDB holds a checkpoint about three times, beside the one before it.
     this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
-    // What deletes have freed is then needed for more than the tree.
-    if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) dropSpareSlabs()
-    const isCritical =
-      usedBytes > limitBytes - headroomOf(limitBytes) / 3 && isMemoryLow(memory, treeBytes)
-    if (isCritical && this.#compactions.claim(oldSpace(), nowMs)) void compactHeap()
+    if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) {
+      // What deletes have freed is now needed for more than the tree.
+      dropSpareSlabs()
+      if (isMemoryLow(memory, treeBytes) && this.#compactions.claim(heapLayout(), memory, nowMs))
+        void compactHeap()
+    }
     driver.measured.memory = { limitBytes, usedBytes, capacityBytes: ownBytes, isFull }
     if (isFull) {
       this.#fullWarning.emit(
