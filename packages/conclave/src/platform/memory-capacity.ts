@@ -29,15 +29,6 @@ export function headroomOf(limitBytes: number): number {
   return Math.min((limitBytes * 5) / 16, 96 * mib)
 }
 
-/**
- * Returns how much small values may add to a full tree: at most a quarter of the headroom, and a third of what is free
- * beyond another quarter. The result falls as they take memory, so a flood of them stops well before the limit.
- */
-export function smallValueRoomOf({ limitBytes, usedBytes }: ContainerMemory): number {
-  const quarter = headroomOf(limitBytes) / 4
-  return Math.min(Math.max(limitBytes - usedBytes - quarter, 0) / 3, quarter)
-}
-
 export function guaranteedBytesOf(limitBytes: number): number {
   return guaranteedPart * limitBytes
 }

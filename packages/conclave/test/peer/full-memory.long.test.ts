@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { footprintOf } from '@conclave/core/internal'
 import { processMemory } from '@conclave/runtime'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { adminHandler } from '../../src/admin/http/routing.ts'
 import { connect, open, share, type OpenOptions } from '../../src/index.ts'
 import { resolveOptions } from '../../src/options/options.ts'
@@ -172,6 +172,35 @@ describe.each(['a local session', 'the wire'])('with full memory, over %s', (way
     expect(treeMib()).toBeCloseTo(4, 0)
     expect([await cache.has('k0'), await cache.has('small-1999')]).toEqual([false, true])
   })
+})
+
+test('jobs outlast small values, even if the followers report far less capacity than the tree needs', async () => {
+  const { peer, backend, memory, treeMib } = await openFull()
+  memory.usedBytes = 20 * mib
+  await using app = await join(peer, '/shop')
+  await using session = await peer.session()
+  for (let at = 0; at < 16; at += 1) await session.create(`/${at}`, new Uint8Array(1e6))
+  await app.once('earlier', () => 1)
+  vi.spyOn(backend, 'treeCapacityOfMajority').mockReturnValue(4 * mib)
+  const use = async (usedMib: number): Promise<void> => {
+    memory.usedBytes = usedMib * mib
+    await session.set('/0', new Uint8Array(1e6))
+  }
+  const flood = async (write: (key: string) => Promise<unknown>): Promise<number> => {
+    const beforeMib = treeMib()
+    await expect(async () => {
+      for (let at = 0; at < 200; at += 1) await write(`k${at}`)
+    }).rejects.toMatchObject(refusal)
+    return treeMib() - beforeMib
+  }
+  const text = value.slice(0, 15_000)
+
+  await use(56)
+  expect(await flood((key) => app.map('sessions').set(key, text))).toBeCloseTo(1, 1)
+  await use(61)
+  await expect(app.once('too tight', () => 1)).rejects.toMatchObject(refusal)
+  await use(59)
+  expect(await flood((key) => app.once(key, () => text))).toBeCloseTo(0.56, 1)
 })
 
 test('single writes over the wire are refused with the same error', async () => {

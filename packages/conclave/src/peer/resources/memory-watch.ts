@@ -2,25 +2,15 @@
  * Measures the heap and the container's memory, tells the core how large the tree may grow, and warns before that is
  * reached. platform/heap-capacity.ts and platform/memory-capacity.ts make the estimates.
  */
-import {
-  dropSpareSlabs,
-  footprintOf,
-  unlimitedMemory,
-  type MemoryBudget,
-} from '@conclave/core/internal'
+import { dropSpareSlabs, footprintOf, unlimitedMemory } from '@conclave/core/internal'
 import type { ContainerMemory, SharedMemory } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../../platform/heap-capacity.ts'
 import { compactHeap, CompactionSchedule, heapLayout } from '../../platform/heap-compaction.ts'
-import {
-  guaranteedBytesOf,
-  headroomOf,
-  isMemoryLow,
-  MemoryCapacity,
-  smallValueRoomOf,
-} from '../../platform/memory-capacity.ts'
+import { headroomOf, isMemoryLow, MemoryCapacity } from '../../platform/memory-capacity.ts'
 import { mibText, RepeatedWarning } from '../../platform/warning.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { StartedPeer } from '../start-peer.ts'
+import { MemoryReserves } from './memory-reserves.ts'
 
 /** Time between two polls while the tree changes, and otherwise. Reading the container's files takes longer. */
 const pollMs = { busy: 25, container: 100, idle: 1_000 }
@@ -47,12 +37,11 @@ export class MemoryWatch {
   readonly #options: MemoryWatchOptions
   readonly #heap = new HeapCapacity()
   readonly #memory = new MemoryCapacity()
+  readonly #reserves = new MemoryReserves()
   readonly #compactions = new CompactionSchedule()
   readonly #lowWarning: RepeatedWarning
   readonly #fullWarning: RepeatedWarning
   #budget = unlimitedMemory
-  /** The size of the tree when it became full. A snapshot from the leader can take it far beyond the capacity at once. */
-  #filledBytes: number | undefined
   #maxBacklogBytes = Infinity
   #hasSpareMemory = false
   #polledMs = -Infinity
@@ -142,9 +131,7 @@ export class MemoryWatch {
     const ownBytes = this.#options.limitsTree ? this.#memory.measure(memory, treeBytes) : Infinity
     const maxBytes = Math.min(ownBytes, backend.treeCapacityOfMajority(ownBytes))
     const isFull = treeBytes >= maxBytes
-    this.#filledBytes = isFull ? (this.#filledBytes ?? treeBytes) : undefined
-    const sizes = { treeBytes, maxBytes, filledBytes: Math.max(this.#filledBytes ?? 0, maxBytes) }
-    this.#budget = { ...this.#budget, ...budgetOf(memory, sizes) }
+    this.#budget = { ...this.#budget, ...this.#reserves.budgetOf(memory, treeBytes, maxBytes) }
     // LevelDB holds a checkpoint about three times, beside the one before it.
     this.#maxBacklogBytes = Math.max((limitBytes - usedBytes) / 6, minBacklogBytes)
     if (usedBytes > limitBytes - headroomOf(limitBytes) / 2) {
@@ -166,27 +153,6 @@ export class MemoryWatch {
       )
     }
   }
-}
-
-/** Maps with `evict` stop an eighth earlier, which leaves room for the data that cannot be evicted. */
-function budgetOf(
-  memory: ContainerMemory,
-  { treeBytes, maxBytes, filledBytes }: Record<'treeBytes' | 'maxBytes' | 'filledBytes', number>,
-): Omit<MemoryBudget, 'maxZnodes'> {
-  const { limitBytes, usedBytes } = memory
-  const evictingBytes = Math.min(
-    Math.max((maxBytes * 7) / 8, guaranteedBytesOf(limitBytes)),
-    maxBytes,
-  )
-  const half = headroomOf(limitBytes) / 2
-  // However far the tree is beyond the budget, jobs continue while half of the headroom is free.
-  const free = limitBytes - half - usedBytes
-  const room = smallValueRoomOf(memory)
-  const smallValueBytes = room > 0 ? filledBytes + room : 0
-  // Jobs also get as much room again as small values, so that a flood of those stops none.
-  const jobBytes = Math.max(free > 0 ? treeBytes + free : 0, smallValueBytes + room)
-  const reserveBytes = Math.max(half, jobBytes - maxBytes)
-  return { evictingBytes, maxBytes, smallValueBytes, reserveBytes }
 }
 
 function useText(memory: ContainerMemory | SharedMemory, treeBytes: number): string {
