@@ -125,6 +125,16 @@ const entries: readonly Entry[] = [
   },
   {
     releases: ['108b8216'],
+    why: 'an early forced release aborts the signal at once, so release() has no unseen loss to report',
+    applies: ({ program, actor, aspect, after }) =>
+      program.event === 'forceRelease' &&
+      program.eventAtMs < 50 &&
+      !isTask(actor) &&
+      does(actor, 'awaitEnd') &&
+      `${aspect} ${after}` === 'onError NO_NODE missing',
+  },
+  {
+    releases: ['108b8216'],
     why: 'a callback has noticed close() if that has ended an older subscription which it reads',
     applies: (one) =>
       (isRecordOfRun(one) || one.aspect === 'onError ABORTED') &&
