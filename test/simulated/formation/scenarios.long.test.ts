@@ -383,8 +383,11 @@ describe('random runs', () => {
     },
   )
 
-  test.each(runKinds)('two runs of one seed are equal: %s', async (kind) => {
-    expect((await runSeed(5, kind)).world.trace).toEqual((await runSeed(5, kind)).world.trace)
+  test.each(runKinds)('two runs of one seed pass, and are equal: %s', async (kind) => {
+    const { failure, world } = await runSeed(5, kind)
+
+    expect(failure).toBeUndefined()
+    expect((await runSeed(5, kind)).world.trace).toEqual(world.trace)
   })
 })
 

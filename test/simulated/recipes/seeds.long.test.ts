@@ -28,8 +28,9 @@ describe('recipes under random faults', () => {
 
   test('two runs of one seed are equal', async () => {
     const recipe = await loadRecipe('ephemeral-owner')
-    const { trace } = await runSeed(recipe, 7)
+    const { failure, trace } = await runSeed(recipe, 7)
 
+    expect(failure).toBeUndefined()
     expect(trace.length).toBeGreaterThan(10)
     expect((await runSeed(recipe, 7)).trace).toEqual(trace)
   })
