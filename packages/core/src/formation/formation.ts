@@ -39,6 +39,7 @@ import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
 import type { Archiver } from './archive/archiver.ts'
+import { awaitsHead } from './archive/pauses.ts'
 import { ArchiveLink } from './archive-link.ts'
 import { ChosenEnsemble } from './chosen-ensemble.ts'
 import { DiscoveredPeers } from './discovery/discovered-peers.ts'
@@ -297,7 +298,7 @@ export class Formation {
   #watchArchive(): void {
     const { is, sinceMs } = this.#synced
     const isSearching = is
-      ? this.#parts.archiver?.isPausedByHead === true && this.#phase.type !== 'leaving'
+      ? awaitsHead(this.#parts.archiver?.pause ?? null) && this.#phase.type !== 'leaving'
       : this.#archive?.watch(this.#hasData, sinceMs, this.#chosen.hasLeader) === true
     this.#discovered.readsRegistry = isSearching && this.#discovered.hasRegistry
   }
@@ -518,7 +519,7 @@ export class Formation {
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
       // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.
-      const isArchived = result === 'last' && this.#parts.archiver?.isPausedByHead === true
+      const isArchived = result === 'last' && awaitsHead(this.#parts.archiver?.pause ?? null)
       if (isUnusual && this.#options.volumes !== true && !isArchived) {
         outbox.add(noHandoverWarning(result))
       }

@@ -86,7 +86,7 @@ export class PeerCore {
         mark: (marker) => this.#router.mark(marker),
         mayRestore: options.members.length === 1 || archive.replacesData,
       })
-    if (archiver !== undefined) this.#router.isPaused = () => archiver.isPaused
+    if (archiver !== undefined) this.#router.isPaused = () => archiver.pause !== null
     this.#router.pausesReads = archive?.isRegistry === true
     this.#archiver = archiver ?? null
     this.#formation =

@@ -29,7 +29,7 @@ const rows: readonly Row[] = [
     'B1',
     'a closed marker does not pause a later leader',
     'pauses',
-    "zab.role === 'leader' || !marker.hasLaterSession",
+    'leads || !marker.hasLaterSession',
     'false',
     'replicas that return after a closed head',
   ],

@@ -15,8 +15,8 @@ const rows: readonly Row[] = [
   [
     'U1',
     'a leader serves without a lease',
-    'core/src/formation/archive/archiver',
-    'this.lease?.isHeld === false',
+    'core/src/formation/archive/pauses',
+    'lease?.isHeld === false',
     'false',
     'lease',
     'and say why',

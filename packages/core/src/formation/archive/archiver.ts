@@ -4,7 +4,7 @@
  *
  *   tenure-states.ts  the states of a leader, and their transitions
  *   tenure.ts         what a leader does in each: renew, upload, close, or stop serving
- *   pauses.ts         when the ensemble does not serve
+ *   pauses.ts         whether the ensemble serves, or why not
  *   applicant.ts      what a peer without a leader does
  *   claim.ts          how an ensemble becomes the head's owner, and restores
  *   uploads.ts        when to upload what
@@ -29,7 +29,7 @@ import { HeadWatch } from './head-watch.ts'
 import { Isolation } from './isolation.ts'
 import { Lease } from './lease.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
-import { hasPause, type Contact } from './pauses.ts'
+import { awaitsHead, pauseOf, type Contact, type Pause } from './pauses.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
 import { Roster } from './roster.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
@@ -90,22 +90,15 @@ export class Archiver {
     this.applicant = new Applicant(this.#parts)
   }
 
-  /** True while the ensemble must accept no write, and confirm no session. A new ensemble begins so. */
-  get isPaused(): boolean {
-    return (
-      this.isPausedByHead || (this.lease?.isHeld === false && this.#parts.zab.role === 'leader')
-    )
-  }
-
-  /** The same, unless only the lease is missing. */
-  get isPausedByHead(): boolean {
-    return hasPause(this.#parts, this.#tenure, this.#contact)
+  /** Why the ensemble must accept no write, and confirm no session; `null` while it serves. */
+  get pause(): Pause | null {
+    return pauseOf(this.#parts, this.#tenure, this.#contact)
   }
 
   /** What a peer with a registry announces. */
   get ownership(): Ownership | undefined {
     if (this.lease === null) return undefined
-    const leaseMs = this.isPausedByHead ? 0 : this.lease.leftMs
+    const leaseMs = awaitsHead(this.pause) ? 0 : this.lease.leftMs
     return { leaseMs, sessionMs: this.lease.sessionMs, hasLostClaim: this.applicant.hasLostClaim }
   }
 
@@ -145,7 +138,7 @@ export class Archiver {
   amend(status: CoreStatus): CoreStatus {
     if (this.#isCorruptAndAlone && this.applicant.reason !== null)
       return { ...status, reason: `${status.reason}; ${this.applicant.reason}` }
-    const blocker = status.ready ? this.#pause : null
+    const blocker = status.ready ? this.#blocker : null
     if (blocker === null) return status
     return {
       ...status,
@@ -210,10 +203,10 @@ export class Archiver {
     this.#parts.state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
-  /** Why the ensemble does not serve. The moment in which a long session suspends the lease does not count. */
-  get #pause(): ArchiveBlocker | null {
+  /** Explains a pause for the status. The moment in which a long session suspends the lease does not count. */
+  get #blocker(): ArchiveBlocker | null {
     const tenure = this.#tenure
-    if (!this.isPausedByHead) {
+    if (!awaitsHead(this.pause)) {
       const isolation = this.#isolation?.blocker ?? null
       if (isolation !== null || tenure === null || this.lease?.leftMs !== 0) return isolation
     }
@@ -242,11 +235,11 @@ export class Archiver {
       this.#tenure = new Tenure(this.#parts)
       this.#nextMs = 0
     }
-    const { isPaused } = this
+    const isPaused = this.pause !== null
     if (state.nowMs < this.#nextMs && !isPaused && this.#ending === 'none') return
     this.#nextMs = state.nowMs + calmMs
-    this.#tenure.step(this.#ending, this.isPausedByHead)
-    if (!this.isPausedByHead) this.lease?.maybeRenewByRound()
+    this.#tenure.step(this.#ending, awaitsHead(this.pause))
+    if (!awaitsHead(this.pause)) this.lease?.maybeRenewByRound()
     if (this.#failure !== undefined) this.#contact = 'failed'
     this.#maybeWarn()
   }
@@ -263,7 +256,7 @@ export class Archiver {
     const { nowMs, outbox } = this.#parts.state
     const failure = this.#failure
     if (this.#tenure?.blocker === null) this.#failingSinceMs = null
-    if (failure === undefined || this.isPaused) return
+    if (failure === undefined || this.pause !== null) return
     this.#failingSinceMs ??= nowMs
     if (nowMs - this.#failingSinceMs < warnAfterMs || nowMs - this.#warnedMs < rewarnMs) return
     this.#warnedMs = nowMs

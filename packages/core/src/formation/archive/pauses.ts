@@ -1,8 +1,9 @@
 /**
- * When an ensemble with an archive accepts no write, and confirms no session. Followers decide that too, from the marker.
+ * Decides whether an ensemble with an archive serves. During a *pause* it accepts no write, and confirms no session.
+ * Followers know only of the pauses that the marker shows.
  *
  * Invariants: B1 nothing is written after a closed marker; B4 fencing tokens rise; B5 a new ensemble first owns the head;
- * B6 a replaced ensemble does not serve.
+ * B6 a replaced ensemble does not serve; U1 a leader with a registry needs the lease.
  */
 import { isClosedMarker } from './marker-access.ts'
 import { isPristine } from './own-data.ts'
@@ -17,43 +18,39 @@ import { firstLookMs } from './timing.ts'
  */
 export type Contact = 'none' | 'made' | 'failed'
 
-interface Pause {
-  readonly name: string
-  readonly when: (parts: TenureParts, tenure: Tenure | null, contact: Contact) => boolean
+/** Why a peer does not serve. */
+export type Pause =
+  /** The head is not this leader's, and it has not won it back yet. */
+  | 'displaced'
+  /** The leader has proposed a closed marker. */
+  | 'closing'
+  /** The ensemble may have been replaced while it was down. */
+  | 'first-look'
+  | 'new-ensemble'
+  /** An operator's ensemble has skipped more epochs than a restore does, so the head must learn its epoch first. */
+  | 'from-operator'
+  | 'closed-marker'
+  | 'no-lease'
+
+/** Returns the first reason why this peer does not serve, or `null` if it serves. */
+export function pauseOf(parts: TenureParts, tenure: Tenure | null, contact: Contact): Pause | null {
+  const { state, zab, marker, replica, lease } = parts
+  const { applied } = marker
+  const leads = zab.role === 'leader'
+  if (tenure?.isDisplaced === true) return 'displaced'
+  if (tenure !== null && isClosedMarker(marker.proposed)) return 'closing'
+  if (leads && contact === 'none' && state.nowMs < (tenure?.sinceMs ?? Infinity) + firstLookMs)
+    return 'first-look'
+  if (applied === null && isPristine(replica())) return 'new-ensemble'
+  const isOwnMarker = applied?.ensembleId === state.ensembleId
+  if (leads && applied !== null && !isOwnMarker && contact !== 'failed') return 'from-operator'
+  if (isOwnMarker && isClosedMarker(applied) && (leads || !marker.hasLaterSession))
+    return 'closed-marker'
+  if (leads && lease?.isHeld === false) return 'no-lease'
+  return null
 }
 
-const pauses: readonly Pause[] = [
-  { name: 'stopped-by-leader', when: (_, tenure) => tenure?.isPausing === true },
-  {
-    // The ensemble may have been replaced while it was down.
-    name: 'first-look',
-    when: ({ state, zab }, tenure, contact) =>
-      contact === 'none' &&
-      zab.role === 'leader' &&
-      state.nowMs < (tenure?.sinceMs ?? Infinity) + firstLookMs,
-  },
-  {
-    name: 'new-ensemble',
-    when: ({ marker, replica }) => isPristine(replica()) && marker.applied === null,
-  },
-  {
-    // An operator's ensemble has skipped more epochs than a restore does, so the head must learn its epoch first.
-    name: 'from-operator',
-    when: ({ state, zab, marker: { applied } }, _, contact) =>
-      applied !== null &&
-      applied.ensembleId !== state.ensembleId &&
-      zab.role === 'leader' &&
-      contact !== 'failed',
-  },
-  {
-    name: 'closed-marker',
-    when: ({ state, zab, marker }) =>
-      isClosedMarker(marker.applied) &&
-      marker.applied?.ensembleId === state.ensembleId &&
-      (zab.role === 'leader' || !marker.hasLaterSession),
-  },
-]
-
-export function hasPause(parts: TenureParts, tenure: Tenure | null, contact: Contact): boolean {
-  return pauses.some(({ when }) => when(parts, tenure, contact))
+/** Returns true if the ensemble must first own an open head. In the other pauses, it still counts as the owner. */
+export function awaitsHead(pause: Pause | null): boolean {
+  return pause !== null && pause !== 'no-lease'
 }

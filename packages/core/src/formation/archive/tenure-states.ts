@@ -1,5 +1,6 @@
 /**
- * The states of a leader towards the archive, and the transitions between them. tenure.ts has what it does in each.
+ * The states of a leader towards the archive, and the transitions between them. tenure.ts has what it does in each,
+ * and pauses.ts whether it serves.
  *
  *   reading ──► claiming ──► owning ──► closing ──► closed
  *
@@ -36,46 +37,38 @@ export interface TenureFacts {
 
 interface Transition {
   readonly to: string
-  /** Whether the leader serves. With `by-marker` it does while the marker is open; `closing` closes that. */
-  readonly service: 'stopped' | 'by-marker' | 'as-before'
+  /** Whether the state proves that the head is not this leader's, or that it is. Other states prove neither. */
+  readonly isDisplaced?: boolean
   readonly when: (facts: TenureFacts) => boolean | undefined
 }
 
 /** The first row that applies gives the next state. */
 const transitions = [
-  { to: 'reading', service: 'as-before', when: (facts) => facts.head === 'unread' },
+  { to: 'reading', when: (facts) => facts.head === 'unread' },
   {
     to: 'foreign',
-    service: 'stopped',
+    isDisplaced: true,
     when: (facts) => facts.head === 'foreign' && facts.needsHead,
   },
-  { to: 'foreign', service: 'as-before', when: (facts) => facts.head === 'foreign' },
-  {
-    to: 'repairing',
-    service: 'as-before',
-    when: (facts) => facts.head === 'deleted' && facts.isInUse,
-  },
-  { to: 'outdated', service: 'stopped', when: (facts) => facts.isOlderCopy },
-  { to: 'staying-out', service: 'stopped', when: (facts) => facts.isDrill },
-  {
-    to: 'taking-over',
-    service: 'as-before',
-    when: (facts) => facts.head === 'unused' || facts.isHeir,
-  },
-  { to: 'claiming', service: 'stopped', when: (facts) => facts.head !== 'own' || facts.mustYield },
-  { to: 'left-closed', service: 'as-before', when: (facts) => facts.isClosing && facts.wasClosed },
-  { to: 'closed', service: 'as-before', when: (facts) => facts.isClosing && facts.isChainFinal },
-  { to: 'opening', service: 'as-before', when: (facts) => !facts.isConfirmed },
-  { to: 'closing', service: 'by-marker', when: (facts) => facts.isClosing },
+  { to: 'foreign', when: (facts) => facts.head === 'foreign' },
+  { to: 'repairing', when: (facts) => facts.head === 'deleted' && facts.isInUse },
+  { to: 'outdated', isDisplaced: true, when: (facts) => facts.isOlderCopy },
+  { to: 'staying-out', isDisplaced: true, when: (facts) => facts.isDrill },
+  { to: 'taking-over', when: (facts) => facts.head === 'unused' || facts.isHeir },
+  { to: 'claiming', isDisplaced: true, when: (facts) => facts.head !== 'own' || facts.mustYield },
+  { to: 'left-closed', when: (facts) => facts.isClosing && facts.wasClosed },
+  { to: 'closed', when: (facts) => facts.isClosing && facts.isChainFinal },
+  { to: 'opening', when: (facts) => !facts.isConfirmed },
+  { to: 'closing', isDisplaced: false, when: (facts) => facts.isClosing },
 ] as const satisfies readonly Transition[]
 
-const otherwise = { to: 'owning', service: 'by-marker' } as const
+const otherwise = { to: 'owning', isDisplaced: false } as const
 
 export type TenureState = (typeof transitions)[number]['to'] | typeof otherwise.to
 
 export function planTransition(facts: TenureFacts): {
   readonly to: TenureState
-  readonly service: Transition['service']
+  readonly isDisplaced?: boolean
 } {
   return transitions.find(({ when }) => when(facts)) ?? otherwise
 }

@@ -61,6 +61,8 @@ export class Tenure {
   blocker: ArchiveBlocker | null = { type: 'reading' }
   /** True once the ending is complete, or there is nothing to do for it. */
   hasEnded = false
+  /** What the head has last proved. A new leader presumes that it is the owner, so that it needs no archive. */
+  isDisplaced = false
   readonly #parts: TenureParts
   /** The archive has all writes up to this zxid, and from before this time. `null` if that is not known. */
   #saved: { readonly last: number; readonly upToMs: number } | null = null
@@ -68,8 +70,6 @@ export class Tenure {
   #inheritedLast: number
   /** The ending, and the last zxid when it began. */
   #ending: { readonly type: Ending; readonly upTo: number } = { type: 'none', upTo: 0 }
-  /** As the last state has left it. A new leader serves before it has reached the archive. */
-  #service: 'stopped' | 'by-marker' = 'by-marker'
   /** An open head proves the ownership only if this leader has sent it at or after this time. */
   #confirmAfterMs: number
   #hasWarnedOfLoss = false
@@ -83,11 +83,6 @@ export class Tenure {
     parts.access.forget()
     parts.uploads.forget()
     parts.marker.forget()
-  }
-
-  /** True if the leader must not serve, although the applied marker may still be open. */
-  get isPausing(): boolean {
-    return this.#service === 'stopped' || isClosedMarker(this.#parts.marker.proposed)
   }
 
   /** How long ago the archive last had all writes. */
@@ -104,8 +99,8 @@ export class Tenure {
     if (ending !== this.#ending.type) this.#beginEnding(ending)
     if (this.#saved !== null && this.ageMs === 0) this.#saved = { ...this.#saved, upToMs: wallMs() }
     const data = appliedData(state, replica(), marker.applied)
-    const { to, service } = planTransition(this.#factsOf(data, isPaused))
-    if (service !== 'as-before') this.#service = service
+    const { to, isDisplaced } = planTransition(this.#factsOf(data, isPaused))
+    this.isDisplaced = isDisplaced ?? this.isDisplaced
     this.#act(to, data, isPaused)
   }
 
@@ -208,7 +203,7 @@ export class Tenure {
     this.hasEnded ||= failure !== undefined && isPaused && access.writtenMs < this.sinceMs
     const isLeaseLow = lease !== null && lease.leftMs < leaseMs - renewMs
     const isUrgent = isPaused || isLeaseLow || this.#ending.type !== 'none'
-    access.read(this.#service === 'stopped', isUrgent ? pollMs : retryMs)
+    access.read(this.isDisplaced, isUrgent ? pollMs : retryMs)
   }
 
   #leaveAlone({ name }: Head, isPaused: boolean): void {
