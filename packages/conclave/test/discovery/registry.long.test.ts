@@ -42,3 +42,22 @@ test.each(['its own', 'an empty'])(
     expect(added.status().ensembleId).toBe(moved.status().ensembleId)
   },
 )
+
+test.each([
+  ['belongs to another service', '', 'use another directory'],
+  ['is missing', '/missing', 'does not exist'],
+])('a standalone directory stays usable after a bucket that %s', async (_, suffix, reason) => {
+  const [url, dir] = [await newUrl(), await temporaryFolder()]
+  await using service = await open({ ensemble: url, listen, dir: await temporaryFolder() })
+  await service.session()
+  await using alone = await open({ dir, ensemble: 'standalone' })
+  await (await alone.session()).create('/kept')
+  await alone.close()
+
+  await using script = await open({ ensemble: url + suffix, listen, dir })
+  await expect.poll(() => JSON.stringify(script.status()), { timeout: 20_000 }).toContain(reason)
+  await script.close()
+
+  await using again = await open({ dir, ensemble: 'standalone' })
+  expect(await (await again.session()).exists('/kept')).toBeTruthy()
+})

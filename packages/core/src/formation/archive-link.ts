@@ -95,6 +95,11 @@ export class ArchiveLink {
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   #reasonFor(obstacle: Obstacle): string | null {
     const reason = this.#applicant.reason
+    if (obstacle.type === 'too-few-to-bootstrap' && this.#applicant.awaitsOthers)
+      return (
+        reason ??
+        `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores the backup without the others`
+      )
     if (obstacle.type === 'bootstrap-pending')
       return reason ?? (this.#applicant.hasSeenChain ? describePendingRestore(0) : null)
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')

@@ -453,7 +453,8 @@ export class Formation {
   #join(leaderMember: Member | undefined): Obstacle | null {
     const { id, members, isBound: areIdsBound } = this.#state
     // Every member answers probes, and so uses discovery: the leader may now bind server ids to directories.
-    if (!areIdsBound) {
+    // That cannot be undone, so a directory that was started with the wrong bucket must not get the mark.
+    if (!areIdsBound && this.#parts.archiver?.applicant.mayBeForeign !== true) {
       const ids = new Set([id, ...this.#chosen.others.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }

@@ -112,7 +112,7 @@ describe('B11: data that an operator has put in place', () => {
     await service.start(drill)
     await world.advance(40_000)
     expect(waitOf(drill)).toContain('`conclave restore` again')
-    const pod = await service.add()
+    const pod = await service.add({ bootstrap: 1 })
     await service.timeToWrite(15_000)
 
     expect(has(pod, '/newer')).toBe(true)

@@ -120,6 +120,22 @@ describe('one empty replica', () => {
     expect(reopeningsIn(service)).toEqual([])
   })
 
+  test('gives the others 30 s before it restores a closed head, and says so', async () => {
+    const service = await stopped()
+    await service.add({ bootstrap: 3 })
+    await service.world.advance(28_000)
+    allWaitFor(service, 'restores the backup without the others')
+
+    expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
+  })
+
+  test('restores sooner if bootstrap asks for no others', async () => {
+    const service = await stopped()
+    await service.add({ bootstrap: 1 })
+
+    expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
+  })
+
   test('continues its restore when others start', async () => {
     const service = await stopped()
     const { world, bucket } = service

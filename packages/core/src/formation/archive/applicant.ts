@@ -53,7 +53,29 @@ export class Applicant {
     const { head, holdsClaim } = this.#parts.watch
     if (!head?.chain || !this.#parts.options.replacesData) return noRestore
     const enoughCount = head.isClosed ? 1 : (profileOf(head)?.replicaCount ?? Infinity)
-    return { enoughCount, isClosed: head.isClosed, holdsClaim }
+    return {
+      enoughCount: this.awaitsOthers ? Infinity : enoughCount,
+      isClosed: head.isClosed,
+      holdsClaim,
+    }
+  }
+
+  /**
+   * True while a closed head still needs all replicas (B9). One that discovery lists late may have better data: a restored
+   * file, or writes from a time without the archive.
+   */
+  get awaitsOthers(): boolean {
+    const { head, holdsClaim, record } = this.#parts.watch
+    const { isRegistry, replacesData } = this.#parts.options
+    if (isRegistry || !replacesData || holdsClaim || !head?.chain) return false
+    return head.isClosed && record.ownerSilentMs < headHoldMs
+  }
+
+  /** True for a leader with a registry, until a read has shown that the head is not that of another service. */
+  get mayBeForeign(): boolean {
+    const { watch, options, zab } = this.#parts
+    if (!options.isRegistry || zab.role !== 'leader' || watch.head === null) return false
+    return watch.head === undefined || isForeign(watch.head, this.#data, options.name)
   }
 
   /** When this peer has last seen that a living owner had written the head. */

@@ -128,7 +128,7 @@ export class Claim {
     if (head === null && reading.hasChains) return { type: 'head-missing' }
     if (data.isCorrupt && !replacesCorrupt(head, data.ensembleId)) return { type: 'no-replacement' }
     if (head !== null && isForeign(head, data, options.name))
-      return { type: 'foreign', name: head.name }
+      return { type: 'foreign', name: head.name, hasData: !data.isPristine }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
     if (head === null) return null
     if (this.isDrill(head, data)) return { type: 'drill' }

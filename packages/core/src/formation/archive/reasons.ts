@@ -8,7 +8,7 @@ export type ArchiveBlocker =
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
   | { readonly type: 'leader-isolated' | 'stray' }
-  | { readonly type: 'foreign'; readonly name: string | null }
+  | { readonly type: 'foreign'; readonly name: string | null; readonly hasData: boolean }
 
 /** `label` is the URL of the archive. */
 export function describeBlocker(blocker: ArchiveBlocker, label: string): string {
@@ -52,6 +52,8 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'foreign': {
       const name =
         blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`
+      if (blocker.hasData)
+        return `${backup} belongs to another service, ${name}, and the data in this directory does not. To join that service, use another directory (the option dir). Otherwise give each service its own prefix`
       return `${backup} belongs to another service, ${name}: give each service its own prefix, and keep the name of the ensemble`
     }
   }

@@ -172,7 +172,7 @@ export class Tenure {
       case 'reading':
         return this.#read(isPaused)
       case 'foreign':
-        return this.#leaveAlone(head(), isPaused)
+        return this.#leaveAlone(head(), data, isPaused)
       case 'repairing':
         return this.#repair(data)
       case 'outdated':
@@ -206,8 +206,8 @@ export class Tenure {
     access.read(this.isDisplaced, isUrgent ? pollMs : retryMs)
   }
 
-  #leaveAlone({ name }: Head, isPaused: boolean): void {
-    this.blocker = { type: 'foreign', name }
+  #leaveAlone({ name }: Head, data: OwnData, isPaused: boolean): void {
+    this.blocker = { type: 'foreign', name, hasData: !data.isPristine }
     this.hasEnded = true
     this.#parts.access.read(false, isPaused ? pollMs : foreignPollMs)
   }

@@ -2,8 +2,8 @@
  * How an archive with a chain eases the conditions of a bootstrap, which it turns into a restore. They apply only with
  * `volumes=false`, and while no replica with data answers: the service may have run without the archive since.
  *
- * Invariant B9: a closed head needs one replica, and no answer from the others. An open head needs no more replicas than
- * its ensemble last had.
+ * Invariant B9: a closed head needs one replica after 30 s, and no answer from the others. An open head needs no more
+ * replicas than its ensemble last had.
  */
 import type { DiscoveryProblem } from './obstacle.ts'
 
