@@ -220,6 +220,7 @@ export {
   type LivenessMessage,
   type Message,
   type Role,
+  maxFailureLength,
 } from './step/messages.ts'
 export { PageError, type Page, type PageCodec, type PageDraft } from './state/page.ts'
 export { noPage, samePageEnd, type PageEnd } from './zxid.ts'

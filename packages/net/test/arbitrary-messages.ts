@@ -189,6 +189,12 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
       .map(([counter, size]) => samplePage(counter, size)),
   }),
   ack: message('ack', { upTo: zxid }),
+  'save-request': message('save-request', { upTo: zxid, isExiting: fc.boolean() }),
+  'save-reply': message('save-reply', {
+    upTo: zxid,
+    failure: fc.option(fc.string()),
+    mayExit: fc.boolean(),
+  }),
   'leader-ack': message('leader-ack', { upTo: zxid }),
   commit: message('commit', { upTo: zxid, digest: fc.string({ maxLength: 64 }) }),
   requests: message('requests', { requests: fc.array(forwarded, { maxLength: 12 }) }),

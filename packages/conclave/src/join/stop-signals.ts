@@ -8,7 +8,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
-import { warn } from '../platform/warning.ts'
+import { warn, warnAtExit } from '../platform/warning.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 
@@ -167,16 +167,11 @@ function exit(code: typeof process.exitCode): never {
   process.exit(code)
 }
 
-/** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
 function onEarlyExit(): void {
   if (closers.size === 0) return
   const message =
     'the process exits before its app has closed, so others take over only when its session expires; await app.close() before process.exit()'
-  const warning = Object.assign(new Error(message), {
-    name: 'ConclaveWarning',
-    code: 'CONCLAVE_CLOSE_FAILED',
-  })
-  process.emit('warning', warning)
+  warnAtExit('CONCLAVE_CLOSE_FAILED', message)
 }
 
 function onUncaught(error: unknown): void {

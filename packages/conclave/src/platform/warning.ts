@@ -5,6 +5,11 @@ export function warn(code: string, message: string): void {
   emitWarning(message, { type: 'ConclaveWarning', code })
 }
 
+/** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
+export function warnAtExit(code: string, message: string): void {
+  process.emit('warning', Object.assign(new Error(message), { name: 'ConclaveWarning', code }))
+}
+
 const repeatMs = 3_600_000
 
 /** A warning about a condition that lasts. It is emitted at most once an hour. */

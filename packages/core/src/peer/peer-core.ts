@@ -15,6 +15,7 @@ import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
+import { isSaveMessage, type SaveMessage } from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -225,10 +226,12 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs)
         return
       case 'link-up':
+        this.#archiver?.saves.onLinkUp(event.peer, event.protocolVersion)
         return this.#zab.onLinkUp(event.peer, event.directoryId)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':
+        if (isSaveMessage(event.message)) return this.#onSaveMessage(event.from, event.message)
         return this.#zab.onMessage(event.from, event.message)
       case 'log-synced':
         return this.#zab.onSynced(event.seq)
@@ -269,10 +272,15 @@ export class PeerCore {
       case 'close-requested':
         return this.#close(event)
       case 'head-accessed':
-      case 'uploaded':
+      case 'snapshot-uploaded':
+      case 'log-uploaded':
       case 'chain-checked':
       case 'restore-prepared':
         return this.#archiver?.handle(event)
+      case 'save-requested':
+      case 'exit-requested':
+      case 'exit-cancelled':
+        return this.#archiver?.saves.handle(event)
       case 'discovered':
       case 'discovery-failed':
       case 'registry-consulted':
@@ -284,6 +292,18 @@ export class PeerCore {
         // Only events about sessions are left; otherwise this would not compile.
         this.#router.handle(event)
     }
+  }
+
+  #onSaveMessage(from: PeerId, message: SaveMessage): void {
+    if (this.#archiver !== null) return this.#archiver.onMessage(from, message)
+    // Under a leader without the option, the service has no archive to wait for. A rollout that adds one must finish.
+    if (message.type === 'save-request')
+      this.#state.send(from, {
+        type: 'save-reply',
+        upTo: message.upTo,
+        failure: null,
+        mayExit: true,
+      })
   }
 
   #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {

@@ -97,9 +97,9 @@ export type ArchiveEffect =
   | { readonly type: 'read-head'; readonly probes: boolean }
   /** Replace the head if it has this version, or create it. Answered by `head-accessed`. */
   | { readonly type: 'write-head'; readonly head: Head; readonly version: string | null }
-  /** Begin a chain with the snapshot on disk. Answered by `uploaded`. */
+  /** Begin a chain with the snapshot on disk. Answered by `snapshot-uploaded`. */
   | { readonly type: 'upload-snapshot'; readonly generation: number; readonly upToMs: number }
-  /** Extend the chain with the pages of the log. Answered by `uploaded`. */
+  /** Extend the chain with the pages of the log. Answered by `log-uploaded`. */
   | {
       readonly type: 'upload-log'
       readonly chain: Chain
@@ -122,9 +122,27 @@ export type ArchiveEffect =
 export type ArchiveEvent =
   /** Without either field, a write has met another version. A write that has failed may still take effect. */
   | { readonly type: 'head-accessed'; readonly reading?: HeadReading; readonly failure?: string }
-  | { readonly type: 'uploaded'; readonly chain?: Chain; readonly failure?: string }
+  | {
+      readonly type: 'snapshot-uploaded' | 'log-uploaded'
+      readonly chain?: Chain
+      readonly failure?: string
+    }
   | { readonly type: 'chain-checked'; readonly incompleteId?: string; readonly failure?: string }
   | { readonly type: 'restore-prepared'; readonly failure?: string }
+
+/** A write is *saved* once a head that its ensemble owns names it. Only a peer with an archive answers these events. */
+export type SaveEvent =
+  /** Save the writes up to this applied zxid now. Answered by `saved`, unless the archive's view shows that already. */
+  | { readonly type: 'save-requested'; readonly upTo: Zxid }
+  /** The process ends without `close()`. With `stays`, another process will reopen the peer. Answered by `finish-exit`. */
+  | { readonly type: 'exit-requested'; readonly stays: boolean }
+  /** The process has lived on after all. */
+  | { readonly type: 'exit-cancelled' }
+
+export type SaveEffect =
+  | { readonly type: 'saved'; readonly upTo: Zxid }
+  /** The process may end: a longer wait would not help the ensemble. */
+  | { readonly type: 'finish-exit' }
 
 /** The option `backup`, as the core needs it. */
 export interface ArchiveOptions {

@@ -14,7 +14,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from './events.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import type { ArchiveEffect, WatchRecord } from './archive.ts'
+import type { ArchiveEffect, SaveEffect, WatchRecord } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
 import type { HoldRecord } from './recovered-state.ts'
 import type { Reopening } from './reopening.ts'
@@ -186,6 +186,7 @@ export type Effect =
     }
   | FormationEffect
   | ArchiveEffect
+  | SaveEffect
 
 /** The effects of a peer with discovery. */
 export type FormationEffect =

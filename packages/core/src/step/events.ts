@@ -2,7 +2,7 @@
  * Events: the input of the pure core. The driver, which does all I/O, passes them in batches. Many report the result of
  * an effect (effects.ts). Their names are past participles.
  */
-import type { ArchiveEvent } from './archive.ts'
+import type { ArchiveEvent, SaveEvent } from './archive.ts'
 import type { Listing, Registration } from './registry.ts'
 import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
@@ -47,6 +47,8 @@ export type Event =
       readonly type: 'link-up'
       readonly peer: PeerId
       readonly directoryId?: DirectoryId | undefined
+      /** Default: the current one. */
+      readonly protocolVersion?: number
     }
   /** A link is closed. No more answers will arrive on it. */
   | { readonly type: 'link-down'; readonly peer: PeerId; readonly reason: string }
@@ -200,6 +202,7 @@ export type Event =
     }
   | FormationEvent
   | ArchiveEvent
+  | SaveEvent
 
 /** The events of a peer with discovery. */
 export type FormationEvent =

@@ -207,7 +207,32 @@ export type DataMessage =
    */
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
 
-export type Message = LivenessMessage | DataMessage
+/** The messages of formation/archive/saves.ts. They use the data lane. */
+export type SaveMessage =
+  /** Learner to leader: get all writes up to `upTo` into the archive now. Replaces the sender's earlier request. */
+  | { readonly type: 'save-request'; readonly upTo: Zxid; readonly isExiting: boolean }
+  /** Leader to learner, whenever the answer changes: the head names all writes up to `upTo`. */
+  | {
+      readonly type: 'save-reply'
+      readonly upTo: Zxid
+      /** Why the leader cannot upload. */
+      readonly failure: string | null
+      /** True once the ensemble no longer needs a learner that is exiting. */
+      readonly mayExit: boolean
+    }
+
+/** Peers with an earlier version of the protocol know no `SaveMessage`. */
+export const saveProtocolVersion = 7
+export const maxFailureLength = 2_000
+
+export function isSaveMessage(message: Message): message is SaveMessage {
+  return message.type === 'save-request' || message.type === 'save-reply'
+}
+
+export type Message = LivenessMessage | DataMessage | SaveMessage
+
+/** The messages that Zab handles. */
+export type ZabMessage = Exclude<Message, SaveMessage | { readonly type: 'report' }>
 
 const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'notification',

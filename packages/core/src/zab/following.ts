@@ -24,7 +24,7 @@ import { formatZxid, type Zxid } from '../zxid.ts'
 import type { Elected } from './election.ts'
 import { IncomingHistory } from './incoming-history.ts'
 import type { Received } from './learner.ts'
-import type { Message } from '../step/messages.ts'
+import type { Message, ZabMessage } from '../step/messages.ts'
 import type { ZabState } from './state.ts'
 
 /** A function to call once an append is durable. */
@@ -143,7 +143,7 @@ export class Following {
     this.#noteProgress()
   }
 
-  onMessage(message: Exclude<Message, { type: 'notification' | 'report' }>): void {
+  onMessage(message: Exclude<ZabMessage, { type: 'notification' }>): void {
     switch (message.type) {
       case 'ping':
         this.#onPing(message)

@@ -34,7 +34,7 @@ import {
 import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { LearnerSync } from './learner-sync.ts'
-import type { Message } from '../step/messages.ts'
+import type { ZabMessage } from '../step/messages.ts'
 import type { ZabState } from './state.ts'
 
 export class Leading {
@@ -160,7 +160,7 @@ export class Leading {
     this.#maybeEstablish()
   }
 
-  onMessage(from: PeerId, message: Exclude<Message, { type: 'notification' | 'report' }>): void {
+  onMessage(from: PeerId, message: Exclude<ZabMessage, { type: 'notification' }>): void {
     if (message.type === 'follower-info') {
       this.#addLearner(from, message)
       this.#discovery.maybeChooseEpoch()
@@ -240,7 +240,7 @@ export class Leading {
   /** Handles a learner's message. Returns the reason to disconnect the learner, or `null`. */
   #onLearnerMessage(
     learner: Learner,
-    message: Exclude<Message, { type: 'notification' | 'report' | 'follower-info' }>,
+    message: Exclude<ZabMessage, { type: 'notification' | 'follower-info' }>,
   ): string | null {
     const { nowMs } = this.#state
     learner.lastHeardMs = nowMs

@@ -20,7 +20,7 @@ import { Following } from './following.ts'
 import type { FollowerInfo, Learner } from './learner.ts'
 import type { LearnerSync } from './learner-sync.ts'
 import { Leading } from './leading.ts'
-import type { Message, Role } from '../step/messages.ts'
+import { isSaveMessage, type Message, type Role } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
@@ -67,6 +67,11 @@ export class Zab implements Agreement {
   /** True if this peer is synced with another peer that leads. */
   get isFollowing(): boolean {
     return this.#phase instanceof Following && this.#phase.phase === 'broadcast'
+  }
+
+  /** That other peer, or 0. */
+  get followed(): PeerId {
+    return this.#phase instanceof Following && this.isFollowing ? this.#phase.leader : 0
   }
 
   get receivesSnapshot(): boolean {
@@ -185,7 +190,7 @@ export class Zab implements Agreement {
 
   onMessage(from: PeerId, message: Message): void {
     // Ignore messages from a link that this peer has already broken.
-    if (!this.#state.isLinked(from) || message.type === 'report') return
+    if (!this.#state.isLinked(from) || message.type === 'report' || isSaveMessage(message)) return
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)
     else if (message.type === 'follower-info') this.#onFollowerInfo(from, message)

@@ -6,6 +6,7 @@
  * send this message now is checked by core/src/zab (Z14).
  */
 import {
+  maxFailureLength,
   maxPeerId,
   type Message,
   type PageEnd,
@@ -239,6 +240,25 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         type: 'commit',
         upTo: tuple.zxid('upTo'),
         digest: tuple.string('digest', maxDigestLength),
+      }),
+    },
+    'save-request': {
+      number: 34,
+      write: (m) => [m.upTo, m.isExiting],
+      read: (tuple) => ({
+        type: 'save-request',
+        upTo: tuple.zxid('upTo'),
+        isExiting: tuple.boolean('isExiting'),
+      }),
+    },
+    'save-reply': {
+      number: 35,
+      write: (m) => [m.upTo, m.failure, m.mayExit],
+      read: (tuple) => ({
+        type: 'save-reply',
+        upTo: tuple.zxid('upTo'),
+        failure: tuple.stringOrNull('failure', maxFailureLength),
+        mayExit: tuple.boolean('mayExit'),
       }),
     },
     'leader-ack': {

@@ -174,6 +174,8 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
   'up-to-date': { type: 'up-to-date', committed: makeZxid(3, 8) },
   proposal: { type: 'proposal', page: samplePage(9) },
   ack: { type: 'ack', upTo: makeZxid(4, 1) },
+  'save-request': { type: 'save-request', upTo: makeZxid(4, 2), isExiting: true },
+  'save-reply': { type: 'save-reply', upTo: makeZxid(4, 1), failure: '503', mayExit: false },
   'leader-ack': { type: 'leader-ack', upTo: makeZxid(4, 2) },
   commit: { type: 'commit', upTo: makeZxid(4, 1), digest: '0123456789abcdef' },
   requests: { type: 'requests', requests: sampleRequests.map(forwarded) },

@@ -185,7 +185,7 @@ export const setbackMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/membership/policy.ts`,
-        from: ' && !conditionOf(voter).isHung',
+        from: ' && !isHung',
         to: '',
       },
     ],

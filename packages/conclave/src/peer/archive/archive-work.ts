@@ -81,7 +81,7 @@ export class ArchiveWork {
       case 'upload-snapshot':
       case 'upload-log':
         return this.#answer(
-          'uploaded',
+          effect.type === 'upload-log' ? 'log-uploaded' : 'snapshot-uploaded',
           this.#upload(effect).then((chain) => ({ chain })),
         )
       case 'check-chain':

@@ -86,6 +86,7 @@ export class Driver implements SessionHost {
   readonly #sessions: SessionRegistry
   readonly #callbacks: ApplicationCallbacks
   #onHandedOver: (() => void) | undefined
+  #onMayExit: (() => void) | undefined
   /** Called with the time of each step, for work that needs no timer of its own. */
   afterStep: ((nowMs: number) => void) | undefined
 
@@ -128,9 +129,9 @@ export class Driver implements SessionHost {
 
   /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer, { directoryId }) => {
+    onLinkUp: (peer, { directoryId, protocolVersion }) => {
       this.#listener.onLink(peer, true)
-      this.#enqueue({ type: 'link-up', peer, directoryId })
+      this.#enqueue({ type: 'link-up', peer, directoryId, protocolVersion })
     },
     onLinkDown: (peer, reason) => {
       this.#listener.onLink(peer, false)
@@ -250,6 +251,19 @@ export class Driver implements SessionHost {
     })
   }
 
+  /** For a peer with an archive, whose process ends without `close()`. Resolves once it may: see `exit-requested`. */
+  prepareExit(): Promise<void> {
+    if (this.#isStopped) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#onMayExit = resolve
+      this.#enqueue({ type: 'exit-requested', stays: this.clients.hasStandbys() })
+    })
+  }
+
+  cancelExit(): void {
+    this.#enqueue({ type: 'exit-cancelled' })
+  }
+
   /** Ends the loop and rejects the unanswered calls with `error`. The caller closes store and transport. */
   stop(error: CoordinationError): void {
     if (this.#isStopped) return
@@ -261,6 +275,7 @@ export class Driver implements SessionHost {
     this.#sessions.endAll(error, unsent)
     this.#guests?.onGone(error, unsent)
     this.#onHandedOver?.()
+    this.#onMayExit?.()
   }
 
   /** Stops the peer permanently, leaves its data as it is, and reports the failure. */
@@ -419,6 +434,7 @@ export class Driver implements SessionHost {
         return transport?.send(effect.to, effect.messages)
       case 'disconnect':
         return transport?.disconnect(effect.peer, effect.reason)
+      case 'saved':
       case 'deliver':
       case 'open-session':
         return
@@ -433,6 +449,9 @@ export class Driver implements SessionHost {
         return
       case 'finish-close':
         this.#onHandedOver?.()
+        return
+      case 'finish-exit':
+        this.#onMayExit?.()
         return
       case 'fail':
         this.fail(new CoordinationError(effect.code, effect.detail, { outcome: 'unknown' }))

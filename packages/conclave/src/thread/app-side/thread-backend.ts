@@ -22,6 +22,7 @@ import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-e
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { plainCopy, plainOptions } from './plain-copy.ts'
 import { answerDiscovery } from './discovery-relay.ts'
+import { saveAtExit } from './process-exit.ts'
 import { ThreadHost } from './thread-host.ts'
 
 export class ThreadBackend implements PeerBackend {
@@ -30,6 +31,7 @@ export class ThreadBackend implements PeerBackend {
   readonly #options: PeerOptions
   readonly #thread: WorkerChannel
   readonly #host: ThreadHost
+  readonly #forgetExit: (() => void) | undefined
   #backupCount = 0
   readonly #clock: Clock
   /** The last known status. It is final once the peer has closed or failed. */
@@ -56,6 +58,7 @@ export class ThreadBackend implements PeerBackend {
       (message) => this.#onMessage(message),
       () => this.#host.afterTurn(),
     )
+    if (options.archive !== null) this.#forgetExit = saveAtExit(thread)
   }
 
   get id(): number {
@@ -230,6 +233,7 @@ export class ThreadBackend implements PeerBackend {
   #end(error: CoordinationError | undefined, over: CoordinationError, keepsThread = false): void {
     if (this.#finalError !== undefined) return
     this.#finalError = over
+    this.#forgetExit?.()
     this.#host.end(this.#finalError, new Set())
     const settle = (): void => this.#settleClosed(error)
     this.#thread.end(over, keepsThread).then(settle, settle)

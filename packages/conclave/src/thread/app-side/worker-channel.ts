@@ -152,11 +152,20 @@ export class WorkerChannel {
    * which this thread would learn only in its next turn.
    */
   askNow(request: UrgentRequest): unknown {
+    return this.awaitAnswer(this.sendNow(request), this.#clock.nowMs() + maxUrgentMs)
+  }
+
+  /** The first half of `askNow`. Returns the number of the request. */
+  sendNow(request: UrgentRequest): number {
     if (this.#finalError !== undefined) throw this.#finalError
     const number = (this.#lastNumber += 1)
     this.send({ type: 'ask-now', number, request })
     this.#outbox.flush()
-    const askedMs = this.#clock.nowMs()
+    return number
+  }
+
+  /** The second half, which blocks until `untilMs` at most. */
+  awaitAnswer(number: number, untilMs: number): unknown {
     for (;;) {
       const { answerCount } = this.sharedState
       const received = receiveMessageOnPort(this.#thread.urgentPort) as
@@ -166,7 +175,7 @@ export class WorkerChannel {
       // Skip late answers to earlier requests that timed out.
       if (received?.message.number === number) return valueOf(received.message.reply)
       if (received !== undefined) continue
-      const leftMs = this.#isOverdue ? 0 : askedMs + maxUrgentMs - this.#clock.nowMs()
+      const leftMs = this.#isOverdue ? 0 : untilMs - this.#clock.nowMs()
       if (leftMs <= 0) {
         this.#isOverdue = true
         throw unanswered()

@@ -33,6 +33,7 @@ export type WorkerRequest =
     }
   | { readonly type: 'reconfigure'; readonly options: unknown }
   | { readonly type: 'close'; readonly withinMs: number; readonly overtimeMs: number }
+  | { readonly type: 'cancel-exit' }
   | { readonly type: 'inspect'; readonly query: Query }
   /** Asks for the next bytes of a backup, and begins it with the first request. */
   | { readonly type: 'backup'; readonly backup: number; readonly timeoutMs: number | undefined }
@@ -43,6 +44,8 @@ export type WorkerRequest =
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
+  /** The answer comes within this time. It is a warning if writes are left unsaved. */
+  | { readonly type: 'exit'; readonly withinMs: number }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 
 /** Asks for znodes or changes that arrive in parts. `beginning` has the first changes of a watch. */

@@ -1,4 +1,5 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until the peer is closed. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError, type MemberAddress } from '@conclave/core/internal'
@@ -96,7 +97,9 @@ class PeerService {
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
-        return this.#answerNow(message.number, message.request)
+        if (message.request.type === 'exit')
+          return void this.#prepareExit(message.number, message.request.withinMs)
+        return this.#answerNow(message.number, this.#replyNow(message.request))
       case 'begin':
         this.#sessions.tellAllGaps()
         return this.#series.begin(message.series, message.request)
@@ -112,10 +115,23 @@ class PeerService {
   }
 
   /** Answers a synchronous request, and wakes the application's thread, which blocks until then. */
-  #answerNow(number: number, request: UrgentRequest): void {
-    const answer: UrgentAnswer = { number, reply: this.#replyNow(request) }
+  #answerNow(number: number, reply: Reply): void {
+    const answer: UrgentAnswer = { number, reply }
     this.#urgentPort.postMessage(answer)
     this.#sharedState.answered()
+  }
+
+  async #prepareExit(number: number, withinMs: number): Promise<void> {
+    const { driver } = this.#started
+    const { lastApplied } = driver.replica
+    const isLate = await Promise.race([driver.prepareExit(), sleep(withinMs, true)])
+    const { archive } = driver.core.inspect()
+    if (isLate !== true || archive === null || archive.savedUpTo >= lastApplied)
+      return this.#answerNow(number, { value: undefined })
+    const why = archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
+    this.#answerNow(number, {
+      value: `this process exits, but its last writes may not be backed up: ${why}`,
+    })
   }
 
   async #answer(number: number, request: WorkerRequest): Promise<void> {
@@ -149,6 +165,8 @@ class PeerService {
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
         return peer.close(new CloseBudget({ ...request, signal }, systemClock))
+      case 'cancel-exit':
+        return Promise.resolve(this.#started.driver.cancelExit())
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':
@@ -158,7 +176,7 @@ class PeerService {
     }
   }
 
-  #replyNow(request: UrgentRequest): Reply {
+  #replyNow(request: Exclude<UrgentRequest, { readonly type: 'exit' }>): Reply {
     const { peer } = this.#started
     try {
       switch (request.type) {

@@ -8,6 +8,8 @@
  *   applicant.ts      what a peer without a leader does
  *   claim.ts          how an ensemble becomes the head's owner, and restores
  *   uploads.ts        when to upload what
+ *   saves.ts          a peer's wait for an upload: for durable calls, and at an exit
+ *   save-requests.ts  the leader's answers to those
  *   head-access.ts    the requests for the head
  *   head-watch.ts     how long the head has not changed, and whether its owner was alive
  *   marker-access.ts  the marker in the tree
@@ -16,11 +18,14 @@
  *   lease.ts          with a registry: how long the owner may serve
  *   isolation.ts      what its leader does after that
  *
- * Invariants B1 to B11, and U1 to U6: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B13, and U1 to U6: docs/internals/PROTOCOL.md.
  */
+import type { PeerId } from '../../ids.ts'
 import type { Ownership } from '../../step/announcement.ts'
 import type { ArchiveEvent } from '../../step/archive.ts'
 import type { CoreStatus } from '../../step/effects.ts'
+import type { SaveMessage } from '../../step/messages.ts'
+import type { Zxid } from '../../zxid.ts'
 import { defaultCloseMs } from '../support/timing.ts'
 import { Applicant } from './applicant.ts'
 import { Claim } from './claim.ts'
@@ -32,8 +37,10 @@ import { MarkerAccess, type MarkerParts } from './marker-access.ts'
 import { awaitsHead, pauseOf, type Contact, type Pause } from './pauses.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
 import { Roster } from './roster.ts'
+import type { SaveRequest, SaveRequests } from './save-requests.ts'
+import { Saves } from './saves.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
-import { calmMs, rewarnMs, warnAfterMs } from './timing.ts'
+import { busyMs, calmMs, rewarnMs, warnAfterMs } from './timing.ts'
 import { Uploads } from './uploads.ts'
 
 export type ArchiverParts = Omit<
@@ -42,18 +49,22 @@ export type ArchiverParts = Omit<
 > &
   MarkerParts
 
-/** What `status()` shows of the archive. Only a leader knows more than its URL. */
+/** What `status()` shows of the archive. Only a leader knows its age and its failures. */
 export interface ArchiveView {
   readonly label: string
   readonly ageMs: number | undefined
   readonly failure: string | undefined
   /** True while a leader that leaves is still uploading, and nothing has failed. */
   readonly isEnding: boolean
+  /** On every peer: the last write that it knows to be saved, and why it still waits for a later one. */
+  readonly savedUpTo: Zxid
+  readonly saveFailure: string | undefined
 }
 
 export class Archiver {
   readonly applicant: Applicant
   readonly roster: Roster
+  readonly saves: Saves
   /** Only with a registry. */
   readonly lease: Lease | null
   readonly #isolation: Isolation | null
@@ -88,6 +99,12 @@ export class Archiver {
       lease,
     }
     this.applicant = new Applicant(this.#parts)
+    this.saves = new Saves(this.#parts)
+  }
+
+  /** On a leader: the peers that wait for a save, or exit. */
+  get requests(): SaveRequests | undefined {
+    return this.#tenure?.requests
   }
 
   /** Why the ensemble must accept no write, and confirm no session; `null` while it serves. */
@@ -126,6 +143,8 @@ export class Archiver {
       ageMs: tenure?.ageMs,
       failure: this.#failure,
       isEnding,
+      savedUpTo: this.saves.savedUpTo,
+      saveFailure: this.saves.failure,
     }
   }
 
@@ -157,10 +176,16 @@ export class Archiver {
     this.#nextMs = 0
     if (this.#contact === 'none') this.#contact = 'made'
     if (event.type === 'head-accessed') access.onAccessed(event)
-    else if (event.type === 'uploaded') uploads.onUploaded(event)
     else if (event.type === 'chain-checked') uploads.onChecked(event.incompleteId)
-    else claim.onPrepared(event.failure)
+    else if (event.type === 'restore-prepared') claim.onPrepared(event.failure)
+    else uploads.onUploaded(event)
+    if (event.type === 'head-accessed' && this.saves.readsHead) this.saves.onHeadRead()
     this.lease?.maybeRenewByHead()
+  }
+
+  onMessage(from: PeerId, message: SaveMessage): void {
+    if (message.type === 'save-request') this.#onRequest(from, message)
+    else if (from === this.#parts.zab.followed) this.saves.onReply(message)
   }
 
   /** Tells a leader what to do before it leaves. */
@@ -180,6 +205,8 @@ export class Archiver {
   step(): void {
     const { state, zab, options } = this.#parts
     this.#stepTenure()
+    this.#answerRequests()
+    this.saves.step()
     this.#isolation?.step()
     if (this.#isCorruptAndAlone && this.#ending === 'none')
       this.applicant.clear({ ensembleId: 0, mayStartEmpty: false, isClosing: false })
@@ -224,7 +251,7 @@ export class Archiver {
     if (zab.servedLearners === null) {
       if (zab.isFollowing) {
         if (this.#contact === 'none') this.#contact = 'made'
-        access.forget()
+        if (!this.saves.readsHead || !access.isBusy) access.forget()
         watch.clear()
         claim.forget()
       }
@@ -235,13 +262,34 @@ export class Archiver {
       this.#tenure = new Tenure(this.#parts)
       this.#nextMs = 0
     }
+    const { requests } = this.#tenure
+    const { isWaiting, request } = this.saves
+    if (isWaiting || request.isExiting !== requests.isExiting(state.id))
+      this.#onRequest(state.id, request)
     const isPaused = this.pause !== null
     if (state.nowMs < this.#nextMs && !isPaused && this.#ending === 'none') return
-    this.#nextMs = state.nowMs + calmMs
+    this.#nextMs = state.nowMs + (requests.isEmpty || this.#failure !== undefined ? calmMs : busyMs)
     this.#tenure.step(this.#ending, awaitsHead(this.pause))
     if (!awaitsHead(this.pause)) this.lease?.maybeRenewByRound()
     if (this.#failure !== undefined) this.#contact = 'failed'
     this.#maybeWarn()
+  }
+
+  #onRequest(from: PeerId, request: SaveRequest): void {
+    if (this.requests?.isEmpty === true || request.isExiting) this.#nextMs = 0
+    this.requests?.add(from, request)
+  }
+
+  #answerRequests(): void {
+    const tenure = this.#tenure
+    if (tenure === null || tenure.requests.isEmpty) return
+    const mayUpload =
+      this.pause !== 'displaced' &&
+      this.pause !== 'new-ensemble' &&
+      tenure.blocker?.type !== 'foreign' &&
+      this.#parts.access.reading?.head?.isClosed !== true
+    const progress = { savedUpTo: tenure.savedUpTo, failure: this.#failure, mayUpload }
+    tenure.requests.answer(progress, (reply) => this.saves.onReply(reply))
   }
 
   get #failure(): string | undefined {

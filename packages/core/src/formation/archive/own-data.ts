@@ -73,6 +73,13 @@ export function ownerOf({ lineage }: Head): EnsembleId {
   return lineage.at(-1) ?? 0
 }
 
+/** Returns the last of the owner's writes that the head names, or 0. */
+export function savedUpToIn(head: Head): Zxid {
+  const { chain, uploader, generation } = head
+  const isOwners = uploader === ownerOf(head) && chain?.generation === generation
+  return isOwners ? chain.end.last : (0 as Zxid)
+}
+
 /** Returns what the owner says about itself, unless an older version has led since. */
 export function profileOf({ profile, epoch }: Head): OwnerProfile | undefined {
   return profile?.epoch === epoch ? profile : undefined

@@ -31,6 +31,8 @@ export type Pause =
   | 'from-operator'
   | 'closed-marker'
   | 'no-lease'
+  /** The processes of all replicas are exiting, so a further write would miss the last upload (B13). */
+  | 'exiting'
 
 /** Returns the first reason why this peer does not serve, or `null` if it serves. */
 export function pauseOf(parts: TenureParts, tenure: Tenure | null, contact: Contact): Pause | null {
@@ -47,10 +49,11 @@ export function pauseOf(parts: TenureParts, tenure: Tenure | null, contact: Cont
   if (isOwnMarker && isClosedMarker(applied) && (leads || !marker.hasLaterSession))
     return 'closed-marker'
   if (leads && lease?.isHeld === false) return 'no-lease'
+  if (tenure?.requests.areAllExiting === true) return 'exiting'
   return null
 }
 
 /** Returns true if the ensemble must first own an open head. In the other pauses, it still counts as the owner. */
 export function awaitsHead(pause: Pause | null): boolean {
-  return pause !== null && pause !== 'no-lease'
+  return pause !== null && pause !== 'no-lease' && pause !== 'exiting'
 }

@@ -29,12 +29,22 @@ import {
   joinLineages,
   outdatedGeneration,
   ownerOf,
+  savedUpToIn,
   type OwnData,
 } from './own-data.ts'
 import type { ArchiveBlocker } from './reasons.ts'
 import type { Roster } from './roster.ts'
+import { SaveRequests } from './save-requests.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
-import { foreignPollMs, headHoldMs, leaseMs, pollMs, renewMs, retryMs, rosterMs } from './timing.ts'
+import {
+  foreignPollMs,
+  headGapMs,
+  headHoldMs,
+  leaseMs,
+  pollMs,
+  renewMs,
+  retryMs,
+} from './timing.ts'
 import type { UploadParts, Uploads } from './uploads.ts'
 
 export interface TenureParts extends ClaimParts, UploadParts {
@@ -57,6 +67,9 @@ type OwnerState = Extract<TenureState, 'opening' | 'owning' | 'closing' | 'close
 export class Tenure {
   readonly epoch: number
   readonly sinceMs: number
+  readonly requests: SaveRequests
+  /** The last write that a head of this ensemble has named (B12). */
+  savedUpTo = 0 as Zxid
   /** Why the leader does not serve, or cannot upload. */
   blocker: ArchiveBlocker | null = { type: 'reading' }
   /** True once the ending is complete, or there is nothing to do for it. */
@@ -76,6 +89,7 @@ export class Tenure {
 
   constructor(parts: TenureParts) {
     this.#parts = parts
+    this.requests = new SaveRequests(parts.state, parts.zab)
     this.epoch = parts.state.currentEpoch
     this.sinceMs = this.#confirmAfterMs = parts.state.nowMs
     const inherited = parts.state.history.epochEnds().find(({ last }) => epochOf(last) < this.epoch)
@@ -202,7 +216,8 @@ export class Tenure {
     // A leader that has never served has nothing to upload.
     this.hasEnded ||= failure !== undefined && isPaused && access.writtenMs < this.sinceMs
     const isLeaseLow = lease !== null && lease.leftMs < leaseMs - renewMs
-    const isUrgent = isPaused || isLeaseLow || this.#ending.type !== 'none'
+    const isUrgent =
+      isPaused || isLeaseLow || this.#ending.type !== 'none' || !this.requests.isEmpty
     access.read(this.isDisplaced, isUrgent ? pollMs : retryMs)
   }
 
@@ -223,7 +238,7 @@ export class Tenure {
     // The snapshot comes first, because a head without a chain would let other replicas start empty (B5).
     const head = claim.newHead(data)
     this.#inheritedLast = Infinity
-    uploads.step(head, this.#ending.type !== 'none')
+    uploads.step(head, { isUrgent: this.#ending.type !== 'none', isAwaited: false })
     const chain = uploads.chainFor(head)
     if (chain !== null) this.#takeOver({ ...head, chain, uploader: data.ensembleId }, data, 0)
   }
@@ -296,6 +311,7 @@ export class Tenure {
     if (state !== 'closed') this.#maybeUpload(head, data)
     this.#maybeRenew(state, head, data)
     const usable = uploads.isIncomplete(head.chain) ? null : head.chain
+    if (usable !== null) this.savedUpTo = savedUpToIn(head)
     this.#saved = usable && {
       last: usable.end.last,
       upToMs: Math.max(this.#saved?.upToMs ?? 0, usable.upToMs),
@@ -318,10 +334,19 @@ export class Tenure {
   }
 
   #maybeUpload(head: Head, data: OwnData): void {
-    const { uploads } = this.#parts
+    const { state, access, uploads } = this.#parts
     if (!hasOwnMarker(head, data) || !this.#hasWritten(head)) return
-    const isFlushing = (uploads.chainFor(head)?.end.last ?? 0) < this.#ending.upTo
-    uploads.step(head, this.#isClosing || isFlushing)
+    const chain = uploads.chainFor(head)
+    const last = chain?.end.last ?? 0
+    const isFlushing = last < this.#ending.upTo
+    const isForExit = last < this.requests.exitUpTo
+    // Callers share one upload, which begins as soon as the head may be written again.
+    const isHeadFree =
+      chain === head.chain && !access.isBusy && state.nowMs >= access.writtenMs + headGapMs
+    uploads.step(head, {
+      isUrgent: this.#isClosing || isFlushing || isForExit,
+      isAwaited: isForExit || (isHeadFree && last < this.requests.upTo),
+    })
   }
 
   #maybeRenew(state: OwnerState, head: Head, { ensembleId }: OwnData): void {
@@ -345,7 +370,7 @@ export class Tenure {
     if (lease === null) return renewMs
     if (!lease.isHeld) return 0
     const isSame = JSON.stringify(head.profile?.members) === JSON.stringify(next.profile?.members)
-    return isSame ? renewMs : rosterMs
+    return isSame ? renewMs : headGapMs
   }
 
   /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */

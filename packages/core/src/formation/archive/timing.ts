@@ -13,8 +13,13 @@ export const usualSessionMs = 10_000
 export const strayHoldMs = 60_000
 /** If the wall clock gains more on the monotonic one, the machine may have slept, and the lease ends. */
 export const maxClockJumpMs = 1_000
-/** The least time between two writes of the head for new members. R2 and Google allow one write a second to a key. */
-export const rosterMs = 1_100
+/** The least time between two writes of the head for new members or for saves. R2 and Google allow one write a second to a key. */
+export const headGapMs = 1_100
+/**
+ * How long an exiting leader waits before it hands over its vote, which would end its upload. Once that is done, it only
+ * waits for replicas that crash at the same time.
+ */
+export const exitLingerMs = { unsaved: 1_000, saved: 100 }
 /** How long after the owner's last write a replica without its secret lets others go first. It outlasts a usual deploy. */
 export const strangerHoldMs = 300_000
 /** The interval at which a peer that waits reads the head, and after which a leader that waits repeats a request. */
@@ -31,6 +36,8 @@ export const maxPollGapMs = 15_000
 export const firstLookMs = 1_000
 /** The interval of a serving leader's decisions. */
 export const calmMs = 500
+/** The same while a peer waits for a save. */
+export const busyMs = 20
 /** A failure causes a warning if it lasts this long, or if nothing has worked yet. It is repeated after `rewarnMs`. */
 export const warnAfterMs = 30_000
 export const rewarnMs = 600_000

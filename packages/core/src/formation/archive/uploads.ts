@@ -1,7 +1,10 @@
 /**
  * Decides what a leader uploads to the archive, and when: the pages since the end of the chain, or a snapshot that
- * begins a new chain. One upload runs at a time, and reads from the disk, so no write waits for it, and nothing piles up
- * in memory. A chain that has lost an object is replaced.
+ * begins a new chain. Uploads read from the disk, so no write waits for them, and nothing piles up in memory. A chain
+ * that has lost an object is replaced.
+ *
+ * One upload runs at a time, unless a peer waits for a save. Then the old chain grows while the snapshot is uploaded,
+ * and the new chain catches up before a head names it.
  */
 import type { Replica } from '../../state/replica.ts'
 import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../step/archive.ts'
@@ -26,6 +29,21 @@ export interface UploadParts {
   readonly wallMs: () => number
 }
 
+export interface Demand {
+  /** A peer is about to stop: no limit of the rate applies, and a long chain is not compacted. */
+  readonly isUrgent: boolean
+  /** A peer waits for a save: the pages are uploaded now, even beside a snapshot. */
+  readonly isAwaited: boolean
+}
+
+interface Transfer {
+  isStale?: true
+  /** For a snapshot: the old chain has grown meanwhile. */
+  isOvertaken?: true
+  /** For a snapshot that has not begun: it waits for the checkpoint of this zxid. */
+  awaits?: { readonly zxid: Zxid; readonly upToMs: number } | undefined
+}
+
 /** What a znode needs in a snapshot besides its path and data. */
 const recordBytes = 64
 
@@ -35,9 +53,10 @@ export class Uploads {
   readonly #parts: UploadParts
   /** The result of the last upload, which the head may not name yet. */
   #uploaded: Chain | null = null
-  #running: { isStale: boolean } | null = null
-  /** A snapshot that waits for the checkpoint of this zxid. */
-  #awaited: { readonly zxid: Zxid; readonly upToMs: number } | null = null
+  /** A new chain that ends before the old one. */
+  #lagging: Chain | null = null
+  #log: Transfer | null = null
+  #snapshot: Transfer | null = null
   #nextMs = -Infinity
   #nextSnapshotMs = -Infinity
   #failedMs = -Infinity
@@ -54,9 +73,9 @@ export class Uploads {
   chainFor({ chain }: Head): Chain | null {
     const uploaded = this.#uploaded
     if (uploaded === null || chain === null) return uploaded ?? chain
-    const repairs = this.isIncomplete(chain) && !this.isIncomplete(uploaded)
+    const replaces = uploaded.id !== chain.id && !this.isIncomplete(uploaded)
     const gain = uploaded.end.last - chain.end.last
-    return gain > 0 || (gain === 0 && repairs) ? uploaded : chain
+    return gain > 0 || (gain === 0 && replaces) ? uploaded : chain
   }
 
   isIncomplete(chain: Chain | null): boolean {
@@ -65,54 +84,41 @@ export class Uploads {
 
   /** Forgets all uploads, because another leader may have changed the chain. */
   forget(): void {
-    if (this.#running !== null) this.#running.isStale = true
-    this.#uploaded = this.#awaited = null
+    if (this.#snapshot?.awaits !== undefined) this.#snapshot = null
+    for (const running of [this.#log, this.#snapshot]) if (running !== null) running.isStale = true
+    this.#uploaded = this.#lagging = null
     this.#nextMs = -Infinity
     this.failure = undefined
   }
 
-  /** Begins an upload if one is due. `isUrgent` lifts the limits of the rate. */
-  step(head: Head, isUrgent: boolean): void {
-    const { state, checkpoints, replica, wallMs } = this.#parts
-    const { nowMs, history, outbox } = state
+  /** Begins the uploads that are due. */
+  step(head: Head, demand: Demand): void {
+    const { nowMs } = this.#parts.state
     if (head.chain !== null) this.#maybeCheck(head.chain)
-    const retryMs = this.#failedMs + (isUrgent ? pollMs : backoffMs(this.#failureCount))
-    if (this.#running !== null || nowMs < retryMs) return
-    if (this.#awaited !== null) return this.#maybeUploadSnapshot(head, this.#awaited)
-    const chain = this.chainFor(head)
-    const { lastApplied, tree } = replica()
-    const upTo = Math.min(lastApplied, history.durable.last) as Zxid
-    const hasAll = upTo <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)
-    if (hasAll || (nowMs < this.#nextMs && !isUrgent)) return
-    const dataBytes = tree.bytes + tree.size * recordBytes
-    const backlogBytes = this.#backlogOf(chain, head)
-    const isOutgrown =
-      chain === null ||
-      backlogBytes > Math.max(dataBytes, minLogBytes) ||
-      (!isUrgent &&
-        (chain.runCount >= maxRunCountOf(dataBytes) ||
-          chain.logBytes > Math.max(dataBytes, minLogBytes)))
-    if (isOutgrown && (isUrgent || nowMs >= this.#nextSnapshotMs)) {
-      this.#nextMs = nowMs + renewMs
-      this.#nextSnapshotMs = nowMs + dataBytes / maxBytesPerMs
-      this.#awaited = { zxid: lastApplied, upToMs: wallMs() }
-      if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
-      this.#maybeUploadSnapshot(head, this.#awaited)
-    } else if (chain !== null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)) {
-      this.#nextMs = nowMs + renewMs
-      this.#running = { isStale: false }
-      outbox.add({ type: 'upload-log', chain, upTo, upToMs: wallMs() })
-    }
+    const isHurried = demand.isUrgent || demand.isAwaited
+    if (nowMs < this.#failedMs + (isHurried ? pollMs : backoffMs(this.#failureCount))) return
+    const isFree = this.#log === null && (this.#snapshot === null || demand.isAwaited)
+    if (isFree && (isHurried || nowMs >= this.#nextMs)) this.#begin(head, demand)
+    this.#maybeUploadSnapshot(head)
   }
 
-  onUploaded({ chain, failure }: Extract<ArchiveEvent, { type: 'uploaded' }>): void {
-    const running = this.#running
-    this.#running = null
-    if (running?.isStale !== false) return
+  onUploaded({
+    type,
+    chain,
+    failure,
+  }: Extract<ArchiveEvent, { type: `${string}-uploaded` }>): void {
+    const transfer = type === 'log-uploaded' ? this.#log : this.#snapshot
+    if (type === 'log-uploaded') this.#log = null
+    else this.#snapshot = null
+    if (transfer === null || transfer.isStale) return
     this.failure = failure
     this.#failureCount = chain === undefined ? this.#failureCount + 1 : 0
-    if (chain !== undefined) this.#uploaded = chain
-    else this.#failedMs = this.#nextMs = this.#parts.state.nowMs
+    if (chain === undefined) this.#failedMs = this.#nextMs = this.#parts.state.nowMs
+    else if (transfer.isOvertaken) this.#lagging = chain
+    else {
+      this.#uploaded = chain
+      if (chain.id === this.#lagging?.id) this.#lagging = null
+    }
   }
 
   onChecked(incompleteId: string | undefined): void {
@@ -121,6 +127,39 @@ export class Uploads {
     const { state, options } = this.#parts
     const message = `objects of the backup at ${options.label} were deleted, so the leader uploads all data again: remove any rule that expires them, or moves them to offline storage`
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+  }
+
+  #begin(head: Head, { isUrgent, isAwaited }: Demand): void {
+    const { state, checkpoints, replica, wallMs } = this.#parts
+    const { nowMs, history, outbox } = state
+    const chain = this.#lagging ?? this.chainFor(head)
+    const { lastApplied, tree } = replica()
+    const upTo = Math.min(lastApplied, history.durable.last) as Zxid
+    const hasAll = upTo <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)
+    if (hasAll && this.#lagging === null) return
+    const dataBytes = tree.bytes + tree.size * recordBytes
+    const maxLogBytes = Math.max(dataBytes, minLogBytes)
+    const backlogBytes = this.#backlogOf(chain, head)
+    const needsSnapshot = chain === null || backlogBytes > maxLogBytes
+    const isOutgrown =
+      needsSnapshot ||
+      (!isUrgent && (chain.runCount >= maxRunCountOf(dataBytes) || chain.logBytes > maxLogBytes))
+    const isAllowed = isUrgent || (isAwaited && needsSnapshot) || nowMs >= this.#nextSnapshotMs
+    if (isOutgrown && isAllowed && this.#snapshot === null) {
+      this.#nextMs = nowMs + renewMs
+      this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
+      this.#snapshot = { awaits: { zxid: lastApplied, upToMs: wallMs() } }
+      this.#lagging = null
+      if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
+    }
+    const extendsChain = isAwaited
+      ? !needsSnapshot
+      : this.#snapshot === null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)
+    if (chain === null || !extendsChain) return
+    this.#nextMs = nowMs + renewMs
+    this.#log = {}
+    if (this.#snapshot !== null) this.#snapshot.isOvertaken = true
+    outbox.add({ type: 'upload-log', chain, upTo, upToMs: wallMs() })
   }
 
   #maybeCheck(chain: Chain): void {
@@ -142,14 +181,11 @@ export class Uploads {
       : Infinity
   }
 
-  #maybeUploadSnapshot(
-    { generation }: Head,
-    { zxid, upToMs }: { zxid: Zxid; upToMs: number },
-  ): void {
+  #maybeUploadSnapshot({ generation }: Head): void {
     const { state, checkpoints } = this.#parts
-    if (checkpoints.writtenUpTo < zxid) return
-    this.#awaited = null
-    this.#running = { isStale: false }
-    state.outbox.add({ type: 'upload-snapshot', generation, upToMs })
+    const snapshot = this.#snapshot
+    if (snapshot?.awaits === undefined || checkpoints.writtenUpTo < snapshot.awaits.zxid) return
+    state.outbox.add({ type: 'upload-snapshot', generation, upToMs: snapshot.awaits.upToMs })
+    snapshot.awaits = undefined
   }
 }

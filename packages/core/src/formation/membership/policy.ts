@@ -44,6 +44,8 @@ export interface Condition {
   readonly reach: Reach
   /** True if the head of a registry may name it. It is then not removed for its silence (U2). */
   readonly isNamed?: boolean
+  /** True if its process is ending without `close()`. It may restart on its directory, so it stays a member. */
+  readonly isExiting?: boolean
   readonly claims: AnnouncedState | undefined
   /** Set if the member is leaving: how long this leader has known that, and whether the member's deadline is near. */
   readonly leaving: { readonly forMs: number; readonly isNearDeadline: boolean } | null
@@ -63,6 +65,8 @@ export interface Situation {
   readonly shrink: boolean
   /** Whether a new replica is about to join. Leaving voters also wait for `unknown`, but not beyond their deadline. */
   readonly successor: 'coming' | 'unknown' | 'none'
+  /** True while the leader is exiting, and should finish its upload before any vote of an exiting member moves. */
+  readonly isLeaderSaving?: boolean
   /** Time since this leader has last moved a vote to another zone. */
   readonly sinceSpreadMs: number
   readonly replaceAfterMs: number
@@ -92,6 +96,7 @@ export function planMembers(situation: Situation): Planned | null {
   plan.updateMembers()
   plan.admitApplicants()
   plan.replaceVoters()
+  plan.relieveExitingVoters()
   plan.releaseVoters()
   plan.adjustVoters()
   const spreads = plan.spreadVoters()
@@ -157,13 +162,14 @@ class Plan {
   /** Applies announced changes of address and zone, removes absent observers, and collects the promotable ones. */
   updateMembers(): void {
     for (const listed of [...this.#members.values()]) {
-      const { silentMs, isCaughtUp, reach, claims } = this.#situation.conditionOf(listed)
+      const { silentMs, isCaughtUp, reach, claims, isExiting } = this.#situation.conditionOf(listed)
       const member =
         claims === undefined || silentMs > 0 ? listed : this.#withAnnouncedChanges(listed, claims)
       this.#members.set(member.id, member)
       if (member.role === 'voter') continue
       const absence = this.#whyGone(member)
       if (absence !== null) this.#remove(member, `observer ${String(member.id)} ${absence}`)
+      else if (isExiting === true) continue
       else if (isCaughtUp && reach === 'answered') this.#spares.push(member)
       else this.#awaitsObserver ||= this.#isAwaited(member)
     }
@@ -204,6 +210,22 @@ class Plan {
     }
   }
 
+  /** If the quorum needs a voter that is exiting, gives all votes to an odd number of the members that still run (B13). */
+  relieveExitingVoters(): void {
+    const { conditionOf, shrink, isLeaderSaving } = this.#situation
+    const voters = this.#voters
+    if (!shrink || isLeaderSaving === true || !voters.some((one) => conditionOf(one).isExiting))
+      return
+    const able = voters.filter((one) => one.hasLeft === undefined && this.#canVote(one))
+    if (2 * able.length > voters.length) return
+    const staying = [...able.filter((one) => conditionOf(one).leaving === null), ...this.#spares]
+    // A voter that closes in order still needs a quorum to finish that.
+    const heirs = (staying.length > 0 ? staying : able).slice(0, voters.length)
+    if (heirs.length === 0) return
+    this.#spares.length = 0
+    this.#shrinkTo(heirs, 'exit')
+  }
+
   /**
    * Handles leaving voters that have no replacement: makes them wait, marks them as left, or shrinks the set of voters
    * if a smaller set tolerates more failures.
@@ -215,9 +237,7 @@ class Plan {
     const isNearDeadline = departures.some((one) => one.isNearDeadline)
     if (departures.length === 0 || (this.#awaitsObserver && !isNearDeadline)) return
     const notLeaving = present.filter((voter) => conditionOf(voter).leaving === null)
-    const staying = notLeaving.filter(
-      (voter) => conditionOf(voter).syncedMs !== null && !conditionOf(voter).isHung,
-    )
+    const staying = notLeaving.filter((voter) => this.#canVote(voter))
     const whoStays = this.#whoStays(staying, notLeaving)
     if (whoStays === 'a-minority') {
       // Wait briefly before shrinking: the other voters may be about to leave too, if the whole service shuts down.
@@ -285,7 +305,7 @@ class Plan {
   }
 
   /** Reduces the voters to an odd number of the staying ones, in one reconfiguration. */
-  #shrinkTo(staying: readonly Member[]): void {
+  #shrinkTo(staying: readonly Member[], why = 'leave'): void {
     const { leader, conditionOf } = this.#situation
     const kept = staying.filter(({ id }) => id === leader)
     const rest = staying.filter(({ id }) => id !== leader)
@@ -297,8 +317,14 @@ class Plan {
       if (isGone) this.#members.delete(voter.id)
       else this.#members.set(voter.id, asObserver(voter))
     }
+    for (const one of kept) this.#members.set(one.id, { ...one, role: 'voter' })
     const peers = `${kept.length === 1 ? 'peer' : 'peers'} ${kept.map(({ id }) => id).join(', ')}`
-    this.#causes.push(`the voters shrink to ${peers}, because too many replicas leave`)
+    this.#causes.push(`the voters shrink to ${peers}, because too many replicas ${why}`)
+  }
+
+  #canVote(voter: Member): boolean {
+    const { syncedMs, isHung, isExiting } = this.#situation.conditionOf(voter)
+    return syncedMs !== null && !isHung && isExiting !== true
   }
 
   /** Returns true if a member that is not usable yet may be soon, and so is worth waiting for. */

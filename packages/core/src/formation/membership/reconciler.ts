@@ -45,6 +45,7 @@ export interface ReconcilerParts {
 /** What a leader needs of archive/archiver.ts. */
 interface ArchiveOwner {
   readonly roster: { omitted: readonly Member[]; mayName(member: Member): boolean }
+  readonly requests: { readonly lingers: boolean; isExiting(id: PeerId): boolean } | undefined
   readonly progress: 'running' | 'failing' | 'done'
   readonly isClosed: boolean
   end(ending: 'none' | 'flush' | 'close'): void
@@ -161,6 +162,7 @@ export class Reconciler {
       ...{ configuration, leader: state.id, conditionOf, applicants, hasSessions },
       ...{ voterCount, shrink, replaceAfterMs, maxId },
       successor: archived ?? this.#expectedSuccessor(configuration),
+      isLeaderSaving: this.#parts.archiver?.requests?.lingers === true,
       sinceSpreadMs: state.nowMs - this.#spreadMs,
     })
     if (next?.spreads === true) this.#spreadMs = state.nowMs
@@ -201,8 +203,8 @@ export class Reconciler {
     const hasEnded = departureResultOf(own, configuration) === 'last'
     const stays = (one: Member): boolean => {
       if (hasEnded && one.hasLeft === true) return false
-      const { leaving, silentMs } = conditionOf(one)
-      return one.id !== state.id && leaving === null && silentMs === 0
+      const { leaving, silentMs, isExiting } = conditionOf(one)
+      return one.id !== state.id && leaving === null && silentMs === 0 && isExiting !== true
     }
     // A successor that has answered gets the data faster from this leader.
     const isSuccessorThere =
@@ -245,6 +247,7 @@ export class Reconciler {
       isHung: false,
       reach: 'answered',
       claims: own,
+      isExiting: this.#parts.archiver?.requests?.isExiting(id) === true,
       leaving: lingers ? null : leaving,
     }
   }
@@ -266,6 +269,7 @@ export class Reconciler {
       reach: reach === 'vacant' && state.isLinked(id) ? 'failed' : reach,
       isNamed: discovered.hasRegistry && archiver?.roster.mayName(member) === true,
       claims,
+      isExiting: archiver?.requests?.isExiting(id) === true,
       leaving: this.#leavingOf(id, claims),
     }
   }

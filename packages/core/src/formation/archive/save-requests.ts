@@ -1,0 +1,124 @@
+/**
+ * The requests for a save that a leader has got, its own among them, and their answers. saves.ts has the asking side.
+ *
+ * Invariant B13: a peer that exits is released once its writes are saved, and the quorum no longer needs its vote. If
+ * all exit, the leader pauses, and releases them once its whole log is saved.
+ */
+import type { PeerId } from '../../ids.ts'
+import { maxFailureLength, type SaveMessage } from '../../step/messages.ts'
+import type { Learner } from '../../zab/learner.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { Zxid } from '../../zxid.ts'
+import { exitLingerMs } from './timing.ts'
+
+export type SaveRequest = Omit<Extract<SaveMessage, { type: 'save-request' }>, 'type'>
+export type SaveReply = Omit<Extract<SaveMessage, { type: 'save-reply' }>, 'type'>
+
+/** How far the leader has come. */
+export interface SaveProgress {
+  readonly savedUpTo: Zxid
+  readonly failure: string | undefined
+  /** False if the head is closed or not this leader's, so that an exit has no upload to wait for. */
+  readonly mayUpload: boolean
+}
+
+interface Asked {
+  request: SaveRequest
+  /** A request ends with its link. The leader's own has no learner. */
+  readonly learner: Readonly<Learner> | undefined
+  reply?: SaveReply
+}
+
+export class SaveRequests {
+  readonly #state: ZabState
+  readonly #zab: Zab
+  /** At most one for each member. */
+  readonly #open = new Map<PeerId, Asked>()
+  #exitsSinceMs = Infinity
+
+  constructor(state: ZabState, zab: Zab) {
+    this.#state = state
+    this.#zab = zab
+  }
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0
+  }
+
+  /** The highest zxid that a peer waits for. */
+  get upTo(): number {
+    if (this.areAllExiting) return this.#state.history.end.last
+    return Math.max(0, ...Array.from(this.#open.values(), ({ request }) => request.upTo))
+  }
+
+  /** The highest zxid that an exiting peer waits for. */
+  get exitUpTo(): number {
+    if (this.areAllExiting) return this.upTo
+    const exiting = [...this.#open.values()].filter(({ request }) => request.isExiting)
+    return Math.max(0, ...exiting.map(({ request }) => request.upTo))
+  }
+
+  get areAllExiting(): boolean {
+    return (
+      this.isExiting(this.#state.id) && this.#zab.syncedLearners.every((id) => this.isExiting(id))
+    )
+  }
+
+  /** True while the leader exits, and should not hand over its vote yet. */
+  get lingers(): boolean {
+    const own = this.#open.get(this.#state.id)
+    if (own?.request.isExiting !== true) return false
+    const isSaved = (own.reply?.upTo ?? 0) >= own.request.upTo
+    return this.#state.nowMs < this.#exitsSinceMs + exitLingerMs[isSaved ? 'saved' : 'unsaved']
+  }
+
+  isExiting(id: PeerId): boolean {
+    return this.#open.get(id)?.request.isExiting === true
+  }
+
+  add(from: PeerId, request: SaveRequest): void {
+    const learner = this.#zab.servedLearners?.get(from)
+    const isOwn = from === this.#state.id
+    if (!isOwn && learner?.stage !== 'synced') return
+    if (isOwn && !this.isExiting(from)) this.#exitsSinceMs = this.#state.nowMs
+    const earlier = this.#open.get(from)
+    if (earlier !== undefined && earlier.learner === learner) earlier.request = request
+    else this.#open.set(from, { request, learner })
+  }
+
+  /** Answers each peer whose answer has changed, and forgets the requests that are fulfilled. */
+  answer(progress: SaveProgress, onOwn: (reply: SaveReply) => void): void {
+    const upTo = progress.savedUpTo
+    const failure = progress.failure?.slice(0, maxFailureLength) ?? null
+    for (const [id, asked] of this.#open) {
+      const { request, learner, reply: before } = asked
+      const isGone = learner !== this.#zab.servedLearners?.get(id)
+      if (isGone || (upTo >= request.upTo && !request.isExiting)) this.#open.delete(id)
+      if (isGone) continue
+      const mayExit = request.isExiting && this.#mayExit(id, request, progress)
+      if (before?.upTo === upTo && before.failure === failure && before.mayExit === mayExit)
+        continue
+      asked.reply = { upTo, failure, mayExit }
+      if (learner === undefined) onOwn(asked.reply)
+      else this.#state.send(id, { type: 'save-reply', ...asked.reply })
+    }
+  }
+
+  #mayExit(id: PeerId, { upTo }: SaveRequest, { savedUpTo, mayUpload }: SaveProgress): boolean {
+    if (this.areAllExiting) return !mayUpload || savedUpTo >= this.upTo
+    return (!mayUpload || savedUpTo >= upTo) && !this.#needsVoteOf(id)
+  }
+
+  /** Returns true until membership/policy.ts has moved a vote that the quorum needs, and no election can need it (F5). */
+  #needsVoteOf(id: PeerId): boolean {
+    const state = this.#state
+    if (state.options.formation?.shrink !== true || !state.isBound) return false
+    if (state.machine.isReconfiguring || !state.isConfigurationDurable) return true
+    const synced = [state.id, ...this.#zab.syncedLearners]
+    const staying = state.members
+      .filter((one) => synced.includes(one.id) && one.hasLeft !== true && !this.isExiting(one.id))
+      .map((one) => one.id)
+    return state.voters.includes(id) && !state.quorum.includes(staying)
+  }
+}

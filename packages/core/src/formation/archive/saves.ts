@@ -1,0 +1,140 @@
+/**
+ * A peer's wait until the archive has its writes: for durable calls, and before its process exits. The peer asks each
+ * leader until one answers. save-requests.ts has the leader's side.
+ *
+ * Invariant B12: a write counts as saved only if a head that its ensemble owns names it. Every claim swaps that same
+ * head, so no clock is involved.
+ */
+import type { PeerId } from '../../ids.ts'
+import type { HeadReading, SaveEvent } from '../../step/archive.ts'
+import { saveProtocolVersion } from '../../step/messages.ts'
+import { samePageEnd, type Zxid } from '../../zxid.ts'
+import { leaderlessMs } from '../support/timing.ts'
+import { ownerOf, savedUpToIn } from './own-data.ts'
+import { describeBlocker } from './reasons.ts'
+import type { SaveReply, SaveRequest } from './save-requests.ts'
+import type { TenureParts } from './tenure.ts'
+import { headGapMs } from './timing.ts'
+
+export class Saves {
+  savedUpTo = 0 as Zxid
+  /** What this peer asks of its leader, which may be itself. Each change makes a new object. */
+  request: SaveRequest = { upTo: 0 as Zxid, isExiting: false }
+  readonly #parts: TenureParts
+  /** The peers that know no `save-request`. */
+  readonly #older = new Set<PeerId>()
+  /** The last request that the current leader has got. */
+  #sent: SaveRequest | null = null
+  #failure: string | undefined
+  /** While the process waits for `finish-exit`: the last zxid that it had applied. */
+  #exitUpTo: Zxid | null = null
+  #syncedMs = -Infinity
+  #nextReadMs = -Infinity
+
+  constructor(parts: TenureParts) {
+    this.#parts = parts
+  }
+
+  get isWaiting(): boolean {
+    return this.request.upTo > this.savedUpTo
+  }
+
+  /** Why the wait does not end, if that is known. */
+  get failure(): string | undefined {
+    return this.isWaiting ? this.#failure : undefined
+  }
+
+  /** True if the leader would not answer, so that this peer reads the head until a regular upload is there. */
+  get readsHead(): boolean {
+    return this.isWaiting && this.#older.has(this.#parts.zab.followed)
+  }
+
+  handle(event: SaveEvent): void {
+    const { upTo, isExiting } = this.request
+    switch (event.type) {
+      case 'save-requested':
+        if (event.upTo > upTo) this.request = { upTo: event.upTo, isExiting }
+        return
+      case 'exit-requested':
+        this.#exitUpTo = this.#parts.replica().lastApplied
+        this.request = { upTo: this.#exitUpTo, isExiting: !event.stays }
+        return
+      case 'exit-cancelled':
+        this.#exitUpTo = null
+        this.request = { upTo, isExiting: false }
+    }
+  }
+
+  onLinkUp(peer: PeerId, protocolVersion = saveProtocolVersion): void {
+    if (protocolVersion < saveProtocolVersion) this.#older.add(peer)
+    else this.#older.delete(peer)
+  }
+
+  onReply({ upTo, failure, mayExit }: SaveReply): void {
+    this.#failure = failure ?? undefined
+    this.#confirm(upTo)
+    if (mayExit) this.#finishExit()
+  }
+
+  /** Call this only while `readsHead` is true. */
+  onHeadRead(): void {
+    const { access, options } = this.#parts
+    const { reading, failure } = access
+    this.#failure = failure && describeBlocker({ type: 'failing', failure }, options.label)
+    if (reading !== undefined) this.#confirm(this.#savedUpToBy(reading))
+  }
+
+  step(): void {
+    const { state, zab } = this.#parts
+    const leader = zab.followed
+    if (leader !== 0 || zab.servedLearners !== null) this.#syncedMs = state.nowMs
+    if (leader === 0) this.#sent = null
+    else if (this.#older.has(leader)) this.#maybeReadHead()
+    else this.#maybeAsk(leader)
+    if (this.#exitUpTo === null) return
+    const isSaved = !this.request.isExiting && this.savedUpTo >= this.#exitUpTo
+    const isFutile = this.#older.has(leader) || state.nowMs - this.#syncedMs > leaderlessMs
+    if (isSaved || isFutile) this.#finishExit()
+  }
+
+  #maybeAsk(leader: PeerId): void {
+    const { request } = this
+    const matters = this.isWaiting || request.isExiting || this.#sent?.isExiting === true
+    if (request === this.#sent || !matters) return
+    this.#sent = request
+    this.#parts.state.send(leader, { type: 'save-request', ...request })
+  }
+
+  #maybeReadHead(): void {
+    const { state, access } = this.#parts
+    if (!this.isWaiting || state.nowMs < this.#nextReadMs) return
+    this.#nextReadMs = state.nowMs + headGapMs
+    access.read(false, 0)
+  }
+
+  #savedUpToBy(reading: HeadReading): number {
+    const { state, marker } = this.#parts
+    const { ensembleId, currentEpoch, history } = state
+    // The service has never had an archive, so a rollout is adding the option, and this leader uploads nothing.
+    if (reading.head === null)
+      return marker.applied === null && !reading.hasChains ? this.request.upTo : 0
+    const { head } = reading
+    if (head.chain === null || ownerOf(head) !== ensembleId || head.epoch !== currentEpoch) return 0
+    // An older copy of the disks can reach the same zxids with other writes.
+    const { end } = head.chain
+    const own = history.find(end.last)
+    const isOwnHistory = own === undefined ? end.last < history.start.last : samePageEnd(own, end)
+    return isOwnHistory ? savedUpToIn(head) : 0
+  }
+
+  #confirm(upTo: number): void {
+    if (upTo <= this.savedUpTo) return
+    this.savedUpTo = upTo as Zxid
+    this.#parts.state.outbox.add({ type: 'saved', upTo: this.savedUpTo })
+  }
+
+  #finishExit(): void {
+    if (this.#exitUpTo !== null) this.#parts.state.outbox.add({ type: 'finish-exit' })
+    this.#exitUpTo = null
+  }
+}
