@@ -52,6 +52,7 @@ const chapters: Record<string, Record<string, string>> = {
     DeleteOptions: 'For `session.delete()`.',
     SetAclOptions: 'For `session.setAcl()`.',
     WatchOptions: 'For `session.watch()`.',
+    SavedOptions: 'For `session.saved()`.',
     ScanOptions: 'For `session.scan()`.',
     QuotaLimits: 'For `session.setQuota()`.',
     QuotaAmount: 'A soft or hard quota.',

@@ -72,6 +72,7 @@ export {
   type QuotaReading,
   type ReadOptions,
   type ReadResult,
+  type SavedOptions,
   type Scan,
   type ScannedZnode,
   type ScanOptions,

@@ -9,6 +9,7 @@ export type {
   QuotaAmount,
   QuotaLimits,
   QuotaReading,
+  SavedOptions,
   Session,
   SessionState,
   Transaction,

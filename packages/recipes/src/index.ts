@@ -96,3 +96,5 @@ export { Limiter, type LimiterOptions, type TakeOptions } from './limiter/limite
 export type { Take, Usage } from './limiter/counts.ts'
 export type { SizeLimits } from './table/table.ts'
 export type { StoreState } from './overview/stores.ts'
+export { SaveWait } from './support/calls/save-wait.ts'
+export { warnOfError } from './support/application-callbacks.ts'

@@ -8,6 +8,7 @@ import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
+import { durableWorkMutants } from './catalogue/durable-work.ts'
 import { freeLockMutants } from './catalogue/free-locks.ts'
 import { healingMutants } from './catalogue/healing.ts'
 import { interruptionMutants } from './catalogue/interruptions.ts'
@@ -53,6 +54,7 @@ export const allMutants: readonly Mutant[] = [
   ...archiveMutants,
   ...registryMutants,
   ...jobMutants,
+  ...durableWorkMutants,
   ...sharedDataMutants,
   ...endingMutants,
   ...shortcutMutants,

@@ -24,6 +24,8 @@ export interface Fire {
   readonly keepMs: number
   /** The timeout of the claim, in ms. */
   readonly timeoutMs: number
+  /** Runs after this process has won the claim, outside `timeoutMs`, with the session that has made the claim. */
+  readonly confirm?: ((session: Session) => Promise<void>) | undefined
 }
 
 /** The backoff after a lost reply, or while the peer is too busy. */
@@ -46,6 +48,7 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
       `no answer within ${String(timeoutMs)} ms (timeoutMs) on who runs ${key}: this process skips it`,
       { outcome: 'unknown' },
     )
+  let claimant: Session | undefined
   const isOwn = await new Deadline({ timeoutMs }, systemClock, `fire ${key}`).during(
     async ({ signal }) => {
       for (;;) {
@@ -53,6 +56,7 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
         try {
           if (isClosed(source)) return false
           session = 'eachSession' in source ? await source.session({ signal }) : source
+          claimant = session
           return await claimIn(session, signal, path, owner, fire)
         } catch (error) {
           if (signal.aborted) throw timeout()
@@ -65,7 +69,9 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
   )
   // A paused process can see the reply before its timeout fires. Another process's claim may have expired by then.
   if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
-  return isOwn
+  if (!isOwn || claimant === undefined || fire.confirm === undefined) return isOwn
+  await fire.confirm(claimant)
+  return !isClosed(source)
 }
 
 /** Returns true for a closed app, which must not start a job. */

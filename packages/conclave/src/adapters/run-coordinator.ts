@@ -5,8 +5,9 @@ import { childPath, validatePath } from '@conclave/core/internal'
 import type { Session } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
-import { durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import { claimFire } from './fires.ts'
+import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { DurableFires } from './durable-fires.ts'
+import { claimFire, type Fire } from './fires.ts'
 import { checkHostVersion } from './host-versions.ts'
 
 /** Options of `runCoordinator`. */
@@ -18,6 +19,11 @@ export interface RunCoordinatorOptions {
    * this process skips the fire. From 1 to 10,000 ms. Default: 4,000.
    */
   readonly timeoutMs?: number | undefined
+  /**
+   * Whether a fire runs only after the bucket has its claim. `timeoutMs` does not limit that wait, during which this
+   * process claims no later fire of the task. Default: false.
+   */
+  readonly durable?: boolean | undefined
 }
 
 /** The minimum lifetime of a claim. It must cover a late timer, clock skew and `timeoutMs`. */
@@ -34,16 +40,18 @@ export function runCoordinator(
   options: RunCoordinatorOptions = {},
 ): RunCoordinator {
   const bag = requireBag(options, 'the second argument of runCoordinator()')
-  refuseUnknownKeys(bag, ['path', 'timeoutMs'])
+  refuseUnknownKeys(bag, ['path', 'timeoutMs', 'durable'])
   checkHostVersion('node-cron')
   const parent = 'eachSession' in source ? source.path : '/'
   const { path = childPath(parent, 'fires') } = options
   validatePath(path)
   const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
+  const durable = flagOption(options.durable, 'durable') ? new DurableFires(source) : undefined
+  const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(source, fire)
   return {
     // There is no `onComplete`: a process that asks late must still find the znode.
     shouldRun: (key, ttlMs) =>
-      claimFire(source, {
+      claim({
         parent: path,
         key,
         keepMs: Math.max(ttlMs, minKeepMs),

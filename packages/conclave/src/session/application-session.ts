@@ -13,6 +13,7 @@ import type {
   QuotaReading,
   ReadOptions,
   ReadResult,
+  SavedOptions,
   Scan,
   ScanOptions,
   Session,
@@ -25,7 +26,7 @@ import type {
   Watch,
   WatchOptions,
 } from '@conclave/core'
-import { callKeys, checkCallOptions, isRecord, withCaller } from '@conclave/runtime'
+import { badOption, callKeys, checkCallOptions, isRecord, withCaller } from '@conclave/runtime'
 import {
   checkBag,
   checkPath,
@@ -49,6 +50,8 @@ import { SessionTransaction } from './session-transaction.ts'
 import { endedWatch } from './session-watch.ts'
 
 type StateListener = (...args: SessionEvents['state']) => void
+
+const savedKeys = [...callKeys, 'upTo', 'onWait']
 
 export class ApplicationSession implements Session {
   readonly id: SessionId
@@ -210,6 +213,17 @@ export class ApplicationSession implements Session {
       const message = `the zxid is ${show(zxid)}: expected one that a stat or a commit told`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }, call)
+  }
+
+  saved(options?: SavedOptions): Promise<void> {
+    return traced(() => {
+      const { upTo, onWait }: SavedOptions = checkBag(options, savedKeys)
+      if (upTo !== undefined && !isZxid(upTo))
+        throw badOption('upTo', upTo, 'expected the zxid of a stat or a commit')
+      if (onWait !== undefined && typeof onWait !== 'function')
+        throw badOption('onWait', onWait, 'expected a function')
+      return this.#backend.perform({ type: 'saved', upTo, onWait }, options)
+    })
   }
 
   close(call?: Call): Promise<void> {

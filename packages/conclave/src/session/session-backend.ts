@@ -11,6 +11,7 @@ import type {
   QuotaReading,
   ReadOptions,
   ReadResult,
+  SavedOptions,
   Scan,
   SessionId,
   Stat,
@@ -54,6 +55,7 @@ export interface CallAnswers extends ReadAnswers {
   readonly authenticate: undefined
   readonly sync: Zxid
   readonly reached: undefined
+  readonly saved: undefined
 }
 
 export type SessionCall =
@@ -63,6 +65,7 @@ export type SessionCall =
   | { readonly type: 'setQuota'; readonly path: string; readonly limits: QuotaLimits }
   | { readonly type: 'authenticate'; readonly scheme: string; readonly proof: Bytes }
   | { readonly type: 'sync' }
+  | ({ readonly type: 'saved' } & Pick<SavedOptions, 'upTo' | 'onWait'>)
   | { readonly type: 'reached'; readonly zxid: Zxid }
 
 export interface SessionBackend {

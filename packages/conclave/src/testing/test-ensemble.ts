@@ -39,6 +39,8 @@ export class TestEnsemble implements AsyncDisposable {
    * The virtual clock, to pass to recipes as their option `clock`. Time passes while something waits in its `sleep`.
    */
   readonly clock: Clock
+  /** @internal The bucket of the option `backup`. */
+  readonly bucket: MemoryPlace = new MemoryPlace()
   readonly #time: VirtualTime
   readonly #idle = new IdleWatch()
   readonly #network: MemoryNetwork
@@ -78,7 +80,7 @@ export class TestEnsemble implements AsyncDisposable {
       network: this.#network,
       recorder: this.#recorder,
       discover,
-      bucket: new MemoryPlace(),
+      bucket: this.bucket,
     }
     this.#dependencies = dependencies
     this.#replica = peers.find(({ discovery }) => discovery !== null)
@@ -126,7 +128,8 @@ export class TestEnsemble implements AsyncDisposable {
 
   /**
    * Replaces all replicas at once, as `Recreate` does: closes the peers that run, deletes all disks, and starts as many
-   * new replicas. With the option `backup` they restore the data; `crash` the peers first to lose its last seconds.
+   * new replicas. With the option `backup` they restore the data; `crash` the peers first to lose its last seconds,
+   * except what was `durable`.
    */
   async replaceAll(): Promise<readonly Peer[]> {
     this.#replicaOptions('replaceAll()')

@@ -40,6 +40,10 @@ export class ScriptedHost implements SessionHost {
   readonly #awaiting = new Set<SessionListener>()
   #counter = 1
 
+  save(): Promise<null> {
+    return Promise.resolve(null)
+  }
+
   nextCall(): number {
     this.#lastCall += 1
     return this.#lastCall

@@ -275,6 +275,13 @@ export interface Session extends AsyncDisposable {
    */
   reached(zxid: Zxid, call?: Call): Promise<void>
   /**
+   * Waits until the bucket has everything that this session has written or seen. Without a bucket, it waits for no
+   * upload. Rejects with the outcome `unknown` if the call is cancelled, or the session ends first.
+   *
+   * Every session of this library has the method. A wrapper must forward it, or `durable` fails with `UNIMPLEMENTED`.
+   */
+  saved?(options?: SavedOptions): Promise<void>
+  /**
    * Reads a znode synchronously, as this peer has applied it. Returns `undefined` if it does not exist.
    *
    * It does not wait for the session's own writes, and may show a change before a watch reports it. Do not
@@ -304,4 +311,12 @@ export interface Session extends AsyncDisposable {
   once(event: 'state', listener: (state: SessionState, previous: SessionState) => void): this
   /** Removes a listener. */
   off(event: 'state', listener: (state: SessionState, previous: SessionState) => void): this
+}
+
+/** Options of `saved`. */
+export interface SavedOptions extends Call {
+  /** Waits only for the writes up to this zxid, which this session has read, such as an `mzxid`. Default: all writes. */
+  readonly upTo?: Zxid | undefined
+  /** Called about once a second with the reason of the wait. If it throws, the call rejects. Default: none. */
+  readonly onWait?: ((reason: string) => void) | undefined
 }

@@ -46,6 +46,7 @@ import { Tables } from '../table/table.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, valueKeys, type ValueOptions } from '../value/value.ts'
 import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
+import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import { Leading } from './leading.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
@@ -503,6 +504,18 @@ export class App<Peer = any> implements AsyncDisposable {
       // Reject with the signal's reason, so that a timeout is reported as `TIMEOUT`. The read would say `ABORTED`.
       return orAborted(reading, signal)
     })
+  }
+
+  /**
+   * Runs `fn`, and returns its result once the bucket has all that `fn` has written or read through this app:
+   * `await app.durable(() => invoices.add(1))`. That survives the loss of all replicas. Without a bucket, it waits for
+   * no upload. `fn` must await its writes, and is never repeated. If it throws, the call rejects at once.
+   *
+   * `call` limits the waits for a session and for the bucket, but not `fn`. If the wait for the bucket is cancelled, or
+   * the session ends, the call rejects with the outcome `unknown`, and undoes nothing.
+   */
+  durable<T>(fn: () => T | PromiseLike<T>, call?: Call): Promise<T> {
+    return runDurable(this.#member, fn, call)
   }
 
   /**

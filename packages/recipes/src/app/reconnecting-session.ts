@@ -218,6 +218,11 @@ export class ReconnectingSession {
   readonly writing: Sessions['during'] = (name, call, task) =>
     this.#run(name, call, this.#flushed, task).catch(asWaitTimeout)
 
+  /** Like `writing`, for a task that enforces its caller's limits itself. The grace period covers it. */
+  finishing<T>(name: string, task: (flushed: AbortSignal) => Promise<T>): Promise<T> {
+    return this.grace.during(() => this.#run(name, undefined, this.#flushed, task))
+  }
+
   /**
    * Runs a task that acquires ownership, such as a lock call. The task must end on `closing`. The grace period covers
    * it, and `close` waits for it.

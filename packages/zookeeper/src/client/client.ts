@@ -14,6 +14,7 @@ import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
 import { opcodes, wireErrors } from '../messages/headers.ts'
+import type { SaveRequest } from '../messages/saves.ts'
 import type { WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import { ArmedWatches } from './armed-watches.ts'
@@ -27,7 +28,7 @@ import type {
   SessionEnding,
 } from './client-options.ts'
 import { syncRequest } from './requests.ts'
-import { ServerConnection, type ConnectionListener } from './server-connection.ts'
+import { ServerConnection, type ConnectionListener, type SaveAnswer } from './server-connection.ts'
 import { nameOf, ServerList } from './server-list.ts'
 import { SessionLease } from './session-lease.ts'
 import { UnsentCalls } from './unsent-calls.ts'
@@ -61,6 +62,10 @@ export class Client implements ConnectionListener {
   readonly #lease: SessionLease
   readonly #unsent = new UnsentCalls()
   #connection: ServerConnection | undefined
+  /** The unanswered save ping. It is sent again on each new connection. */
+  #save:
+    | { readonly request: SaveRequest; readonly resolve: (answer: SaveAnswer) => void }
+    | undefined
   #cancelDial: (() => void) | undefined
   #cancelTick: (() => void) | undefined
   #sessionId: Long = 0
@@ -153,6 +158,14 @@ export class Client implements ConnectionListener {
     else call.cancel()
   }
 
+  /** Sends a save ping. Await its answer before the next one. The promise stays pending if the session ends. */
+  save(request: SaveRequest): Promise<SaveAnswer> {
+    return new Promise((resolve) => {
+      this.#save = { request, resolve }
+      if (this.isConnected) this.#connection?.savePing(request)
+    })
+  }
+
   /** Sends credentials now, and again on each new connection. */
   authenticate(proof: Credentials, callbacks: CredentialsReceiver): void {
     this.#proofs.add(proof, callbacks, this.isConnected ? this.#connection : undefined)
@@ -239,6 +252,7 @@ export class Client implements ConnectionListener {
     this.#proofs.sendAll(connection)
     this.watches.restore(connection, this.#lastZxid, this.#options.limits.maxRestoredBytes)
     if (this.#hasLostWrites) this.#syncAfterLostWrites(connection)
+    if (this.#save !== undefined) connection.savePing(this.#save.request)
     this.#openIfAuthenticated()
     this.#listener.onTime()
     this.sendNext()
@@ -279,6 +293,11 @@ export class Client implements ConnectionListener {
 
   onPong(leaseMs: number | undefined): void {
     this.#lease.onPong(leaseMs)
+  }
+
+  onSaveAnswer(answer: SaveAnswer): void {
+    this.#save?.resolve(answer)
+    this.#save = undefined
   }
 
   /** Sends waiting requests, as many as the limits allow. */

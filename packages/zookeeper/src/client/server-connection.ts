@@ -36,12 +36,21 @@ import {
   type Opcode,
   type ReplyHeader,
 } from '../messages/headers.ts'
+import {
+  readSaveProgress,
+  writeSaveRequest,
+  type SaveProgress,
+  type SaveRequest,
+} from '../messages/saves.ts'
 import { readWatcherEvent, type WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { ClientCall, NoAnswer } from './client-call.ts'
 import { SaslExchange } from './sasl-exchange.ts'
 import type { Server } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
+
+/** The answer to a save ping: `null` from a server without a bucket, and `older-peer` from a peer up to 0.7.0. */
+export type SaveAnswer = SaveProgress | null | 'older-peer'
 
 /** Receives what a server sends. */
 export interface ConnectionListener {
@@ -65,6 +74,7 @@ export interface ConnectionListener {
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live. */
   onPong(leaseMs: number | undefined): void
+  onSaveAnswer(answer: SaveAnswer): void
   /** Replies have arrived, so more requests may be sent. */
   sendNext(): void
   onBroken(connection: ServerConnection, why: string): void
@@ -89,6 +99,8 @@ export class ServerConnection implements WireListener {
   #lastXid = 0
   /** Number of unanswered requests that restore watches. */
   #restoringCount = 0
+  /** The xids of the unanswered pings, oldest first: at most one heartbeat and one save ping. */
+  #pings: number[] = []
   #isGreeted = false
   /** Holds the handshake response until SASL has succeeded. */
   #pendingSasl: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
@@ -162,7 +174,15 @@ export class ServerConnection implements WireListener {
   }
 
   ping(xid: number): void {
+    this.#pings.push(xid)
     this.#wire.write(frameOf(xid, opcodes.ping))
+  }
+
+  savePing(request: SaveRequest): void {
+    this.#pings.push(xids.savePing)
+    this.#wire.write(
+      frameOf(xids.savePing, opcodes.ping, (writer) => writeSaveRequest(writer, request)),
+    )
   }
 
   authenticate(write: (writer: JuteWriter) => void): void {
@@ -292,9 +312,16 @@ export class ServerConnection implements WireListener {
         if (zxid !== undefined) this.#listener.onZxid(zxid)
         return
       case xids.ping:
-        this.#listener.onPong(undefined)
+        // ZooKeeper answers all pings with this xid, in their order.
+        if (this.#pings.shift() === xids.savePing) this.#listener.onSaveAnswer(null)
+        else this.#listener.onPong(undefined)
         break
+      case xids.savePing:
+        this.#pings = this.#pings.filter((xid) => xid !== xids.savePing)
+        this.#listener.onSaveAnswer(reader.remaining > 0 ? readSaveProgress(reader) : 'older-peer')
+        return
       case xids.leasePing:
+        this.#pings = this.#pings.filter((xid) => xid !== xids.leasePing)
         this.#listener.onPong(reader.remaining > 0 ? reader.int() : undefined)
         break
       case xids.auth:

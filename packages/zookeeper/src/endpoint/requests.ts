@@ -30,12 +30,14 @@ import {
   type SetWatchesRequest,
 } from '../messages/watches.ts'
 import { readSyncRequest } from '../messages/reads.ts'
+import { readSaveRequest } from '../messages/saves.ts'
 import { handleAuth, handleSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 import type { PeerRequest } from './open-requests.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
+import { answerSavePing } from './save-pings.ts'
 import {
   createOperationOf,
   operationOf,
@@ -58,7 +60,8 @@ export function handleRequest(
   const xid = reader.int()
   const opcode = reader.int()
   if (opcode === opcodes.ping) {
-    answerPing(session, connection, xid)
+    if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
+    else answerPing(session, connection, xid)
     return
   }
   try {

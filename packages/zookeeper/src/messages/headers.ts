@@ -28,6 +28,8 @@ export const xids = {
    * Older peers reply without it, and ZooKeeper replies as to any ping.
    */
   leasePing: -101,
+  /** A ping with a record of saves.ts. Peers up to 0.7.0 reply without a record, and ZooKeeper as to any ping. */
+  savePing: -102,
 } as const
 
 export interface RequestHeader {

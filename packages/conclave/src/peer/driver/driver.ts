@@ -25,6 +25,7 @@ import type { Call } from '@conclave/core'
 import type { Transport, TransportListener } from '@conclave/net'
 import type { Log, LogListener, Snapshot } from '@conclave/storage'
 import { sleptMs, type Clock } from '@conclave/runtime'
+import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
 import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
 import { ReplicaState } from '../../session/local/applied-state.ts'
 import type { ArchiveWork } from '../archive/archive-work.ts'
@@ -38,6 +39,7 @@ import { FlightRecorder } from './flight-recorder.ts'
 import type { FormationWork, Warn } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
+import { SaveRequests } from './save-requests.ts'
 import { SessionRegistry } from './session-registry.ts'
 import type { LocalSession } from '../../session/local/local-session.ts'
 import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
@@ -67,6 +69,7 @@ export class Driver implements SessionHost {
   readonly #listener: DriverListener
   readonly #recorder = new FlightRecorder()
   readonly measured = new Measurements()
+  readonly saves: SaveRequests = new SaveRequests(this, (event) => this.#enqueue(event))
   #world: DriverWorld | undefined
   #snapshot: SnapshotRepair | undefined
   #storeWork: StoreWork | undefined
@@ -206,6 +209,10 @@ export class Driver implements SessionHost {
     return deadlineMs - sleptMs(this.clock, this.#wallAheadMs)
   }
 
+  save(request: SaveRequest): Promise<SaveProgress | null> {
+    return this.saves.ask(request)
+  }
+
   stalledMs(): number {
     return this.#pulse.stalledMs(this.clock.nowMs())
   }
@@ -274,6 +281,7 @@ export class Driver implements SessionHost {
     this.events.clear()
     this.#sessions.endAll(error, unsent)
     this.#guests?.onGone(error, unsent)
+    this.saves.stop()
     this.#onHandedOver?.()
     this.#onMayExit?.()
   }
@@ -435,6 +443,7 @@ export class Driver implements SessionHost {
       case 'disconnect':
         return transport?.disconnect(effect.peer, effect.reason)
       case 'saved':
+        return this.saves.onSaved(effect.upTo)
       case 'deliver':
       case 'open-session':
         return

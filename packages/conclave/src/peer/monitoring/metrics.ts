@@ -211,6 +211,17 @@ const ofTime: readonly ReadMetric[] = [
     ({ driver }) => driver.measured.logSync.read(),
   ),
   histogram(
+    'conclave.durable.wait.duration',
+    'Sampled: from a request of durable work on this peer until the bucket has its writes.',
+    ({ driver }) => driver.saves.durations.read(),
+  ),
+  gauge(
+    'conclave.durable.waiting',
+    's',
+    'How long such a request has been waiting for the bucket; 0 if none is.',
+    ({ driver }) => driver.saves.waitingMs / 1_000,
+  ),
+  histogram(
     'conclave.eventloop.delay',
     'How late the timers of the peer’s event loop are.',
     ({ driver }) => driver.measured.loopDelay.read(),

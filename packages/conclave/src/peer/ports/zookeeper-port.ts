@@ -127,6 +127,7 @@ function hostOf(
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
     ensembleText: (needsAuth) => (needsAuth ? alarmsText : ensembleText)(peer.status()),
+    save: (request) => driver.save(request),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && backend.coreStatus?.role === 'leader'

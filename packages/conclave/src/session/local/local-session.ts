@@ -8,6 +8,7 @@
 import {
   CoordinationError,
   isReadOnlySession,
+  zeroZxid,
   type CallId,
   type Configuration,
   type Delivery,
@@ -34,6 +35,7 @@ import type { CallAnswers, SessionBackend, SessionCall } from '../session-backen
 import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
 import { SessionLife } from '../session-life.ts'
 import { checkQuota, refuseRelated, writeQuota } from '../session-quotas.ts'
+import { SessionSaves, type SaveSource } from '../session-saves.ts'
 import type { SessionListener, SessionHost } from './session-host.ts'
 import { SessionIdentities } from './session-identities.ts'
 import { SessionReads } from './session-reads.ts'
@@ -54,6 +56,7 @@ export class LocalSession implements SessionBackend, SessionListener {
   readonly #reads: SessionReads
   readonly #scans: SessionScans
   readonly #watches: SessionWatches
+  #saves: SessionSaves | undefined
 
   /** Takes over a session that the ensemble has just granted to this host. */
   constructor(host: SessionHost, sessionId: NumericSessionId, timeoutMs: number) {
@@ -118,6 +121,9 @@ export class LocalSession implements SessionBackend, SessionListener {
         return this.#authenticate(call.scheme, call.proof, options)
       case 'sync':
         return this.#reads.sync(options)
+      case 'saved':
+        this.#saves ??= new SessionSaves(this.#saveSource(), this.life, this.#host.clock)
+        return this.#saves.wait(call, options)
       case 'reached':
         return this.#reads.reached(call.zxid, options, this)
       default:
@@ -200,6 +206,18 @@ export class LocalSession implements SessionBackend, SessionListener {
     this.#reads.rejectAll()
     this.#scans.endAll()
     this.#watches.endAll((path) => this.life.errorFor(`watch ${path}`))
+  }
+
+  #saveSource(): SaveSource {
+    const host = this.#host
+    return {
+      position: async () => {
+        // `peek` can be ahead of what this thread knows as applied. Any answer of the peer's thread closes that gap.
+        await host.save({ upTo: zeroZxid, waits: false })
+        return this.#reads.ask('saved', '/', undefined, () => host.state.lastApplied)
+      },
+      ask: (request) => host.save(request),
+    }
   }
 
   #authenticate(scheme: string, proof: Bytes, call: Call | undefined): Promise<void> {

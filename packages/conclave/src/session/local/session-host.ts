@@ -15,6 +15,7 @@ import type {
 } from '@conclave/core/internal'
 import type { CoordinationError } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
+import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
 import type { AppliedState } from './applied-state.ts'
 import type { UnseenEvents } from '../session-life.ts'
 
@@ -39,6 +40,8 @@ export interface SessionHost {
    * `zxid` is applied.
    */
   awaitApplied(session: SessionListener, zxid: Zxid): void
+  /** Asks for an upload to the bucket, and resolves within a second; with `null` if the peer has no bucket. */
+  save(request: SaveRequest): Promise<SaveProgress | null>
   /** Returns events that the application's thread may not have received yet. */
   unseen?(session: SessionId): UnseenEvents
   /** Returns for how long the application's event loop was blocked just now, or 0. */

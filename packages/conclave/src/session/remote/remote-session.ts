@@ -16,11 +16,13 @@ import type { CheckedWatch } from '../../options/watch-options.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
 import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
 import { SessionLife } from '../session-life.ts'
+import { SessionSaves } from '../session-saves.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
 import { RemoteCredentials } from './remote-credentials.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
 import { RemoteReads } from './remote-reads.ts'
+import { RemoteSaves } from './remote-saves.ts'
 import { RemoteScans } from './remote-scans.ts'
 import { RemoteWatches } from './remote-watches.ts'
 import { RemoteWrites } from './remote-writes.ts'
@@ -48,6 +50,7 @@ export class RemoteSession implements SessionBackend {
   readonly #reads: RemoteReads
   readonly #writes: RemoteWrites
   readonly #quotas: RemoteQuotas
+  readonly #saves: SessionSaves
   readonly #scans: RemoteScans
   readonly #watches: RemoteWatches
   readonly #ended: Promise<void>
@@ -73,6 +76,7 @@ export class RemoteSession implements SessionBackend {
     this.#reads = new RemoteReads(calls, chroot)
     this.#writes = new RemoteWrites(calls, chroot)
     this.#quotas = new RemoteQuotas(calls, chroot)
+    this.#saves = new SessionSaves(new RemoteSaves(client, calls), this.life, clock)
     this.#scans = new RemoteScans(client, calls, this.#reads, this.life, chroot)
     this.#watches = new RemoteWatches(client, calls, this.life, order, chroot)
     this.#ended = new Promise((resolve) => {
@@ -122,6 +126,8 @@ export class RemoteSession implements SessionBackend {
         return this.#reads.sync(options)
       case 'reached':
         return this.#reads.reached(call.zxid, options, () => this.#client.lastZxid)
+      case 'saved':
+        return this.#saves.wait(call, options)
       case 'getQuota':
         return this.#quotas.get(call.path, options)
       case 'setQuota':

@@ -5,6 +5,7 @@
 import type { CallId, Limits, SessionEvent, SessionId, Zxid } from '@conclave/core/internal'
 import type { Call, CoordinationError } from '@conclave/core'
 import { sleptMs, type Clock } from '@conclave/runtime'
+import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
 import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
 import type { AppliedState } from '../../session/local/applied-state.ts'
 import { SessionRegistry } from '../../peer/driver/session-registry.ts'
@@ -70,6 +71,10 @@ export class ThreadHost implements SessionHost {
   /** Returns what shared memory says about the session, which can be ahead of the messages read so far. */
   unseen(session: SessionId): UnseenEvents {
     return this.#sharedStates.get(session) ?? { lapseCount: 0, hasEnded: false }
+  }
+
+  save(request: SaveRequest): Promise<SaveProgress | null> {
+    return this.#thread.ask({ type: 'save', ...request }) as Promise<SaveProgress | null>
   }
 
   stalledMs(): number {

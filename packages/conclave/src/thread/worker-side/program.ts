@@ -167,6 +167,8 @@ class PeerService {
         return peer.close(new CloseBudget({ ...request, signal }, systemClock))
       case 'cancel-exit':
         return Promise.resolve(this.#started.driver.cancelExit())
+      case 'save':
+        return this.#started.driver.save(request)
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':

@@ -1,6 +1,12 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
-import { callKeys, checkCallOptions, durationOption, wordOption } from '@conclave/runtime'
+import {
+  flagOption,
+  callKeys,
+  checkCallOptions,
+  durationOption,
+  wordOption,
+} from '@conclave/runtime'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 
 /**
@@ -30,6 +36,11 @@ export interface OnceCall extends Call, TimeLimits {
    * in memory. The first call for a key decides. Default: for ever.
    */
   readonly keepMs?: number | undefined
+  /**
+   * Whether the function starts only after the bucket has its claim, and the call returns only after the bucket has the
+   * result. If `timeoutMs` ends such a wait, the call rejects with the outcome `unknown`. Default: false.
+   */
+  readonly durable?: boolean | undefined
 }
 
 const maxKeepMs = 2 ** 40 - 1
@@ -37,13 +48,13 @@ const maxKeepMs = 2 ** 40 - 1
 /** The options with their defaults. */
 export type CheckedOnceCall = Pick<OnceCall, 'signal' | 'timeoutMs' | 'keepMs'> &
   TimeLimits &
-  Required<{ [Key in 'others' | 'interrupted' | 'failed']: NonNullable<OnceCall[Key]> }>
+  Required<{ [Key in 'others' | 'interrupted' | 'failed' | 'durable']: NonNullable<OnceCall[Key]> }>
 
 /** Checks the options of a call. Throws `BAD_OPTION`. */
 export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
   checkCallOptions(
     given,
-    ['others', 'interrupted', 'failed', 'keepMs', ...timeLimitKeys, ...callKeys],
+    ['others', 'interrupted', 'failed', 'keepMs', 'durable', ...timeLimitKeys, ...callKeys],
     ['ttl', 'ttlMs'],
   )
   const { signal, timeoutMs, keepMs } = given
@@ -56,5 +67,6 @@ export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
     others: wordOption(others, 'others', ['wait', 'skip']),
     interrupted: wordOption(interrupted, 'interrupted', ['again', 'skip']),
     failed: wordOption(failed, 'failed', ['again', 'keep']),
+    durable: flagOption(given.durable, 'durable'),
   }
 }

@@ -7,6 +7,8 @@
  * A caller whose function has returned a value waits until it is stored, for at most another `timeoutMs`, because a
  * rerun elsewhere could produce a different value. Other callers stop waiting when the session's lease lapses.
  *
+ * A durable call waits for the bucket twice: between its claim and the function, and before it returns a result.
+ *
  * The *record* is the znode with the state and result of the run. A *member* is any process that uses the same key.
  */
 import { CoordinationError, type Session } from '@conclave/core'
@@ -26,6 +28,7 @@ import { codeOf } from '../../support/error-codes.ts'
 import type { BeginWait, Holder } from '../../support/calls/long-waits.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
+import { isUnsaved, SaveWait } from '../../support/calls/save-wait.ts'
 import type { Sessions } from '../../support/calls/sessions.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { heldError, silenceError } from '../../support/calls/wait-timeout.ts'
@@ -42,6 +45,9 @@ const idle: StoredRun = { state: 'idle' }
 /** How a call ends: with a result, or with the error of the function. */
 type Outcome<T> = { readonly value: T | undefined } | { readonly error: unknown }
 
+/** The outcome of a call that leaves the function to the member that is running it. */
+const leftToOther = { value: undefined }
+
 /** A run that has ended, but whose outcome is not stored yet. */
 interface Unstored<T> {
   readonly run: Run
@@ -49,6 +55,8 @@ interface Unstored<T> {
   readonly outcome: Outcome<T> | undefined
   /** Scopes the timers of the caller's wait. Released once the outcome is stored. */
   readonly storing: LinkedSignal
+  /** Set if the caller gets the outcome only after the bucket has it. */
+  readonly saving?: SaveWait | undefined
 }
 
 /** The dependencies of a call, from an `App` or a standalone `Once`. */
@@ -107,6 +115,7 @@ export class OnceRun<T> {
     const ended = this.#inSessions(sessions).then(this.#settleCaller, (error: unknown) => {
       if (this.#hasReturnedEarly) supervisor.onError(this.#unstoredError(messageOf(error)), name)
       this.#settleCaller({ error: this.#explained(error) })
+      this.#unstored?.storing.release()
     })
     return { result: outcome.then(valueOf), ended: ended.finally(() => this.#cancelled.release()) }
   }
@@ -136,8 +145,12 @@ export class OnceRun<T> {
   /** Stores the outcome of the last run, if that is pending. */
   async #store(znode: RunZnode): Promise<Outcome<T> | undefined> {
     if (this.#unstored === undefined) return undefined
-    const { run, stored, outcome, storing } = this.#unstored
+    const { run, stored, outcome, storing, saving } = this.#unstored
     const isStored = await znode.end(run, stored)
+    // `#unstored` outlasts this wait: if a restore loses the result, the next session stores it again.
+    if (isStored && saving !== undefined) await saving.in(znode.session, [storing, this.#cancelled])
+    // The caller has got a `TIMEOUT`, so the function must not run again for it.
+    storing.throwIfAborted()
     storing.release()
     this.#unstored = undefined
     if (!isStored && this.#hasReturnedEarly)
@@ -152,9 +165,46 @@ export class OnceRun<T> {
    */
   async #waitAndRun(session: Session, znode: RunZnode): Promise<Outcome<T> | undefined> {
     const found = await this.#deadline.during((signal) => this.#begin(session, znode, signal))
-    if (found === undefined || !('ownership' in found)) return found
-    await this.#perform(session, found)
+    if (found === undefined) return undefined
+    const { durable } = this.#call
+    if (!('ownership' in found)) {
+      if (durable && found !== leftToOther) await this.#saveRecord(session)
+      return found
+    }
+    if (!durable || (await this.#saveClaim(znode, found))) await this.#perform(session, found)
     return undefined
+  }
+
+  /** Waits until the bucket has the record. One that was saved long ago needs no upload, whatever was written since. */
+  #saveRecord(session: Session): Promise<void> {
+    return this.#deadline.during(async (signal) => {
+      const stat = await orAborted(session.exists(this.#context.path), signal)
+      await this.#saveWait().in(session, [signal], stat?.mzxid)
+    })
+  }
+
+  /** Waits until the bucket has the claim. Otherwise rolls it back, and returns false if the call should try again. */
+  async #saveClaim(znode: RunZnode, run: Run): Promise<boolean> {
+    const { ownership } = run
+    try {
+      await this.#deadline.during((signal) =>
+        this.#saveWait().in(znode.session, [signal, ownership.ending]),
+      )
+      ownership.ending.throwIfAborted()
+      return true
+    } catch (error) {
+      const stored = { ...idle, keepMs: run.stored.keepMs }
+      if (ownership.hasEnded && this.#interruption(run) === undefined) {
+        this.#unstored = { run, stored, outcome: undefined, storing: link() }
+        return false
+      }
+      znode.end(run, stored).catch(() => undefined)
+      throw error
+    }
+  }
+
+  #saveWait(): SaveWait {
+    return new SaveWait(this.#context.name, this.#context.supervisor)
   }
 
   /**
@@ -246,7 +296,7 @@ export class OnceRun<T> {
       case 'idle':
         return reading
       case 'running':
-        return others === 'wait' ? 'wait' : { value: undefined }
+        return others === 'wait' ? 'wait' : leftToOther
       case 'interrupted':
         return interrupted === 'again' ? reading : { value: undefined }
       case 'failed':
@@ -294,9 +344,25 @@ export class OnceRun<T> {
             stored,
             outcome: ending.state === 'failed' ? { error: ending.error } : this.#interruption(run),
           }
-    this.#unstored = { run, ...ended, storing: link() }
-    if (ended.outcome !== undefined)
+    const isFinal =
+      ending.state === 'done' || (ending.state === 'failed' && this.#call.failed === 'keep')
+    const saving = this.#call.durable && isFinal ? this.#saveWait() : undefined
+    this.#unstored = { run, ...ended, storing: link(), saving }
+    if (saving !== undefined) this.#limitSaving(saving, this.#unstored.storing)
+    else if (ended.outcome !== undefined)
       this.#limitStoring(session, ended.outcome, this.#unstored.storing)
+  }
+
+  /** Rejects the call if its outcome is not saved in time. The outcome is still stored. */
+  #limitSaving(saving: SaveWait, storing: LinkedSignal): void {
+    const { timeoutMs = Infinity } = this.#call
+    if (timeoutMs === Infinity) return
+    after(this.#context.runner.clock, timeoutMs, storing, () => {
+      const message = `its result was not saved within ${String(timeoutMs)} ms (timeoutMs)`
+      const error = saving.errorFor(new CoordinationError('TIMEOUT', message))
+      this.#settleCaller({ error })
+      storing.abort(error)
+    })
   }
 
   /** Returns the outcome to the caller early if it cannot be stored in time. */
@@ -323,7 +389,8 @@ export class OnceRun<T> {
 
   /** Adds the cause to a `TIMEOUT`: another member's run, or an unresponsive ensemble. */
   #explained(error: unknown): unknown {
-    if (codeOf(error) !== 'TIMEOUT') return error
+    if (this.#unstored?.saving !== undefined) return this.#unstored.saving.errorFor(error)
+    if (codeOf(error) !== 'TIMEOUT' || isUnsaved(error)) return error
     const { name: what, path, runner } = this.#context
     const wait = { what, path, clock: runner.clock, timeoutMs: this.#call.timeoutMs }
     return this.#holder === undefined

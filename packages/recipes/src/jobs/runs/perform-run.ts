@@ -1,6 +1,7 @@
 /** Executes one already claimed attempt of a job or a stored schedule: calls the callback, and stores the outcome. */
 import { CoordinationError } from '@conclave/core'
 import { attempt } from '../../support/ownership/attempt.ts'
+import { SaveWait } from '../../support/calls/save-wait.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
@@ -79,6 +80,7 @@ export async function performRun(
     await znode.end(run, context.before)
     return wrongClock
   }
+  if (rules.durable && !(await saveClaim(znode, run, context))) return undefined
   const reasonOf = (cause: unknown): Error =>
     new CoordinationError('ABORTED', `${subject} was stopped`, { cause })
   const { token, proof } = ownership
@@ -124,7 +126,32 @@ export async function performRun(
   }
   context.onEnded(ended)
   await znode.end(run, ended)
+  // Until its end is saved too, a crash makes the run look interrupted. Nothing needs to wait for that.
+  if (rules.durable) session.saved?.({ signal: stopping }).catch(() => undefined)
   return undefined
+}
+
+/** Waits until the bucket has the claim. Rolls it back and returns false if the run may no longer start. */
+async function saveClaim(
+  znode: RunZnode,
+  run: Run,
+  { name, supervisor, stopping, before }: RunContext,
+): Promise<boolean> {
+  const { ownership, stored } = run
+  const isOver = (): boolean => ownership.hasEnded || stopping.aborted
+  const failure = await new SaveWait(name, supervisor)
+    .in(znode.session, [ownership.ending, stopping])
+    .then(
+      () => undefined,
+      (error: unknown) => (isOver() ? undefined : { error }),
+    )
+  if (failure === undefined && !isOver()) return true
+  // Retries and manual runs keep `plannedMs`, and are never too late.
+  const { plannedMs } = stored
+  const isScheduled = plannedMs !== undefined && plannedMs !== before.plannedMs
+  await znode.end(run, isScheduled ? { ...before, owedMs: plannedMs } : before)
+  if (failure !== undefined) throw failure.error
+  return false
 }
 
 /** Returns the error for a run that was interrupted, and that no attempt follows. */

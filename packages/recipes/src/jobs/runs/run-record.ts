@@ -65,6 +65,8 @@ export interface StoredRun {
   readonly requestedMs?: number | undefined
   /** The time of a `runNow()` request that a process claimed, but rolled back before the callback started. */
   readonly returnedMs?: number | undefined
+  /** A scheduled time whose claim was rolled back while it waited for the bucket. It may start however late. */
+  readonly owedMs?: number
   /** True if this run was reported as lost (see `isLost`). If not, the next process to read the record reports it. */
   readonly isReported?: boolean
   /**

@@ -1,5 +1,11 @@
 /** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
-import { badOption, checkOptions, durationOption, integerOption } from '@conclave/runtime'
+import {
+  badOption,
+  flagOption,
+  checkOptions,
+  durationOption,
+  integerOption,
+} from '@conclave/runtime'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 import type { StoredRun } from './run-record.ts'
 
@@ -25,10 +31,15 @@ export interface RunOptions extends TimeLimits {
   readonly retry?: RetryOptions | undefined
   /** The number of earlier attempts that the history keeps, from 0 to 100. Default: 20. */
   readonly historySize?: number | undefined
+  /**
+   * Whether a run starts only after the bucket has its claim, so that it does not start again after the loss of all
+   * replicas. That wait counts for neither `maxLateMs` nor `maxRunMs`. Default: false.
+   */
+  readonly durable?: boolean | undefined
 }
 
 /** The options that `RunOptions` has. */
-export const runKeys = ['retry', ...timeLimitKeys, 'historySize']
+export const runKeys = ['retry', ...timeLimitKeys, 'historySize', 'durable']
 
 /** `RunOptions` with their defaults. */
 export interface RunRules extends TimeLimits {
@@ -36,6 +47,7 @@ export interface RunRules extends TimeLimits {
   readonly backoffMs: number
   readonly maxBackoffMs: number
   readonly historySize: number
+  readonly durable: boolean
 }
 
 const attemptBounds = { min: 1, max: 1_000, what: 'the number of attempts in all' }
@@ -57,6 +69,7 @@ export function checkRules(options: RunOptions): RunRules {
     maxBackoffMs: durationOption(maxBackoffMs, 'retry.maxBackoffMs', backoffMs),
     ...checkTimeLimits(options),
     historySize: integerOption(historySize, 'historySize', historyBounds),
+    durable: flagOption(options.durable, 'durable'),
   }
 }
 

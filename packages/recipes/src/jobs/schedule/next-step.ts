@@ -90,7 +90,9 @@ export function nextAttempt(
     return run(Math.min(retryMs, nowMs), { requestedMs: stored.requestedMs }, stored)
   }
   if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs })
-  const next = nextRun(schedule, coveredMs, nowMs)
+  const { owedMs = -Infinity } = stored
+  const isOwed = owedMs > skippedMs && owedMs === times.upTo(nowMs)
+  const next = nextRun(isOwed ? { ...schedule, maxLateMs: Infinity } : schedule, coveredMs, nowMs)
   // Do not report displaced times as missed if a later time runs now.
   const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
   const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)

@@ -15,6 +15,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
+import type { SaveProgress, SaveRequest } from '../../messages/saves.ts'
 import type { SaslUsers } from '../../sasl/digest-md5.ts'
 
 /** The events that an endpoint submits for its sessions. */
@@ -103,6 +104,8 @@ export interface EndpointHost {
   hasWatchCapacity(session: SessionId): boolean
   /** Returns the time on `clock.nowMs()` until which a quorum has confirmed that the session lives (S8). */
   deadlineMs(session: SessionId): number
+  /** Asks for an upload to the bucket. Resolves within a second, with `null` if there is no bucket. Never rejects. */
+  save(request: SaveRequest): Promise<SaveProgress | null>
   diskUse(): Promise<DiskUse>
   /** Returns `null` unless this peer leads an ensemble. */
   leaderFigures(): LeaderFigures | null
