@@ -4,6 +4,11 @@ const { ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 const app = await join(options, '/shop', { closeOnSignals: true })
 
-app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
-  console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
-})
+app.schedule(
+  'report',
+  '*/5 * * * * *',
+  ({ plannedAt }) => {
+    console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
+  },
+  { durable: true }, // with a bucket, no run repeats even if all machines are lost
+)
