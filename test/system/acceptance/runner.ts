@@ -58,10 +58,10 @@ export class Runner<Extent> {
     await Promise.all(Array.from({ length: laneCount }, lane))
   }
 
-  /** Prints the sum, and sets the exit code. */
+  /** Prints the sum, and sets the exit code. A run without any program fails. */
   finish(): void {
     console.log(`acceptance: ${this.#passedCount} passed, ${this.#failedCount} failed`)
-    process.exitCode = this.#failedCount > 0 ? 1 : 0
+    process.exitCode = this.#failedCount > 0 || this.#passedCount === 0 ? 1 : 0
   }
 
   async #runOne(name: string, print: (line: string) => void): Promise<void> {

@@ -17,9 +17,12 @@ describe('a run', () => {
     const lines: string[][] = [[], []]
     const hashes = lines.map((into) => {
       const print = (line: string): number => into.push(line)
-      return simulate(drawScenario(5, 5), { machine: sound, print }).hash
+      const { failure, hash } = simulate(drawScenario(5, 5), { machine: sound, print })
+      expect(failure).toBeNull()
+      return hash
     })
 
+    expect(lines[0]).not.toEqual([])
     expect(lines[0]).toEqual(lines[1])
     expect(hashes[0]).toBe(hashes[1])
   })
@@ -27,10 +30,10 @@ describe('a run', () => {
   test('depends only on its scenario, even after a round trip through JSON', () => {
     const scenario = drawScenario(8, 5)
     const copy = JSON.parse(JSON.stringify(scenario)) as Scenario
+    const { failure, hash } = simulate(scenario, { machine: sound })
 
-    expect(simulate(copy, { machine: sound }).hash).toBe(
-      simulate(scenario, { machine: sound }).hash,
-    )
+    expect(failure).toBeNull()
+    expect(simulate(copy, { machine: sound }).hash).toBe(hash)
   })
 
   test('keeps its workload if its faults are removed, because streams are independent', () => {
@@ -44,7 +47,8 @@ describe('a run', () => {
           return core.step(events)
         }),
       )
-      simulate(scenario, { machine: watching })
+      expect(simulate(scenario, { machine: watching }).failure).toBeNull()
+      expect(seen.length).toBeGreaterThanOrEqual(2)
       return seen
     }
     const scenario = drawScenario(9, 5)
