@@ -13,6 +13,7 @@ export const releases = [
   '108b8216',
   'e714c01c',
   'c1f951e4',
+  '48584076',
 ] as const
 export type Release = (typeof releases)[number]
 

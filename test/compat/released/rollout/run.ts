@@ -17,7 +17,12 @@ const everyMs = 10_000
 const deadlineMs = 600_000
 const script = 'test/compat/released/rollout/schedules-service.ts'
 const current = await asOneFile(script)
-const releases = { '0.4.0': '108b8216', '0.5.0': 'e714c01c', '0.6.0': 'c1f951e4' } as const
+const releases = {
+  '0.4.0': '108b8216',
+  '0.5.0': 'e714c01c',
+  '0.6.0': 'c1f951e4',
+  '0.7.0': '48584076',
+} as const
 
 const attempts: string[] = []
 const doneTimes = new Map<string, number[]>()
