@@ -18,17 +18,30 @@ sum() {
 
 has_failed() { (($(sum 3 "$group") > 0)); }
 
+# timed SECONDS COMMAND...: runs a command, and sets `took` to its duration and CPU time. That time lacks the processes
+# that have outlived their parents.
+timed() {
+  local started=$SECONDS status=0 file="$scratch/times-$BASHPID"
+  # In a shell of its own, so that no step in the background is counted.
+  (
+    trap 'times >"$file"' EXIT
+    timeout --kill-after=10 "$@" </dev/null
+  ) || status=$?
+  took="$((SECONDS - started)) s, $(awk -F '[ms ]+' 'NR == 2 { printf "%.0f", 60 * ($1 + $3) + $2 + $4 }' "$file") s of CPU"
+  return $status
+}
+
 # step NAME SECONDS COMMAND...: runs a command and counts it as one. The time limit only ends a command that hangs.
 step() {
-  local name=$1 seconds=$2 started=$SECONDS
+  local name=$1 seconds=$2 took
   shift 2
   printf '\n== %s: %s\n' "$name" "$*"
-  if timeout --kill-after=10 "$seconds" "$@" </dev/null; then
+  if timed "$seconds" "$@"; then
     count 1 0 "$name"
-    printf '== %s: passed, %d s\n' "$name" $((SECONDS - started))
+    printf '== %s: passed, %s\n' "$name" "$took"
   else
     count 0 1 "$name"
-    printf '== %s: FAILED, %d s\n' "$name" $((SECONDS - started))
+    printf '== %s: FAILED, %s\n' "$name" "$took"
   fi
 }
 
@@ -45,11 +58,11 @@ finish_begun() {
 
 # tests NAME SECONDS COMMAND...: runs a command that starts vitest, and counts each test.
 tests() {
-  local name=$1 seconds=$2 started=$SECONDS status=0 counts passed failed
+  local name=$1 seconds=$2 took status=0 counts passed failed
   shift 2
   local report="$scratch/tests-$name.json"
   printf '\n== %s: %s, node %s\n' "$name" "$*" "$(node --version)"
-  timeout --kill-after=10 "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" </dev/null || status=$?
+  timed "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" || status=$?
   counts=$(node -p "const r = require('$report'); r.numPassedTests + ' ' + r.numFailedTests") || counts='0 0'
   read -r passed failed <<<"$counts"
   if ((status != 0)); then
@@ -62,7 +75,7 @@ tests() {
     fi >>"$scratch/failed-tests"
   fi
   count "$passed" "$failed" "$name"
-  printf '== %s: %s passed, %s failed, %d s\n' "$name" "$passed" "$failed" $((SECONDS - started))
+  printf '== %s: %s passed, %s failed, %s\n' "$name" "$passed" "$failed" "$took"
 }
 
 # needs PACKAGE:PROBE...: installs the Debian packages whose probes, a command or a path, are missing. Without root it only

@@ -1,6 +1,6 @@
 /**
  * `npm run test:hosts -- [names]`: the packed package on the runtimes and under the tools of docs/install.md. It takes
- * minutes, and needs Linux on x64 and Wine, so CI does not run it.
+ * minutes, and needs Linux on x64 and Wine, which `.ci/run hosts` installs.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

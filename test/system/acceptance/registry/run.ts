@@ -173,5 +173,6 @@ const programs = {
   move: program('ipv4', move),
 }
 const runner = new Runner(programs, { outageMs: 300_000 }, { outageMs: 60_000 })
-await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs), 3)
+const usual = runner.isShort ? ['isolated-majority', 'interfaces'] : Object.keys(programs)
+await runner.run(runner.named.length > 0 ? runner.named : usual, 3)
 runner.finish()
