@@ -1,19 +1,27 @@
-/** The package `conclave` recognizes the core's reasons by their beginnings, so the two texts must agree. */
+/** What the package `conclave` tells an application about the core's reasons. waits.test.ts has those of Zab. */
 import { expect, test } from 'vitest'
 import { explainedReason } from '../../packages/conclave/src/peer/monitoring/explained-reason.ts'
-import { describeBlocker } from '../../packages/core/src/formation/archive/reasons.ts'
-import { describeLeadership } from '../../packages/core/src/zab/learner.ts'
+import { reasonOfBlocker } from '../../packages/core/src/formation/archive/reasons.ts'
+import { reasonOf } from '../../packages/core/src/formation/support/reasons.ts'
+import type { Reason } from '../../packages/core/src/step/reason.ts'
 
 const url = 's3://bucket/shop'
 
-test.each([
-  [describeLeadership('discovery', []), 'becoming the leader'],
-  [describeLeadership('synchronization', [2]), 'becoming the leader'],
-  [describeBlocker({ type: 'reading' }, url), 'starting'],
-  [describeBlocker({ type: 'opening' }, url), 'starting'],
-  [describeBlocker({ type: 'restoring' }, url), 'loading the data'],
-])('"%s" means that the replica is %s', (reason, meaning) => {
-  const text = explainedReason({ reason, diskFailure: undefined, discoveryFailure: undefined })
+const explained = ({ reason, routineStep }: Reason): string =>
+  explainedReason({ reason, routineStep: routineStep ?? undefined, discoveryFailure: undefined })
 
-  expect(text).toContain(`this replica is ${meaning}`)
+test.each([
+  { ...reasonOf({ type: 'awaiting-lookup' }), meaning: 'starting' },
+  { ...reasonOf({ type: 'awaiting-stable-voters' }), meaning: 'joining the others' },
+  { ...reasonOfBlocker({ type: 'reading' }, url), meaning: 'starting' },
+  { ...reasonOfBlocker({ type: 'opening' }, url), meaning: 'starting' },
+  { ...reasonOfBlocker({ type: 'restoring' }, url), meaning: 'loading the data' },
+])('$reason means that the replica is $meaning', ({ meaning, ...reason }) => {
+  expect(explained(reason)).toContain(`this replica is ${meaning}`)
+})
+
+test('a reason that needs an operator is not called normal', () => {
+  const blocked = reasonOfBlocker({ type: 'head-missing' }, url)
+
+  expect(explained(blocked)).toBe(blocked.reason)
 })

@@ -5,7 +5,7 @@
 import type { Member, Status } from 'conclave'
 import type { Severity } from './log.ts'
 
-interface LinkStatus extends Pick<Status, 'silentVoters' | 'refusals'> {
+interface LinkStatus extends Pick<Status, 'silentVoters' | 'refusals' | 'refusedPeers'> {
   readonly members: readonly Pick<Member, 'id' | 'host' | 'port'>[]
 }
 
@@ -20,7 +20,7 @@ export class MissingVoters {
   /**
    * Returns the lines to log. A voter must be silent in two consecutive checks, so that brief reconnects are ignored.
    */
-  check({ silentVoters, members, refusals }: LinkStatus): [Severity, string][] {
+  check({ silentVoters, members, refusals, refusedPeers = [] }: LinkStatus): [Severity, string][] {
     const lines: [Severity, string][] = []
     const nameOf = (id: number): string => {
       const { host, port } = members.find((member) => member.id === id) ?? {}
@@ -29,8 +29,8 @@ export class MissingVoters {
     for (const id of silentVoters) {
       if (!this.#silent.includes(id) || this.#reported.has(id)) continue
       this.#reported.add(id)
-      // Prefer the reason for a refused connection, which includes advice. Such messages contain "peer <id> (".
-      const refusal = refusals.find((reason) => reason.includes(`peer ${String(id)} (`))
+      // Prefer the reason for a refused connection, which includes advice.
+      const refusal = refusals[refusedPeers.indexOf(id)]
       lines.push(['warning', `no link to ${nameOf(id)}: ${refusal ?? unreachable}`])
     }
     for (const id of this.#reported) {

@@ -30,7 +30,12 @@ test('a voter whose link is refused is reported with that reason', () => {
   const voters = new MissingVoters()
   const reason =
     'peer 2 (10.0.0.1:2) has another secret than we do; give every peer the same `secret`'
-  const status = { silentVoters: [2], members, refusals: ['peer 1 (a:1) is not listed', reason] }
+  const status = {
+    silentVoters: [2],
+    members,
+    refusals: ['peer 1 (a:1) is not listed', reason],
+    refusedPeers: [1, 2],
+  }
   voters.check(status)
 
   expect(voters.check(status)).toEqual([['warning', `no link to voter 2 at 10.0.0.1:2: ${reason}`]])

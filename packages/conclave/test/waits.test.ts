@@ -161,6 +161,28 @@ describe('in virtual time', () => {
     expect(whyNotReady({ ...status, discoveryFailure: 'no answer' })).not.toContain('normal')
   })
 
+  test('a new leader calls its first two phases normal, but not the election before them', async () => {
+    await using group = await ensemble({ peers: 3, seed: 1 })
+    const { leader } = group.peer(1).status()
+    const others = [1, 2, 3].filter((id) => id !== leader).map((id) => group.peer(id))
+    const texts = new Map<string, string>()
+    group.partition([leader!])
+    while (!texts.has('leader in broadcast')) {
+      // A phase can be shorter than a millisecond.
+      await group.advance(texts.has('looking in election') ? 0.1 : 1)
+      for (const status of others.map((peer) => peer.status()))
+        texts.set(
+          `${status.leader === status.id ? 'leader' : status.role} in ${status.phase}`,
+          whyNotReady(status),
+        )
+    }
+
+    expect(texts.get('looking in election')).toMatch(/^election/)
+    expect(texts.get('leader in discovery')).toMatch(/^this replica is becoming the leader/)
+    expect(texts.get('leader in synchronization')).toMatch(/^this replica is becoming the leader/)
+    expect(texts.get('leader in broadcast')).toMatch(/^leads/)
+  })
+
   test('an app whose source rejects again and again says so once', async () => {
     await using group = await ensemble({ peers: 1 })
     const messages: string[] = []

@@ -79,6 +79,7 @@ export {
   type Survivor,
 } from './formation/recovery/manual.ts'
 export type { DirectoryId } from './ids.ts'
+export type { RoutineStep } from './step/reason.ts'
 export type { Reopening } from './step/reopening.ts'
 export type { FormationEffect } from './step/effects.ts'
 export {

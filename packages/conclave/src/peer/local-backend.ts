@@ -184,6 +184,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       phase: isOver ? 'election' : status.phase,
       ready,
       reason,
+      ...(!isOver && status.routineStep !== null && { routineStep: status.routineStep }),
       lastLogged: view.lastLogged,
       lastCommitted: view.lastCommitted,
       lastApplied: view.lastApplied,
@@ -199,7 +200,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       silentVoters: members.filter(isSilent).map(({ id }) => id),
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
-      refusals: this.#refusedLinks.reasons((peer) => isRecovering || this.#others.isLinked(peer)),
+      ...this.#refusedLinks.status((peer) => isRecovering || this.#others.isLinked(peer)),
       zookeeper: this.#parts?.driver.clients.ports,
       socketFailure: this.#parts?.driver.clients.socketFailure,
     }

@@ -68,7 +68,9 @@ export class Reopener implements PeerLifecycle {
   status(): Status {
     const status = this.#backend.status()
     const reason = this.#finalError?.message
-    return reason === undefined ? status : { ...status, reason, waitsFor: reason }
+    return reason === undefined
+      ? status
+      : { ...status, reason, waitsFor: reason, routineStep: undefined }
   }
 
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>

@@ -1,4 +1,5 @@
 /** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
+import type { Reason } from '../step/reason.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
@@ -7,7 +8,7 @@ import { describeUnreached, hasUnreachedSurvivor } from './discovery/unreached.t
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
-import { describe, describePendingRestore } from './support/reasons.ts'
+import { describe, describePendingRestore, reasonOf } from './support/reasons.ts'
 import { leaderlessMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
@@ -82,32 +83,39 @@ export class ArchiveLink {
   }
 
   /** Returns the status of a peer that is not ready. */
-  describe(obstacle: Obstacle): string {
-    const reason = this.#reasonFor(obstacle) ?? describe(obstacle)
+  reasonOf(obstacle: Obstacle): Reason {
+    const reason = this.#reasonFor(obstacle) ?? reasonOf(obstacle)
     const isCutOff = ['bootstrap-pending', 'recovery-pending', 'recovery-blocked'].includes(
       obstacle.type,
     )
     const mayRun = !this.#applicant.hasSeenClosedHead && !this.#applicant.terms.holdsClaim
     const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#directoryId)
-    return unreached ? `${unreached}; ${reason}` : reason
+    return unreached ? notRoutine(unreached, reason) : reason
   }
 
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
-  #reasonFor(obstacle: Obstacle): string | null {
-    const reason = this.#applicant.reason
+  #reasonFor(obstacle: Obstacle): Reason | null {
+    const { wait, hasSeenChain } = this.#applicant
     if (obstacle.type === 'too-few-to-bootstrap' && this.#applicant.awaitsOthers)
       return (
-        reason ??
-        `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores the backup without the others`
+        wait ??
+        notRoutine(
+          `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores the backup without the others`,
+          null,
+        )
       )
     if (obstacle.type === 'bootstrap-pending')
-      return reason ?? (this.#applicant.hasSeenChain ? describePendingRestore(0) : null)
+      return wait ?? (hasSeenChain ? notRoutine(describePendingRestore(0), null) : null)
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')
-      return reason && `${describe(obstacle)}; ${reason}`
+      return wait && notRoutine(describe(obstacle), wait)
     if (obstacle.type !== 'recovery-pending') return null
-    if (obstacle.inMs === 0 && reason !== null) return reason
-    const isRestore = obstacle.how === 'bootstrap' && this.#applicant.hasSeenChain
-    const countdown = isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle)
-    return reason === null ? countdown : `${countdown}; ${reason}`
+    if (obstacle.inMs === 0 && wait !== null) return wait
+    const isRestore = obstacle.how === 'bootstrap' && hasSeenChain
+    return notRoutine(isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle), wait)
   }
+}
+
+/** Puts a problem before another reason. The whole is not routine, even if that reason is. */
+function notRoutine(problem: string, other: Reason | null): Reason {
+  return { reason: other === null ? problem : `${problem}; ${other.reason}`, routineStep: null }
 }

@@ -62,7 +62,7 @@ import {
   supersededDetail,
 } from './support/notices.ts'
 import type { Obstacle } from './support/obstacle.ts'
-import { describe } from './support/reasons.ts'
+import { reasonOf } from './support/reasons.ts'
 import { decideMs } from './support/timing.ts'
 import { otherEnsemblesAmong, type FormationView } from './view.ts'
 
@@ -213,10 +213,7 @@ export class Formation {
     return {
       ...status,
       hasJoined,
-      reason:
-        this.#obstacle === null
-          ? status.reason
-          : (this.#archive?.describe(this.#obstacle) ?? describe(this.#obstacle)),
+      ...(this.#obstacle && (this.#archive?.reasonOf(this.#obstacle) ?? reasonOf(this.#obstacle))),
     }
   }
 

@@ -16,6 +16,7 @@ import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { ArchiveEffect, SaveEffect, WatchRecord } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
+import type { Reason } from './reason.ts'
 import type { HoldRecord } from './recovered-state.ts'
 import type { Reopening } from './reopening.ts'
 import type { ZnodeReading } from '../state/read.ts'
@@ -96,7 +97,7 @@ export type Delivery =
 export type ReadingBefore = ZnodeReading | 'forbidden' | undefined | boolean
 
 /** The state of a peer for `status()` and events. A new object after every change. */
-export interface CoreStatus {
+export interface CoreStatus extends Reason {
   /** The peer's server id. With discovery, it is 0 until the peer becomes a member. */
   readonly id: PeerId
   readonly role: Role
@@ -120,8 +121,6 @@ export interface CoreStatus {
   readonly configurationVersion: number
   /** True while the previous configuration also counts, because the new one may not be committed. */
   readonly isReconfiguring: boolean
-  /** Says why the peer is in this state. */
-  readonly reason: string
 }
 
 export type Effect =

@@ -14,6 +14,7 @@
  */
 import type { PeerId } from '../ids.ts'
 import type { Message, Vote } from '../step/messages.ts'
+import type { RoutineStep } from '../step/reason.ts'
 import { lostQuorum, type LogContent } from './lost-stores.ts'
 import type { ZabState } from './state.ts'
 import { isBetterVote, sameVote } from './vote.ts'
@@ -81,9 +82,20 @@ export class Election {
     return voters.filter((voter) => voter !== id && !this.#state.isLinked(voter))
   }
 
-  get reason(): string {
+  /** A peer that takes no part in the election only waits to join. */
+  get routineStep(): RoutineStep | null {
+    const { isVoter, mayFound, remembers } = this.#state
+    const abstains = this.#vote === null || !isVoter || (mayFound && !remembers && this.#isFounded)
+    return abstains && this.#lostQuorum === null ? 'joining' : null
+  }
+
+  get #lostQuorum(): string | null {
     const { voters, quorum } = this.#state
-    const lost = lostQuorum(voters, quorum, (voter) => this.#contentOf(voter))
+    return lostQuorum(voters, quorum, (voter) => this.#contentOf(voter))
+  }
+
+  get reason(): string {
+    const lost = this.#lostQuorum
     if (lost !== null) return lost
     if (this.#vote === null || !this.#state.isVoter) {
       return this.#state.allSynced

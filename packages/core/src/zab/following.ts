@@ -20,6 +20,7 @@ import { formatMembers, sameMembers, type Configuration } from '../ensemble/conf
 import type { PeerId } from '../ids.ts'
 import type { LogRecord } from '../step/log-record.ts'
 import type { Replica } from '../state/replica.ts'
+import type { RoutineStep } from '../step/reason.ts'
 import { formatZxid, type Zxid } from '../zxid.ts'
 import type { Elected } from './election.ts'
 import { IncomingHistory } from './incoming-history.ts'
@@ -96,6 +97,10 @@ export class Following {
   /** True while a snapshot is being received that will replace the one in use. */
   get receivesSnapshot(): boolean {
     return this.#incoming.receivesSnapshot
+  }
+
+  get routineStep(): RoutineStep | null {
+    return this.#phase === 'broadcast' ? null : 'joining'
   }
 
   get reason(): string {

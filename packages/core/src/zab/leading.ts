@@ -18,6 +18,7 @@ import { assert } from '../assert.ts'
 import type { Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
 import type { PeerId } from '../ids.ts'
+import type { RoutineStep } from '../step/reason.ts'
 import { formatZxid, type Zxid } from '../zxid.ts'
 import { Broadcast } from './broadcast.ts'
 import { Discovery, type FoundingId } from './discovery.ts'
@@ -73,6 +74,10 @@ export class Leading {
   /** Why this leadership is over, or `null`. */
   get ended(): string | null {
     return this.#ended
+  }
+
+  get routineStep(): RoutineStep | null {
+    return this.#phase === 'broadcast' || this.#handOver.isBegun ? null : 'becoming-leader'
   }
 
   get reason(): string {

@@ -25,6 +25,9 @@ import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
 
+/** The reason for a peer's first election. Only that one is routine. */
+const startReason = 'starts'
+
 type Phase = Election | Following | Leading
 
 const impostorReason = 'a number on this link is no longer bound to its directory'
@@ -37,7 +40,7 @@ export class Zab implements Agreement {
   /** FOLLOWERINFO from linked peers that elected this one before it knew of its election. */
   readonly #earlyFollowerInfos = new Map<PeerId, FollowerInfo>()
   #phase: Phase
-  #lastReason = 'starts'
+  #lastReason = startReason
   /** When the last election has ended. */
   #electedMs = 0
   /** The configuration in force when the links were last checked against it. */
@@ -96,6 +99,7 @@ export class Zab implements Agreement {
       configurationVersion: configuration?.version ?? 0,
       isReconfiguring: this.#state.configurations.before !== null,
       reason: this.#reasonWith(looking ? `${phase.reason} (${this.#lastReason})` : phase.reason),
+      routineStep: looking && this.#lastReason !== startReason ? null : phase.routineStep,
     }
   }
 
@@ -135,7 +139,7 @@ export class Zab implements Agreement {
   renumber(id: PeerId): void {
     const state = this.#state
     if (id === state.id || this.#phase instanceof Leading) return
-    const reason = id === 0 ? 'is no member any more' : 'starts'
+    const reason = id === 0 ? 'is no member any more' : startReason
     for (const peer of [...state.links]) state.disconnect(peer, reason)
     this.#earlyFollowerInfos.clear()
     state.id = id

@@ -109,6 +109,7 @@ const idle: CoreView = {
     membership: 'voter',
     configurationVersion: 1,
     isReconfiguring: false,
+    routineStep: null,
     reason: '',
   },
   ensembleId: 0,

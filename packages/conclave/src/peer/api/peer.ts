@@ -176,6 +176,8 @@ export interface Status {
   readonly ready: boolean
   /** A human-readable reason why the peer is in this phase. */
   readonly reason: string
+  /** @internal Set if `reason` is a step of a normal start or failover. A shared peer of 0.7.0 or earlier does not say. */
+  readonly routineStep?: 'starting' | 'joining' | 'becoming-leader' | 'restoring' | undefined
   /** The last zxid in this peer's log. */
   readonly lastLogged: Zxid
   /** The last zxid that this peer knows to be committed. */
@@ -220,6 +222,8 @@ export interface Status {
    * until this peer is ready again.
    */
   readonly refusals: readonly string[]
+  /** @internal The id of the peer in each of `refusals`; 0 for a stranger. A shared peer of 0.7.0 or earlier does not say. */
+  readonly refusedPeers?: readonly number[] | undefined
   /** The ports for ZooKeeper clients; `undefined` without the option `zookeeper`. */
   readonly zookeeper: ZooKeeperPorts | undefined
   /**

@@ -1,6 +1,7 @@
 /** Keeps the reasons of refused links to other peers, for `status()` and diagnostics. */
 import type { LinkRefusal } from '@conclave/net'
 import { peerChannel } from '../../platform/diagnostics.ts'
+import type { Status } from '../api/peer.ts'
 
 /** Maximum number of reasons that are kept. */
 const maxRefusals = 16
@@ -10,10 +11,15 @@ export class RefusedLinks {
   readonly #refusals = new Map<string, LinkRefusal>()
 
   /** Returns the reasons, except `UNREACHABLE` for peers for which `isOutdated` returns true. */
-  reasons(isOutdated: (peer: number) => boolean): readonly string[] {
-    return [...this.#refusals.values()].flatMap(({ code, peer, reason }) =>
-      code === 'UNREACHABLE' && isOutdated(peer) ? [] : [reason],
+  status(isOutdated: (peer: number) => boolean): Pick<Status, 'refusals' | 'refusedPeers'> {
+    const shown = [...this.#refusals.values()].filter(
+      ({ code, peer }) => code !== 'UNREACHABLE' || !isOutdated(peer),
     )
+    if (shown.length === 0) return { refusals: [] }
+    return {
+      refusals: shown.map(({ reason }) => reason),
+      refusedPeers: shown.map(({ peer }) => peer),
+    }
   }
 
   note(refusal: LinkRefusal, id: number): void {

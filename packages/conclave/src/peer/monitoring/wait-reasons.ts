@@ -18,7 +18,7 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const silent = members
     .filter(({ id }) => !ready && silentVoters.includes(id))
     // Skip voters with a refused link: the refusal below is more specific.
-    .filter(({ id }) => !refusals.some((text) => text.startsWith(`peer ${String(id)} (`)))
+    .filter(({ id }) => status.refusedPeers?.includes(id) !== true)
     .map(({ id, host, port }) =>
       named(`no link to voter ${String(id)} at ${String(host)}:${String(port)}`),
     )

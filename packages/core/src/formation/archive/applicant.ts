@@ -4,6 +4,7 @@
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Seed } from '../../step/archive.ts'
+import type { Reason } from '../../step/reason.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
 import type { Claimant } from './claim.ts'
 import { isClosedMarker } from './marker-access.ts'
@@ -16,7 +17,7 @@ import {
   replacesCorrupt,
   type OwnData,
 } from './own-data.ts'
-import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
+import { reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
 import type { TenureParts } from './tenure.ts'
 import { headHoldMs, pollMs } from './timing.ts'
 
@@ -110,8 +111,8 @@ export class Applicant {
   }
 
   /** Why a bootstrap or a recovery would have to wait for the archive now. */
-  get reason(): string | null {
-    return this.#blocker && describeBlocker(this.#blocker, this.#parts.options.label)
+  get wait(): Reason | null {
+    return this.#blocker && reasonOfBlocker(this.#blocker, this.#parts.options.label)
   }
 
   /** Reads the head now and then, so that this hold runs beside that of formation. */

@@ -35,7 +35,7 @@ import { Isolation } from './isolation.ts'
 import { Lease } from './lease.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
 import { awaitsHead, pauseOf, type Contact, type Pause } from './pauses.ts'
-import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
+import { describeBlocker, reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
 import { Roster } from './roster.ts'
 import type { SaveRequest, SaveRequests } from './save-requests.ts'
 import { Saves } from './saves.ts'
@@ -155,14 +155,14 @@ export class Archiver {
 
   /** A peer that is synced with a paused ensemble is not ready. */
   amend(status: CoreStatus): CoreStatus {
-    if (this.#isCorruptAndAlone && this.applicant.reason !== null)
-      return { ...status, reason: `${status.reason}; ${this.applicant.reason}` }
+    if (this.#isCorruptAndAlone && this.applicant.wait !== null)
+      return { ...status, reason: `${status.reason}; ${this.applicant.wait.reason}` }
     const blocker = status.ready ? this.#blocker : null
     if (blocker === null) return status
     return {
       ...status,
       hasJoined: false,
-      reason: describeBlocker(blocker, this.#parts.options.label),
+      ...reasonOfBlocker(blocker, this.#parts.options.label),
     }
   }
 

@@ -1,4 +1,5 @@
 /** Why the archive keeps an ensemble from starting or serving, as data, and as sentences for the status. */
+import type { Reason, RoutineStep } from '../../step/reason.ts'
 
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
@@ -9,6 +10,20 @@ export type ArchiveBlocker =
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
   | { readonly type: 'leader-isolated' | 'stray' }
   | { readonly type: 'foreign'; readonly name: string | null; readonly hasData: boolean }
+
+const routineSteps: Partial<Record<ArchiveBlocker['type'], RoutineStep>> = {
+  reading: 'starting',
+  opening: 'starting',
+  restoring: 'restoring',
+}
+
+/** Returns the blocker as the status shows it. */
+export function reasonOfBlocker(blocker: ArchiveBlocker, label: string): Reason {
+  return {
+    reason: describeBlocker(blocker, label),
+    routineStep: routineSteps[blocker.type] ?? null,
+  }
+}
 
 /** `label` is the URL of the archive. */
 export function describeBlocker(blocker: ArchiveBlocker, label: string): string {

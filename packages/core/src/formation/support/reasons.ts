@@ -1,5 +1,6 @@
 /** Turns an `Obstacle` into a sentence for the status: what the peer waits for, why, and what an operator can do. */
 import { formatAddress } from '../../ensemble/configuration.ts'
+import type { Reason, RoutineStep } from '../../step/reason.ts'
 import { nameOf } from './notices.ts'
 import type {
   DiscoveryProblem,
@@ -12,6 +13,20 @@ import type {
 
 const listUnreadyAdvice = 'let discovery also return the replicas that are not ready'
 const lostQuorumAdvice = 'if replicas are gone for good, see "Losing a quorum" in docs/discovery.md'
+
+const routineSteps: Partial<Record<Obstacle['type'], RoutineStep>> = {
+  'awaiting-lookup': 'starting',
+  'awaiting-answer': 'starting',
+  'bootstrap-pending': 'starting',
+  joining: 'joining',
+  'awaiting-admission': 'joining',
+  'awaiting-stable-voters': 'joining',
+}
+
+/** Returns the obstacle as the status shows it. */
+export function reasonOf(obstacle: Obstacle): Reason {
+  return { reason: describe(obstacle), routineStep: routineSteps[obstacle.type] ?? null }
+}
 
 /** Returns what the peer waits for, and what to do about it. */
 export function describe(obstacle: Obstacle): string {
