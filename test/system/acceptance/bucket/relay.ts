@@ -6,6 +6,7 @@ import { until } from '../../../support/processes/waiting.ts'
 export class Relay {
   /** The method and the path of each request. */
   readonly requests: string[] = []
+  onRequest: ((request: string) => void) | undefined
   readonly #listener = createServer({ noDelay: true }, (client) =>
     this.#onConnection(client),
   ).unref()
@@ -37,7 +38,10 @@ export class Relay {
     client.on('error', () => undefined).on('close', () => server.destroy())
     client.on('data', (chunk: Buffer) => {
       const text = chunk.toString('latin1')
-      this.requests.push(...(/^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []))
+      for (const request of /^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []) {
+        this.requests.push(request)
+        this.onRequest?.(request)
+      }
       if (this.#awaited?.test(text) !== true) return
       this.#awaited = null
       server.unpipe(client)

@@ -10,7 +10,7 @@ export interface Report {
   readonly ageMs?: number | undefined
 }
 
-const { DIR = '', PORT, DNS = '', BACKUP } = process.env
+const { DIR = '', PORT, DNS = '', BACKUP, DURABLE } = process.env
 const discover = (): string[] => readFileSync(DNS, 'utf8').split(',')
 const network = {
   listen: { host: '127.0.0.1', port: Number(PORT) },
@@ -29,9 +29,10 @@ setInterval(() => {
 // A replica gets no traffic before it is ready.
 while (app.peer.status().peer?.ready !== true) await sleep(100)
 const counter = app.counter('count')
+const add = (): Promise<number> => counter.add(1, { timeoutMs: 10_000 })
 for (;;) {
   await sleep(200)
-  await counter.add(1, { timeoutMs: 10_000 }).then(
+  await (DURABLE === undefined ? add() : app.durable(add)).then(
     (count) => report({ count }),
     (error: unknown) => report({ failure: String(error) }),
   )

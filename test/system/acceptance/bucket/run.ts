@@ -84,6 +84,25 @@ const kills: ProgramOf<Extent> = ({ rounds }, say) =>
     assert.ok(Math.max(...lossesMs) <= maxLossMs)
   })
 
+const durable: ProgramOf<Extent> = (_, say) =>
+  Shop.run(async (shop) => {
+    const env = { DURABLE: 'true' }
+    await shop.start(env)
+    await shop.serving()
+    // The first kill follows a confirmation at once.
+    for (const delayMs of [0, 500, 1_050]) {
+      const { length } = shop.counts
+      await until('the next confirmation', () => shop.counts.length > length)
+      await sleep(delayMs)
+      await shop.stop('SIGKILL')
+      const highest = shop.highestCount
+      await shop.start(env)
+      const found = await shop.serving()
+      assert.ok(found >= highest, `the counter went from ${highest} to ${found}`)
+      say(`a kill of all: ${highest} was confirmed, and the next replicas find ${found}`)
+    }
+  })
+
 const outage: ProgramOf<Extent> = ({ outageMs }, say) =>
   Shop.run(async (shop) => {
     const ageMs = (): number => Math.max(...shop.statuses.map((one) => one.ageMs ?? -1))
@@ -188,7 +207,18 @@ const rollouts: ProgramOf<Extent> = (_, say) =>
     }
   })
 
-const programs = { kills, rollouts, stops, outage, truncations, rewind, mistakes, contract, doctor }
+const programs = {
+  kills,
+  durable,
+  rollouts,
+  stops,
+  outage,
+  truncations,
+  rewind,
+  mistakes,
+  contract,
+  doctor,
+}
 const runner = new Runner(
   programs,
   { rounds: 20, outageMs: 300_000 },

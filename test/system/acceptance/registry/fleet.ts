@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { SharedPeer } from 'conclave'
 import { buildSync } from 'esbuild'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
@@ -13,6 +14,8 @@ import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
 import { Server } from '../bucket/server.ts'
 import { bucketName } from '../bucket/vendor.ts'
+import { releasedProgram } from '../released-program.ts'
+import { exitCodes, type Crash } from './bug.ts'
 import { History, seconds } from './history.ts'
 import type { Notice, Request } from './replica.ts'
 import { Subnet, type Layout } from './subnet.ts'
@@ -20,15 +23,28 @@ import { Subnet, type Layout } from './subnet.ts'
 type Status = ReturnType<SharedPeer['status']>['peer']
 
 const patienceMs = 120_000
-/** Below node_modules, so that it finds the built package. */
-const program = join(root, 'node_modules/.cache/registry-replica.mjs')
-buildSync({
-  entryPoints: [join(root, 'test/system/acceptance/registry/replica.ts')],
-  outfile: program,
-  bundle: true,
-  format: 'esm',
-  external: ['conclave'],
-})
+const script = 'test/system/acceptance/registry/replica.ts'
+
+/** Bundles a replica's program, and returns its path. That is below node_modules, so that it finds the built package. */
+export function withBuiltPackage(entry: string): string {
+  const outfile = join(root, `node_modules/.cache/registry-${basename(entry, '.ts')}.mjs`)
+  buildSync({
+    entryPoints: [join(root, entry)],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+  })
+  return outfile
+}
+
+/** Returns the path of replica.ts with 0.7.0. */
+export async function replicaBeforeDurable(): Promise<string> {
+  return fileURLToPath(await releasedProgram(script, '48584076'))
+}
+
+const currentReplica = withBuiltPackage(script)
 
 export class Fleet {
   readonly history = new History()
@@ -38,6 +54,9 @@ export class Fleet {
   readonly subnet: Subnet
   /** The variables of the next replicas, beside the secret and the credentials. */
   variables: { readonly ENSEMBLE: string; readonly BACKUP?: string } = { ENSEMBLE: '' }
+  program = currentReplica
+  /** Whether they also do the work of invoices.ts, and how. */
+  invoices: 'plain' | 'durable' | undefined
   /** Their pause between two calls. */
   pauseMs = 1_000
   /** Called before a replica starts, and after it has stopped. */
@@ -104,6 +123,22 @@ export class Fleet {
     await Promise.all(ids.map((id) => this.#retire(id).kill()))
   }
 
+  /** Makes the replicas crash at the same time, and checks their exit codes. */
+  async crash(ids: readonly number[], how: Crash): Promise<void> {
+    const replicas = ids.map((id) => this.#retire(id))
+    await Promise.all(replicas.map((one) => one.ask(how)))
+    await until('the replicas end', () => replicas.every(({ isUp }) => !isUp))
+    for (const one of replicas) assert.equal(await one.ended, exitCodes[how])
+  }
+
+  /** Lets the newest replica ask for all earlier results again, and judges the history. Returns a summary. */
+  async audit(): Promise<string> {
+    const invoices = this.history.of('result').filter(({ kind }) => kind === 'invoice')
+    const audit = [...new Set(invoices.map(({ key }) => key))]
+    await this.#replicas.get(this.ids.at(-1)!)!.ask({ audit }, patienceMs)
+    return this.history.assertOnce()
+  }
+
   /** Replaces the replicas one at a time. An old one stops when a new one has written. */
   async roll(): Promise<void> {
     for (const id of this.ids) {
@@ -161,6 +196,11 @@ export class Fleet {
     return this.#replicas.get(id)!.ask('status', 20_000)
   }
 
+  /** Sends a request to a replica with another `program`. */
+  ask<Answer>(id: number, request: unknown, deadlineMs: number): Promise<Answer> {
+    return this.#replicas.get(id)!.ask(request as Request, deadlineMs)
+  }
+
   #retire(id: number): ServiceProcess<Request> {
     this.#stopped.add(id)
     return this.#replicas.get(id)!
@@ -175,9 +215,9 @@ export class Fleet {
       ...this.#credentials,
     }
     const replica = new ServiceProcess<Request>({
-      command: [...this.subnet.add(id), process.execPath, program, String(this.pauseMs)],
+      command: [...this.subnet.add(id), process.execPath, this.program, String(this.pauseMs)],
       cwd,
-      env: { ...machine, ...this.variables, SECRET: 'a'.repeat(64) },
+      env: { ...machine, ...this.variables, INVOICES: this.invoices, SECRET: 'a'.repeat(64) },
       isGroup: true,
       onNotice: (notice: Notice) => this.history.add(id, notice),
     })

@@ -39,6 +39,28 @@ export class History {
     return new Set(acts.map(({ token }) => token)).size
   }
 
+  /** Throws if a run has started twice, or if a result was later missing or different. Returns a summary. */
+  assertOnce(): string {
+    const [runs, results] = [
+      new Map<string, Entry>(),
+      new Map<string, Entry & { type: 'result' }>(),
+    ]
+    for (const run of this.of('run')) {
+      const name = `${run.kind} ${run.key}`
+      assert(!runs.has(name), `a run has started twice: ${inspect([runs.get(name), run])}`)
+      runs.set(name, run)
+    }
+    for (const result of this.of('result')) {
+      const name = `${result.kind} ${result.key}`
+      const first = results.get(name) ?? result
+      assert(result.value === first.value, `a result is lost: ${inspect([first, result])}`)
+      // An interrupted run has no result.
+      if (result.value !== undefined) results.set(name, first)
+    }
+    assert(runs.size > 0 && results.size > 0, 'nothing has run')
+    return `none of ${results.size} results is lost, and none of ${runs.size} runs has started twice`
+  }
+
   /** Throws if the counter has lost an acknowledged write, except one of the given time. */
   assertNoLoss([fromMs, toMs]: readonly [number, number]): void {
     const kept = this.of('count').filter(({ atMs }) => atMs < fromMs || atMs >= toMs)

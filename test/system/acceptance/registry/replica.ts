@@ -1,12 +1,16 @@
 /**
  * A replica with the options of the README. It campaigns for a leadership, and raises a counter under a lock, with a pause of
- * `argv[2]` ms between two calls. With `Infinity` it is idle after the first.
+ * `argv[2]` ms between two calls. With `Infinity` it is idle after the first. With the variable `INVOICES` it also does the work
+ * of invoices.ts, which 0.7.0 cannot.
  */
 import { join } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+import { crash, type Crash } from './bug.ts'
+import { openInvoices, type InvoiceNotice } from './invoices.ts'
 
 export type Notice = { readonly atMs: number } & (
+  | InvoiceNotice
   | { readonly type: 'joining' }
   /** The replica was the owner at `atMs`, as far as its signal knew. */
   | { readonly type: 'lock' | 'leadership'; readonly token: bigint }
@@ -15,7 +19,7 @@ export type Notice = { readonly atMs: number } & (
 )
 
 /** `drain` ends the calls, as a load balancer does before SIGTERM. */
-export type Request = 'status' | 'drain'
+export type Request = 'status' | 'drain' | Crash | { readonly audit: readonly number[] }
 
 interface Owned {
   readonly token: bigint
@@ -38,11 +42,16 @@ function reportError(type: 'failure' | 'warning', error: unknown): void {
 }
 
 const pauseMs = Number(process.argv[2])
-const { ENSEMBLE = '', SECRET, BACKUP } = process.env
+const { ENSEMBLE = '', SECRET, BACKUP, INVOICES } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
 const app = await join(options, '/shop', { closeOnSignals: true })
+// The replica counts as ready at its first write, so the migration comes before that.
+const invoices =
+  INVOICES === undefined
+    ? undefined
+    : await openInvoices(app, INVOICES === 'durable', (one) => report({ ...one, atMs: nowMs() }))
 
 app.lead('leader', async (leadership) => {
   while (reportOwned('leadership', leadership)) await sleep(100)
@@ -59,18 +68,23 @@ async function raiseCounter(): Promise<void> {
 
 let isDraining = false
 
-async function keepCalling(): Promise<void> {
+async function keepCalling(call: () => Promise<void>): Promise<void> {
   for (;;) {
-    await raiseCounter().catch((error: unknown) => reportError('failure', error))
+    await call().catch((error: unknown) => reportError('failure', error))
     if (pauseMs === Infinity) return
     await sleep(pauseMs)
     if (isDraining) return
   }
 }
 
-const calling = keepCalling()
+const calling = Promise.all([
+  keepCalling(raiseCounter),
+  invoices && keepCalling(() => invoices.next()),
+])
 answerRequests((request: Request) => {
   if (request === 'status') return app.peer.status().peer
-  isDraining = true
-  return calling
+  if (typeof request === 'object') return invoices!.audit(request.audit)
+  if (request === 'drain') isDraining = true
+  else crash(request)
+  return isDraining ? calling : undefined
 })

@@ -6,12 +6,14 @@ import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
-import { Fleet } from './fleet.ts'
+import { exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
+import { Fleet, replicaBeforeDurable } from './fleet.ts'
 import { seconds } from './history.ts'
 import { isolate, type Layout } from './subnet.ts'
 
 interface Extent {
   readonly outageMs: number
+  readonly killCount: number
 }
 
 type Say = (line: string) => void
@@ -28,6 +30,7 @@ function program(layout: Layout, steps: Steps): ProgramOf<Extent> {
       await steps(fleet, say, extent)
       await fleet.stop(fleet.ids)
       await fleet.start()
+      if (fleet.invoices !== undefined) await fleet.audit()
       const [locks, leaderships] = [
         history.assertOneOwner('lock'),
         history.assertOneOwner('leadership'),
@@ -161,6 +164,24 @@ const move: Steps = async (fleet, say) => {
   }
 }
 
+/** The first new replica awaits a durable `once` while 0.7.0 leads, which never answers such a request. */
+function upgrade(replicaCount: number): Steps {
+  return async (fleet, say) => {
+    const current = { program: fleet.program, invoices: 'durable' }
+    const released = { program: await replicaBeforeDurable(), invoices: undefined }
+    Object.assign(fleet, released)
+    await fleet.start(replicaCount)
+    await fleet.settled()
+    Object.assign(fleet, current)
+    say(await withoutFailure(fleet, 'a rollout from 0.7.0'))
+    await working(fleet)
+    say(await fleet.audit())
+    Object.assign(fleet, released)
+    say(await withoutFailure(fleet, 'the rollback'))
+    Object.assign(fleet, current)
+  }
+}
+
 isolate()
 const programs = {
   outage: program('ipv4', outage),
@@ -171,8 +192,34 @@ const programs = {
   'revoked-key': program('ipv4', revokedKey(3)),
   'revoked-key-alone': program('ipv4', revokedKey(1)),
   move: program('ipv4', move),
+  'kills-1-of-1': program('ipv4', kills(1, 1)),
+  'kills-1-of-2': program('ipv4', kills(1, 2)),
+  'kills-2-of-2': program('ipv4', kills(2, 2)),
+  'kills-1-of-3': program('ipv4', kills(1, 3)),
+  'kills-2-of-3': program('ipv4', kills(2, 3)),
+  'kills-3-of-3': program('ipv4', kills(3, 3)),
+  'exits-1-of-1': program('ipv4', exitsOfAll(1)),
+  'exits-2-of-2': program('ipv4', exitsOfAll(2)),
+  'exits-3-of-3': program('ipv4', exitsOfAll(3)),
+  'exits-1-of-2': program('ipv4', exitsOfOne('start')),
+  'exits-after-rollout': program('ipv4', exitsOfOne('rollout')),
+  'upgrade-1': program('ipv4', upgrade(1)),
+  'upgrade-2': program('ipv4', upgrade(2)),
+  'upgrade-3': program('ipv4', upgrade(3)),
 }
-const runner = new Runner(programs, { outageMs: 300_000 }, { outageMs: 60_000 })
-const usual = runner.isShort ? ['isolated-majority', 'interfaces'] : Object.keys(programs)
-await runner.run(runner.named.length > 0 ? runner.named : usual, 3)
+const runner = new Runner(
+  programs,
+  { outageMs: 300_000, killCount: 5 },
+  { outageMs: 60_000, killCount: 1 },
+)
+const sample = [
+  'exits-2-of-2',
+  'isolated-majority',
+  'kills-1-of-1',
+  'exits-after-rollout',
+  'interfaces',
+  'upgrade-1',
+]
+const usual = runner.isShort ? sample : Object.keys(programs)
+await runner.run(runner.named.length > 0 ? runner.named : usual, 4)
 runner.finish()
