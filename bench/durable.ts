@@ -1,0 +1,213 @@
+/**
+ * `npm run bench:durable -- [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
+ * exit cost, on MinIO. `--seconds` is the duration of `callers`, and five times that of `unused`. Needs a build, root, iproute2
+ * and `minio`.
+ */
+import assert from 'node:assert/strict'
+import { parseArgs } from 'node:util'
+import { HeadObjectCommand } from '@aws-sdk/client-s3'
+import { nowMs, sleep, until } from '../test/support/processes/waiting.ts'
+import { s3ClientOf } from '../test/system/acceptance/bucket/s3-servers.ts'
+import { bucketName as Bucket } from '../test/system/acceptance/bucket/vendor.ts'
+import {
+  Fleet,
+  replicaBeforeDurable,
+  withBuiltPackage,
+} from '../test/system/acceptance/registry/fleet.ts'
+import { seconds } from '../test/system/acceptance/registry/history.ts'
+import { isolate } from '../test/system/acceptance/registry/subnet.ts'
+import type { Request, Span } from './durable-replica.ts'
+import { environment, median } from './harness.ts'
+import { Latencies } from './latencies.ts'
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { seconds: { type: 'string', default: '600' }, runs: { type: 'string', default: '5' } },
+})
+const [durationMs, runCount] = [1_000 * Number(values.seconds), Number(values.runs)]
+const callerCounts = [334, 333, 333]
+const snapshotMebibytes = 50
+const program = withBuiltPackage('bench/durable-replica.ts')
+
+const lengthOf = ([fromMs, toMs]: Span): number => toMs - fromMs
+const isPut = (request: string): boolean => request.startsWith('PUT ')
+const ask = <Answer = Span>(fleet: Fleet, id: number, request: Request): Promise<Answer> =>
+  fleet.ask(id, request, durationMs + 120_000)
+
+/** `work` gets the replicas, the leader first. */
+function withReplicas<T>(
+  count: number,
+  work: (fleet: Fleet, ids: number[]) => Promise<T>,
+): Promise<T> {
+  return Fleet.run('ipv4', async (fleet) => {
+    fleet.program = program
+    await fleet.start(count)
+    return work(fleet, await fleet.settled())
+  })
+}
+
+/** Both take turns in one process, and each follows a pause. The first pair only warms up. */
+async function idle(): Promise<void> {
+  for (const count of [1, 3]) {
+    await withReplicas(count, async (fleet, ids) => {
+      const timesMs = { durable: [] as number[], 'two-puts': [] as number[] }
+      while (timesMs.durable.length <= 5 * runCount) {
+        for (const request of ['durable', 'two-puts'] as const) {
+          await sleep(1_500)
+          timesMs[request].push(lengthOf(await ask(fleet, ids.at(-1) ?? 0, request)))
+        }
+      }
+      const [durableMs = NaN, bareMs = NaN] = Object.values(timesMs).map((all) =>
+        median(all.slice(1)),
+      )
+      console.log(
+        `${count === 1 ? 'the only replica' : 'a follower of three'}, idle: one durable ${durableMs.toFixed(1)} ms, two bare PUTs ${bareMs.toFixed(1)} ms, ${(durableMs / bareMs).toFixed(2)} times as long (medians of ${5 * runCount})`,
+      )
+    })
+  }
+}
+
+function describeCalls(spans: readonly Span[]): string {
+  const latencies = new Latencies()
+  for (const span of spans) latencies.add(lengthOf(span))
+  const { p50Ms, p99Ms } = latencies.percentiles()
+  const maxMs = spans.reduce((max, span) => Math.max(max, lengthOf(span)), 0)
+  return `${spans.length} calls, p50 ${seconds(p50Ms)}, p99 ${seconds(p99Ms)}, at most ${seconds(maxMs)}`
+}
+
+/** Rewrites the data until the leader uploads a snapshot. Returns its size in the bucket, and the time of its PUTs. */
+async function causeSnapshot(
+  fleet: Fleet,
+  id: number,
+  untilMs: number,
+): Promise<{ readonly mebibytes: number; readonly span: Span }> {
+  const uploads = new Map<string, number>()
+  fleet.relay.onRequest = (request) => {
+    const key = /^PUT \/[^/]+\/([^?]+\/snapshot-[^?]+)/.exec(request)?.[1]
+    if (key !== undefined) uploads.set(key, nowMs())
+  }
+  for (let at = 0; uploads.size === 0 && nowMs() < untilMs; at += 1)
+    await Promise.all([ask(fleet, id, { mebibyte: at % snapshotMebibytes }), sleep(500)])
+  const isComplete = (): boolean => [...uploads.keys()].some((key) => key.endsWith('-last.gz'))
+  await until(
+    'a snapshot is uploaded during the run; try more --seconds',
+    isComplete,
+    untilMs - nowMs(),
+  )
+  fleet.relay.onRequest = undefined
+  const client = s3ClientOf(fleet.server.endpoint)
+  let bytes = 0
+  for (const Key of uploads.keys()) {
+    await until(`the bucket has ${Key}`, async () => {
+      const object = await client.send(new HeadObjectCommand({ Bucket, Key })).catch(() => null)
+      bytes += object?.ContentLength ?? 0
+      return object !== null
+    })
+  }
+  return { mebibytes: bytes / 2 ** 20, span: [Math.min(...uploads.values()), nowMs()] }
+}
+
+function callers(): Promise<void> {
+  return withReplicas(callerCounts.length, async (fleet, ids) => {
+    const [[leader = 0], { requests }] = [ids, fleet.relay]
+    for (let mebibyte = 0; mebibyte < snapshotMebibytes; mebibyte += 1)
+      await ask(fleet, leader, { mebibyte })
+    await ask(fleet, leader, 'durable')
+    // A snapshot that has begun meanwhile must not count.
+    do {
+      requests.length = 0
+      await sleep(5_000)
+    } while (requests.some((one) => one.includes('/snapshot-')))
+    requests.length = 0
+    const begunMs = nowMs()
+    const untilMs = begunMs + durationMs
+    const [{ mebibytes, span }, ...answers] = await Promise.all([
+      causeSnapshot(fleet, leader, untilMs),
+      ...ids.map((id, at) =>
+        ask<Span[]>(fleet, id, { callerCount: callerCounts[at] ?? 0, untilMs }),
+      ),
+    ])
+    const [spans, tookMs, putCount] = [
+      answers.flat(),
+      nowMs() - begunMs,
+      requests.filter(isPut).length,
+    ]
+    console.log(`1,000 callers on three replicas for ${seconds(tookMs)}: ${describeCalls(spans)}`)
+    const partCount = requests.filter((one) => isPut(one) && one.includes('/snapshot-')).length
+    console.log(
+      `  ${((1_000 * putCount) / tookMs).toFixed(2)} PUTs a second: ${putCount}, of which ${partCount} are parts of snapshots`,
+    )
+    const beside = spans.filter(([fromMs, toMs]) => toMs >= span[0] && fromMs <= span[1])
+    console.log(
+      `  while a snapshot of ${mebibytes.toFixed(1)} MiB is uploaded, in ${seconds(lengthOf(span))}: ${describeCalls(beside)}`,
+    )
+    assert(mebibytes >= snapshotMebibytes, 'the snapshot is too small')
+  })
+}
+
+/** Returns the time from the exception to the end of a write that has begun after the exit. */
+function timeException(isLeader: boolean, isRolled: boolean): Promise<number> {
+  return withReplicas(isRolled ? 3 : 2, async (fleet, ids) => {
+    // A rollout of two replicas ends with the stop of one of three voters.
+    if (isRolled) await fleet.stop(ids.splice(2))
+    const [victim = 0, survivor = 0] = isLeader ? ids : ids.toReversed()
+    await sleep(2_000)
+    await ask(fleet, victim, 'write')
+    const thrownMs = nowMs()
+    await fleet.crash([victim], 'throw')
+    // A write fails if a recovery ends its session.
+    await until(
+      'the survivor writes',
+      () => ask(fleet, survivor, 'write').then(Boolean, () => false),
+      120_000,
+    )
+    return nowMs() - thrownMs
+  })
+}
+
+async function exception(): Promise<void> {
+  for (const isRolled of [false, true]) {
+    for (const isLeader of [true, false]) {
+      const timesMs: number[] = []
+      while (timesMs.length < runCount) timesMs.push(await timeException(isLeader, isRolled))
+      console.log(
+        `the next write after an exception in the ${isLeader ? 'leader' : 'other one'} of two${isRolled ? ', after a rollout' : ''}: ${seconds(median(timesMs))} (${timesMs.map(seconds).join(', ')})`,
+      )
+    }
+  }
+}
+
+/** Only requests are counted, so the four services run at the same time. */
+async function unused(): Promise<void> {
+  const released = await replicaBeforeDurable()
+  const countedMs = durationMs / 5
+  const lines = [Infinity, 1_000].flatMap((pauseMs) =>
+    [true, false].map((isReleased) =>
+      Fleet.run('ipv4', async (fleet) => {
+        fleet.pauseMs = pauseMs
+        if (isReleased) fleet.program = released
+        await fleet.start(3)
+        await fleet.settled()
+        // The writes of the start are uploaded in this time.
+        await sleep(15_000)
+        const { requests } = fleet.relay
+        requests.length = 0
+        await sleep(countedMs)
+        return `three ${pauseMs === Infinity ? 'idle' : 'writing'} replicas of ${isReleased ? '0.7.0' : 'this version'} without durable: ${requests.length} requests in ${seconds(countedMs)}, of which ${requests.filter(isPut).length} are PUTs`
+      }),
+    ),
+  )
+  console.log((await Promise.all(lines)).join('\n'))
+}
+
+const parts = new Map(Object.entries({ idle, callers, exception, unused }))
+for (const [name, text] of Object.entries(values))
+  if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${name} is ${text}: expected a number from 1`)
+const unknown = positionals.find((name) => !parts.has(name))
+if (unknown !== undefined)
+  throw new Error(`no part ${unknown}; there are ${[...parts.keys()].join(', ')}`)
+isolate()
+console.log(Object.values(environment()).join('; '))
+for (const [name, part] of parts) {
+  if (positionals.length === 0 || positionals.includes(name)) await part()
+}
