@@ -3,6 +3,7 @@
  * an application's context object that has no signal.
  */
 import { emitWarning } from 'node:process'
+import { isRegExp } from 'node:util/types'
 import { CoordinationError } from '@conclave/core'
 import { badSecretOption, isMisspelling } from '@conclave/runtime'
 
@@ -18,13 +19,20 @@ export function prefixOf(options: { readonly prefix?: unknown } | undefined, wha
   const prefix = options?.prefix
   if (typeof prefix === 'string') return prefix
   if (prefix !== undefined) throw badSecretOption('prefix', prefix, 'expected a string')
-  const mistaken = Object.keys(options ?? {}).find(isMistaken)
+  const key = Object.keys(options ?? {}).find(isMistaken)
+  const mistaken = isRegExp(options) ? 'a regular expression' : key && `the option ${key}`
   if (mistaken !== undefined && !warned.has(mistaken)) {
     warned.add(mistaken)
-    const message = `${what} ignores the option ${mistaken}, so it takes all keys; ${remedy}`
+    const message = `${what} ignores ${mistaken}, so it takes all keys; ${remedy}`
     emitWarning(message, 'ConclaveWarning')
   }
   return ''
+}
+
+/** Throws `BAD_OPTION` for a regular expression, which would pass for options that select all keys. */
+export function refusePattern(options: unknown, what: string): void {
+  if (isRegExp(options))
+    throw new CoordinationError('BAD_OPTION', `${what} takes no regular expression; ${remedy}`)
 }
 
 function isMistaken(key: string): boolean {

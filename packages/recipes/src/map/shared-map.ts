@@ -19,7 +19,7 @@ import { maxChunkSize } from '../table/cursor.ts'
 import type { DigestGate } from '../table/digest-gate.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
-import { prefixOf } from './prefix.ts'
+import { prefixOf, refusePattern } from './prefix.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
@@ -206,6 +206,7 @@ export class SharedMap<T = unknown> {
    */
   async clear(call?: PrefixOptions): Promise<void> {
     const what = `clear of ${this.#name}`
+    refusePattern(call, what)
     const prefix = prefixOf(call, what)
     checkCallOptions(call)
     const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }

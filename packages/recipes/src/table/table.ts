@@ -12,7 +12,7 @@ import { Cursor, type Chunk } from './cursor.ts'
 import { DigestGate } from './digest-gate.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
-import { decodeEntry, type Entry } from './layout.ts'
+import { decodeEntry, expiryOf, type Entry } from './layout.ts'
 import type { Mutation, Capacity } from './write-set.ts'
 import { TableReader } from './table-reader.ts'
 import { Sweeper } from './sweeper.ts'
@@ -25,6 +25,15 @@ const maxOpenTables = 1_000
  * to the first lookup of that string.
  */
 const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
+
+/** A read as a member of a batch. An entry that the same batch writes has no expiry yet, so it gets the earliest one. */
+const peek: Mutation<Entry | undefined> = {
+  isStrict: true,
+  apply: (entry, { earliestMs, provenMs }) => ({
+    entry,
+    result: entry && { ...entry, expiresMs: expiryOf(entry, Math.max(earliestMs, provenMs)) },
+  }),
+}
 
 /** The size limits of a map or a limiter. Every peer holds all its data in memory. */
 export interface SizeLimits {
@@ -59,6 +68,8 @@ export class Table {
   readonly sweeper: Sweeper
   readonly #paths = new Map<string, string>()
   readonly #unsettled = new UnsettledWrites()
+  /** The reads that wait for the last queued write of each path. The write queue bounds the size of this map. */
+  readonly #waitingReads = new Map<string, PendingCall<Entry | undefined>[]>()
 
   constructor(reader: TableReader) {
     this.reader = reader
@@ -79,6 +90,7 @@ export class Table {
   /** Like `change`, and later linearizable reads of the key wait for it. */
   write<T>(what: string, key: string, change: Mutation<T>, options?: Call): Promise<T> {
     const path = this.reader.layout.pathOf(key)
+    this.#queueWaitingReads(path)
     const written = submit(this.reader, what, path, change, options)
     this.#unsettled.add(path, written)
     return withCaller(written)
@@ -91,8 +103,46 @@ export class Table {
     const read = options?.read
     const earlier = read === 'linearizable' ? this.#unsettled.of(path) : undefined
     if (earlier === undefined) this.#findFor(call, path, read)
-    else void earlier.then(() => this.#findFor(call, path, read))
+    else this.#findAfter(earlier, call, path)
     return call.promise
+  }
+
+  /** Reads once the key's writes have settled. Outside the queue, the read need not wait for other keys. */
+  #findAfter(earlier: Promise<unknown>, call: PendingCall<Entry | undefined>, path: string): void {
+    if (this.#waitingReads.get(path)?.push(call) !== undefined) return
+    const calls = [call]
+    this.#waitingReads.set(path, calls)
+    void earlier.then(() => {
+      if (this.#waitingReads.get(path) !== calls) return
+      this.#waitingReads.delete(path)
+      for (const one of calls) this.#findFor(one, path, 'linearizable')
+    })
+  }
+
+  /** Gives the waiting reads a place before the key's next write, which could share a batch with the earlier ones. */
+  #queueWaitingReads(path: string): void {
+    const calls = this.#waitingReads.get(path)
+    if (calls === undefined) return
+    // Each read keeps its own timeout, and the place in the queue ends with the last of them.
+    const over = new AbortController()
+    void Promise.allSettled(calls.map(({ promise }) => promise)).then(() => over.abort())
+    const peeked = submit(this.reader, `a read of ${this.reader.name}`, path, peek, {
+      timeoutMs: Infinity,
+      signal: over.signal,
+    })
+    this.#waitingReads.delete(path)
+    peeked.then(
+      (entry) => {
+        const isLive =
+          entry !== undefined &&
+          (entry.expiresMs === Infinity || entry.expiresMs > this.reader.clock.latestMs)
+        for (const call of calls) call.resolve(isLive ? entry : undefined)
+      },
+      // A quota or an ACL that refuses the batch does not refuse a read.
+      () => {
+        for (const call of calls) this.#findFor(call, path, 'linearizable')
+      },
+    )
   }
 
   #findFor(call: PendingCall<Entry | undefined>, path: string, read: ReadOptions['read']): void {

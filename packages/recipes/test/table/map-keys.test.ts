@@ -117,3 +117,58 @@ test('a read behind a write without a quorum keeps its own timeout, and a local 
   await expect(map.get('state', limits)).rejects.toMatchObject({ code: 'TIMEOUT' })
   await expect(map.keys(limits)).rejects.toMatchObject({ code: 'TIMEOUT' })
 })
+
+test('a linearizable read between two writes of its key sees only the first', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('codes')
+  const results = await Promise.all([
+    map.set('ada', 1, { ttlMs: 60_000 }),
+    map.get('ada', linearizable),
+    map.ttl('ada', linearizable),
+    map.delete('ada'),
+    map.has('ada', linearizable),
+    map.set('ada', 2),
+  ])
+
+  expect(results).toEqual([undefined, 1, expect.closeTo(60_000, -3), true, false, undefined])
+  expect(await map.get('ada')).toBe(2)
+})
+
+test('a linearizable read neither waits for later writes of other keys, nor lets its key overtake them', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('prices')
+  let writtenCount = 0
+  void map.set('first', 1)
+  for (let at = 0; at < 3_000; at += 1) void map.set(`k${at}`, 1).then(() => (writtenCount += 1))
+  void map.set('last', 1)
+  const reads = ['first', 'last'].map((key) => map.get(key, linearizable).then(() => writtenCount))
+  void map.set('last', 2)
+
+  expect(await reads[0]).toBeLessThan(3_000)
+  expect(await reads[1]).toBe(3_000)
+})
+
+test('a read between two writes without a quorum times out as not applied', async () => {
+  await using group = await ensemble()
+  const map = (await memberOf(group)).app.map('streams')
+  await map.set('state', 1)
+  group.partition([1], [2, 3])
+  const [, read] = await Promise.allSettled([
+    map.set('state', 2),
+    map.get('state', { ...linearizable, timeoutMs: 100 }),
+    map.delete('state'),
+  ])
+
+  expect(read).toMatchObject({ reason: { code: 'TIMEOUT', outcome: 'not-applied' } })
+})
+
+test('clear refuses a pattern, and keys warns of it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('things')
+  await map.set('kept', 1)
+  await expect(map.clear(/^user:/ as never)).rejects.toThrow("{ prefix: 'user:' }")
+  const warning = new Promise((resolve) => process.once('warning', resolve))
+
+  expect(await map.keys(/^user:/ as never)).toEqual(['kept'])
+  expect(String(await warning)).toContain('ignores a regular expression')
+})
