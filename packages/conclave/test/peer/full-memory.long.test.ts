@@ -341,6 +341,7 @@ describe('a checkpoint of 6 MiB', () => {
 
   test.each([
     ['is deferred while as much is deleted', { container: 600, machine: 600, deletes: true }, true],
+    ['is not without a known limit', { container: undefined, machine: 600, deletes: true }, false],
     ['is not without deletes', { container: 600, machine: 600, deletes: false }, false],
     ['is not in a tight container', { container: 400, machine: 600, deletes: true }, false],
     ['is not on a tight machine', { container: 600, machine: 400, deletes: true }, false],
@@ -349,7 +350,7 @@ describe('a checkpoint of 6 MiB', () => {
     const { core, driver, peer, warn } = started
     const shared = () => [{ scope: 'machine' as const, ...withFree(machine) }]
     const watch = new MemoryWatch({
-      container: () => withFree(container),
+      container: container === undefined ? undefined : () => withFree(container),
       shared,
       limitsTree: false,
       warn,

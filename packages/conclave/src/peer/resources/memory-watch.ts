@@ -90,11 +90,11 @@ export class MemoryWatch {
       const treeBytes = footprintOf(tree.size, tree.bytes)
       const memory = this.#options.container?.()
       const shared = this.#sharedMemory(treeBytes)
+      // Without a known limit, there may be one that the peer cannot see, such as that of a process manager.
       this.#hasSpareMemory =
+        memory !== undefined &&
         shared.length > 0 &&
-        [memory ?? [], shared]
-          .flat()
-          .every((one) => one.limitBytes - one.usedBytes >= minSpareBytes)
+        [memory, ...shared].every((one) => one.limitBytes - one.usedBytes >= minSpareBytes)
       if (memory !== undefined) this.#onMeasured(peer, memory, treeBytes, nowMs)
       if (memory === undefined || !isMemoryLow(memory, treeBytes))
         this.#maybeWarnOfShared(shared, treeBytes, nowMs)
