@@ -103,7 +103,7 @@ export function closingOnSignals(
     } finally {
       await drain?.finish()
     }
-  })
+  }, options.timeoutMs)
   const forget = (): void => {
     forgetSignals()
     connections?.stop()

@@ -53,9 +53,7 @@ export class Drain implements DrainStep {
 
   /** Calls `fn` after the application's own signal listeners. The step ends with it, and with the servers it closes. */
   run(fn: () => unknown): void {
-    const drained = Promise.resolve()
-      .then(() => fn())
-      .then((result) => this.#options.connections.drained(result))
+    const drained = Promise.resolve().then(() => this.#options.connections.drain(fn))
     this.#running = drained.catch(this.#options.onError).finally(this.end)
   }
 

@@ -1,13 +1,16 @@
 /** What Node's servers need for a drain: their `close()` returns no promise, and leaves busy connections open. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
-import { Server, type Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { nextTick } from 'node:process'
+import { setImmediate } from 'node:timers'
 import { systemClock, type CancelTimer } from '@conclave/runtime'
 import { Http2Sessions, isHttp2Server } from './http2-sessions.ts'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
 const lingerMs = 250
+/** The listeners with which the apps of this process wait for a server's `close`. */
+const ownListeners = new WeakSet<object>()
 
 interface Exchange {
   readonly server: HttpServer
@@ -50,12 +53,23 @@ export class HttpConnections {
   }
 
   /**
-   * Waits for the last connections of the HTTP servers that have stopped listening, and of the servers in `result`: one,
-   * as `server.close()` returns it, or a list. Not every `close()` waits for them, such as that of Socket.IO 4.8.1.
+   * Awaits `fn`, and then the last connections of the HTTP servers that have stopped listening, and of the servers in its
+   * result: one, as `server.close()` returns it, or a list. Not every `close()` waits for them, such as that of Socket.IO
+   * 4.8.1.
    */
-  async drained(result: unknown): Promise<void> {
-    const all = new Set([result, this.#ofClosedServers().map(([, server]) => server)].flat())
-    await Promise.all([...all].map((one) => (one instanceof Server ? closed(one) : one)))
+  async drain(fn: () => unknown): Promise<void> {
+    const earlier = [...new Set(this.#servers.values())].flatMap((one) => one.listeners('close'))
+    let hasWaited = false
+    setImmediate(() => (hasWaited = true))
+    const result = await fn()
+    // If `fn` has itself waited for an HTTP/2 server, it has given up on the remaining streams, which may be endless.
+    const isGivenUp = (server: Server): boolean =>
+      hasWaited &&
+      isHttp2Server(server) &&
+      server.listeners('close').some((one) => !earlier.includes(one) && !ownListeners.has(one))
+    const servers = this.#ofClosedServers().map(([, server]) => server)
+    const all = new Set([result, servers.filter((one) => !isGivenUp(one))].flat())
+    await Promise.all([...all].map((one) => (isServer(one) ? closed(one) : one)))
   }
 
   #ofClosedServers(): [Socket, Server][] {
@@ -106,8 +120,15 @@ function ignoreHalfClose(socket: Socket): void {
   nextTick(() => (socket.end = end))
 }
 
+/** The HTTP server of Bun is no `net.Server`. */
+function isServer(value: unknown): value is Server {
+  const server = value as Partial<Server> | null | undefined
+  return typeof server?.getConnections === 'function' && typeof server.once === 'function'
+}
+
 function closed(server: Server): Promise<void> {
   return new Promise((resolve) => {
+    ownListeners.add(resolve)
     server.once('close', resolve)
     // Without connections, the event may have passed.
     server.getConnections((_, count) => count === 0 && resolve())

@@ -16,15 +16,19 @@ const signals = ['SIGTERM', 'SIGINT'] as const
  * Signals within this time count as one: a terminal sends Ctrl-C to the whole process group, and npm forwards it too.
  */
 const duplicateSignalMs = 100
-/** How long the application's other listeners may work after one of them has raised the signal at once. */
+/** The least time that the application's other listeners get after one of them has raised the signal at once. */
 const otherListenersMs = 10_000
+/** Node fires a longer timer at once. */
+const maxTimerMs = 2 ** 31 - 1
 /** The error codes with which a shutdown rejects pending calls. */
 const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
 /** Closes one app. `hasListener` is true if the application listens for the signal too. */
 type Close = (hasListener: boolean) => Promise<void>
 
-const closers = new Set<Close>()
+/** The open apps, each with its explicit `timeoutMs`, or 0. */
+const closers = new Map<Close, number>()
+let exitAfterMs = otherListenersMs
 let signalledMs: number | undefined
 /** True during the turn of the event loop that has the first signal. A throttled container can stall in it. */
 let isFirstTurn = true
@@ -42,10 +46,10 @@ let exitRequest: { readonly code: typeof process.exitCode } | undefined
 const raised: NodeJS.Signals[] = []
 
 /** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
-export function onStopSignal(close: Close): () => void {
+export function onStopSignal(close: Close, timeoutMs = 0): () => void {
   // Run first: the application's `once` listeners would otherwise be removed before `ownListenerCount` counts them.
   if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
-  closers.add(close)
+  closers.set(close, timeoutMs)
   return () => {
     if (!closers.delete(close) || closers.size > 0) return
     // After a signal, stay for a second one. But a listener that has drained and closed the app may raise the signal
@@ -105,7 +109,12 @@ function onRaised(signal: NodeJS.Signals): void {
 
 /** Ends a process that does not end by itself, for example because of a database pool. */
 async function exitLater(): Promise<void> {
-  await sleep(otherListenersMs, undefined, { ref: false })
+  await sleep(Math.min(exitAfterMs, maxTimerMs), undefined, { ref: false })
+  warn(
+    'CONCLAVE_FORCED_EXIT',
+    `the process still runs ${String(exitAfterMs)} ms after its stop signal, which a listener has raised again, so it ends as soon as its apps have closed. If another listener needs longer, raise closeOnSignals.timeoutMs`,
+  )
+  await nextTurn()
   if (hasClosed) exit(process.exitCode)
   exitRequest ??= { code: undefined }
 }
@@ -115,6 +124,7 @@ function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
     void nextTurn().then(() => (isFirstTurn = false))
+    exitAfterMs = Math.max(otherListenersMs, ...closers.values())
     unfinishedCount = ownListenerCount(signal)
     void closeAll(unfinishedCount > 0)
   } else if (raised.includes(signal)) {
@@ -145,7 +155,7 @@ async function closeAll(hasListener: boolean): Promise<void> {
     observeRaisedSignals()
   }
   for (const result of await Promise.allSettled(
-    Array.from(closers, (close) => close(hasListener)),
+    Array.from(closers.keys(), (close) => close(hasListener)),
   )) {
     if (result.status === 'fulfilled') continue
     warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))

@@ -53,6 +53,11 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
     process.once('SIGTERM', () => void finishWork())
     return { drain: 'listener' }
   },
+  'at once, while a `once` listener has a long job': () => {
+    framework(async () => undefined)
+    process.once('SIGTERM', () => void sleep(11_000).then(() => say('finished')))
+    return { timeoutMs: 14_000 }
+  },
   'by its number': () => {
     framework(() => sleep(150), 15)
     return {}
@@ -87,6 +92,18 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
       }),
     ),
   http: () => serve(http2.createServer(onRequest)),
+  'gives up on a stream': () => ({
+    ...serve(http2.createServer((_, response) => response.write('endless'))),
+    drain: () => Promise.race([new Promise((resolve) => server!.close(resolve)), sleep(100)]),
+  }),
+  'awaits other work': () => ({
+    ...serve(http2.createServer(onRequest).on('close', () => undefined)),
+    drain: () => (server!.close(), sleep(50)),
+  }),
+  'does not await its callback': () => ({
+    ...serve(http2.createServer(onRequest)),
+    drain: async () => void server!.close(() => undefined),
+  }),
   https: () => serve(http2.createSecureServer(JSON.parse(tls) as object, onRequest)),
 }
 
@@ -95,6 +112,7 @@ const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, '/shop
   onWait: () => undefined,
   onError: (error, work) => say(`${work}: ${String(error)}`),
 })
+process.removeAllListeners('warning').on('warning', ({ message }) => say(message.split(',')[0]!))
 const shutdown = once(app.shutdownSignal, 'abort')
 // As a database pool would.
 setInterval(() => undefined, 1_000)

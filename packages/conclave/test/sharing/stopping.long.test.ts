@@ -37,7 +37,14 @@ test.each([
 
 test.each([
   ['at once', 'resigned\n'],
-  ['at once, while a `once` listener drains', 'paid\nresigned\nflushed\n'],
+  [
+    'at once, while a `once` listener drains',
+    'paid\nresigned\nflushed\nthe process still runs 10000 ms after its stop signal\n',
+  ],
+  [
+    'at once, while a `once` listener has a long job',
+    'resigned\nfinished\nthe process still runs 14000 ms after its stop signal\n',
+  ],
 ])('a signal that is raised %s cuts no work, and the process ends with 0', async (kind, said) => {
   const { service } = await started(kind)
   service.signal('SIGTERM')
@@ -103,3 +110,22 @@ test.each(['http', 'https'])(
     expect(service.text).toBe(`ready ${port}\nresigned\n`)
   },
 )
+
+test.each([
+  ['gives up on a stream', 'endless'],
+  ['awaits other work', 'begun, paid'],
+  ['does not await its callback', 'begun, paid'],
+])('an HTTP/2 drain that %s ends without an error, after "%s"', async (kind, expected) => {
+  const { service, port } = await started(kind)
+  const session = connect(`http://127.0.0.1:${port}`).on('error', () => undefined)
+  onTestFinished(() => session.destroy())
+  let received = ''
+  const stream = session.request().on('error', () => undefined)
+  stream.on('data', (part) => (received += String(part)))
+  await once(stream, 'response')
+  service.signal('SIGTERM')
+  await new Promise((resolve) => stream.once('close', resolve))
+
+  expect([await service.ended, received]).toEqual([0, expected])
+  expect(service.text).toBe(`ready ${port}\nresigned\n`)
+})
