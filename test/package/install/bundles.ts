@@ -45,3 +45,20 @@ export async function checkBundles(project: Project): Promise<void> {
     await assert.rejects(run('node', [patched, data]), /--external:conclave/)
   }
 }
+
+const webpackBuild = `
+const options = { mode: 'none', target: 'node', entry: './client.cjs', output: { path: __dirname + '/webpack' } }
+require('webpack')(options, (error, stats) => console.log(error ?? stats.toString({ all: false, errors: true, warnings: true })))
+`
+
+/** A client may be bundled. The project must have webpack, and no SDK of a cloud. */
+export async function checkWebpack(project: Project): Promise<void> {
+  const context = { cwd: project.folder }
+  project.write('client.cjs', "console.log(typeof require('conclave/recipes').join)")
+  project.write('webpack-build.cjs', webpackBuild)
+  assert.doesNotMatch(
+    await run('node', ['webpack-build.cjs'], context),
+    /@aws-sdk|@azure|google-auth/,
+  )
+  assert.equal(await run('node', ['webpack/main.js'], context), 'function\n')
+}

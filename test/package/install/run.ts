@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join, posix } from 'node:path'
 import { nowMs } from '../../support/processes/waiting.ts'
 import { readText, root } from '../../support/source-files.ts'
-import { checkBundles } from './bundles.ts'
+import { checkBundles, checkWebpack } from './bundles.ts'
 import { checkTestRunners } from './test-runners.ts'
 import { checkEntries } from './entries.ts'
 import { checkGuide } from './guide.ts'
@@ -133,7 +133,14 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
 async function checkWithTools(tarball: string, nodes: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, 'tools'))
   const jest = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2']
-  await project.install([tarball, ...oldestHosts, ...typeScripts, '@types/node@20.19.43', ...jest])
+  await project.install([
+    tarball,
+    ...oldestHosts,
+    ...typeScripts,
+    '@types/node@20.19.43',
+    ...jest,
+    'webpack@5.114.5',
+  ])
   await checkHosts(project, nodes[0] ?? '')
   say('tarball: works with the oldest hosts')
   await checkTypes(project, firstProgram)
@@ -141,6 +148,7 @@ async function checkWithTools(tarball: string, nodes: readonly string[]): Promis
   await checkTestRunners(project)
   say('tarball: works under Jest, Vitest and node:test')
   await checkBundles(project)
+  await checkWebpack(project)
   say('tarball: works beside a bundle, and says so within one')
 }
 

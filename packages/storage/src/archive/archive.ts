@@ -186,11 +186,19 @@ export class Archive {
   async *chains(
     isWanted: (name: ChainName) => boolean = () => true,
   ): AsyncGenerator<StoredChain, void> {
+    for await (const chain of this.#folders(isWanted)) if (chain.objects.length > 0) yield chain
+  }
+
+  /** Like `chains`, with the folders that have no objects. */
+  async *#folders(isWanted: (name: ChainName) => boolean): AsyncGenerator<StoredChain, void> {
     const names = chainsAmong(await this.place.folders(chainsFolder)).filter(isWanted)
     // Most callers need only the first.
     for (let count = 1; names.length > 0; count = maxParallelLists) {
-      const chains = await Promise.all(names.splice(0, count).map(({ id }) => this.chain(id)))
-      yield* chains.filter((chain) => chain !== undefined)
+      yield* await Promise.all(
+        names
+          .splice(0, count)
+          .map(async (name) => chainOf(name, await this.place.list(folderOf(name.id)))),
+      )
     }
   }
 
@@ -206,7 +214,7 @@ export class Archive {
   /** Deletes all probes, and the chains before the last complete one that had begun by `sinceMs`. */
   async prune(sinceMs: number): Promise<void> {
     let isExpired = false
-    for await (const chain of this.chains(({ fromMs }) => fromMs <= sinceMs)) {
+    for await (const chain of this.#folders(({ fromMs }) => fromMs <= sinceMs)) {
       if (isExpired) {
         // An operator may have chosen this chain from the past.
         const { head } = await this.readHead()
@@ -217,9 +225,11 @@ export class Archive {
     for (const { key } of await this.place.list(probesFolder)) await this.place.delete(key)
   }
 
-  async #delete({ objects }: StoredChain): Promise<void> {
+  async #delete({ id, objects }: StoredChain): Promise<void> {
     // The snapshot goes first, so that a chain that is partly deleted does not look usable.
     for (const { key } of objects.toReversed()) await this.place.delete(key)
+    // A folder that stays, for example with somebody else's file, only costs a request.
+    await this.place.deleteFolder?.(folderOf(id)).catch(() => undefined)
   }
 
   async #put(key: string, chunks: readonly Uint8Array[]): Promise<void> {

@@ -69,6 +69,10 @@ export class TimedPlace implements Place {
     return this.#within(briefMs, (signal) => this.#place.delete(key, signal))
   }
 
+  async deleteFolder(folder: string): Promise<void> {
+    await this.#within(briefMs, async (signal) => this.#place.deleteFolder?.(folder, signal))
+  }
+
   close(): void {
     this.#isClosed = true
     for (const fail of this.#running) fail(closedError())

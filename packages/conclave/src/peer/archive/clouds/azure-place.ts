@@ -7,6 +7,7 @@ import type * as Sdk from '@azure/storage-blob'
 import { CoordinationError } from '@conclave/core/internal'
 import type { Place, StoredObject } from '@conclave/storage'
 import type { ArchivePlace } from '../../../options/archive-options.ts'
+import { AzureTokens } from './azure-tokens.ts'
 import { failure, unknownFailure } from './failure.ts'
 import { loadSdk } from './load-sdk.ts'
 
@@ -20,11 +21,14 @@ const credentialsAdvice =
 export class AzurePlace implements Place {
   readonly #client: Sdk.ContainerClient
   readonly #container: Container
+  readonly #closed = new AbortController()
 
   constructor(container: Container) {
     this.#container = container
     try {
-      this.#client = serviceOf(container).getContainerClient(container.container)
+      this.#client = serviceOf(container, this.#closed.signal).getContainerClient(
+        container.container,
+      )
     } catch (error) {
       if (error instanceof CoordinationError) throw error
       const advice = `the credentials for the backup are malformed: ${credentialsAdvice}`
@@ -98,8 +102,14 @@ export class AzurePlace implements Place {
     )
   }
 
+  /** In a hierarchical namespace, a directory is a blob, which can be deleted only while it is empty. */
+  deleteFolder(folder: string, signal?: AbortSignal): Promise<void> {
+    return this.delete(folder.slice(0, -1), signal)
+  }
+
   close(): void {
     // All clients of the SDK share their connections, and idle ones keep no process alive.
+    this.#closed.abort()
   }
 
   #blobAt(key: string): Sdk.BlockBlobClient {
@@ -148,7 +158,7 @@ export class AzurePlace implements Place {
 }
 
 /** Takes the variables of Azure's command line, unless they name another account, and otherwise the default identity. */
-function serviceOf({ account, endpoint }: Container): Sdk.BlobServiceClient {
+function serviceOf({ account, endpoint }: Container, closed: AbortSignal): Sdk.BlobServiceClient {
   const sdk = loadSdk('@azure/storage-blob', 'a backup at az://') as typeof Sdk
   const { BlobServiceClient: Client } = sdk
   const variable = (name: string): string => env[`AZURE_STORAGE_${name}`]?.trim() ?? ''
@@ -166,7 +176,7 @@ function serviceOf({ account, endpoint }: Container): Sdk.BlobServiceClient {
   }
   const user = `a backup at az:// without an AZURE_STORAGE_KEY for the account ${account}`
   const { DefaultAzureCredential } = loadSdk('@azure/identity', user) as typeof Identity
-  return new Client(url, new DefaultAzureCredential(), clientOptions)
+  return new Client(url, new AzureTokens(new DefaultAzureCredential(), closed), clientOptions)
 }
 
 function cancelledBy(abortSignal: AbortSignal | undefined): { abortSignal?: AbortSignal } {

@@ -162,7 +162,8 @@ export class GooglePlace implements Place {
     const dropAuth = (): void => void (this.#auth = undefined)
     signal?.addEventListener('abort', dropAuth)
     try {
-      this.#auth ??= new this.#sdk.GoogleAuth({ scopes })
+      // No request needs the project. Without one, the library looks it up, which a federated identity may not do.
+      this.#auth ??= new this.#sdk.GoogleAuth({ scopes, projectId: 'unused' })
       return new Headers(await this.#auth.getRequestHeaders())
     } catch (error) {
       dropAuth()

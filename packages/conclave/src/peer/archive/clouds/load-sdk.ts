@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { argv } from 'node:process'
 import { CoordinationError } from '@conclave/core/internal'
+import { tolerateSdkRejections } from './sdk-rejections.ts'
 
 type SdkName =
   | '@aws-sdk/client-s3'
@@ -10,8 +11,11 @@ type SdkName =
   | '@azure/storage-blob'
   | 'google-auth-library'
 
+declare const __webpack_require__: unknown
+
 /** Throws `BAD_OPTION` if the package is missing. `user` says what needs it. */
 export function loadSdk(name: SdkName, user: string): unknown {
+  tolerateSdkRejections()
   const file = findFrom(argv[1] ?? '', name) ?? findFrom('package.json', name)
   const sdk: unknown = file === undefined ? loadBeside(name) : createRequire(file)(file)
   if (sdk !== undefined) return sdk
@@ -36,16 +40,20 @@ function findFrom(origin: string, name: SdkName): string | undefined {
 function loadBeside(name: SdkName): unknown {
   // oxlint-disable typescript/no-require-imports
   try {
-    switch (name) {
-      case '@aws-sdk/client-s3':
-        return require('@aws-sdk/client-s3')
-      case '@azure/identity':
-        return require('@azure/identity')
-      case '@azure/storage-blob':
-        return require('@azure/storage-blob')
-      case 'google-auth-library':
-        return require('google-auth-library')
+    // webpack would warn of each missing SDK, but skips this branch.
+    if (typeof __webpack_require__ !== 'function') {
+      switch (name) {
+        case '@aws-sdk/client-s3':
+          return require('@aws-sdk/client-s3')
+        case '@azure/identity':
+          return require('@azure/identity')
+        case '@azure/storage-blob':
+          return require('@azure/storage-blob')
+        case 'google-auth-library':
+          return require('google-auth-library')
+      }
     }
+    return undefined
   } catch {
     return undefined
   }

@@ -27,12 +27,18 @@ const refusedCredentials = [
 ]
 /** Refused credentials are loaded again at most this often, since that can be a request to STS. */
 const reloadMs = 5_000
+/** How long credentials may hang after a request has timed out. It doubles each time, so that a slow source succeeds. */
+const firstPatienceMs = 10_000
+const maxPatienceMs = 160_000
 
 export class S3Place implements Place {
   readonly #sdk = loadSdk('@aws-sdk/client-s3', 'a backup at s3://') as typeof Sdk
   readonly #bucket: Bucket
   #client: Sdk.S3Client
   #reloadedMs = -Infinity
+  /** Set from a request's timeout until the client's lookup of credentials has ended. */
+  #lookup: { readonly sinceMs: number } | undefined
+  #patienceMs = firstPatienceMs
   /** Object Lock needs Content-MD5. It is sent only on demand, because Node has no MD5 in FIPS mode. */
   #sendsMd5 = false
   /** Ceph wants If-Match without quotes. The first conditional write that succeeds leaves only its own form. */
@@ -177,6 +183,8 @@ export class S3Place implements Place {
     send: (options: { abortSignal?: AbortSignal }) => Promise<T>,
   ): Promise<T | null> {
     for (let isRetry = false; ; isRetry = true) {
+      const onTimeout = (): void => this.#maybeDropLookup()
+      signal?.addEventListener('abort', onTimeout)
       try {
         return await send(signal ? { abortSignal: signal } : {})
       } catch (thrown) {
@@ -184,8 +192,34 @@ export class S3Place implements Place {
         if (expected.includes(error.name)) return null
         if (this.#adaptTo(error) && !isRetry) continue
         throw failure(this.#adviceFor(error, permission), error, error.$metadata?.httpStatusCode)
+      } finally {
+        signal?.removeEventListener('abort', onTimeout)
       }
     }
+  }
+
+  /** Replaces a client whose credentials hang. The SDK lets all requests wait for one lookup, longer than a lease. */
+  #maybeDropLookup(): void {
+    if (this.#lookup === undefined) {
+      const lookup = (this.#lookup = { sinceMs: systemClock.nowMs() })
+      const onEnded = (): void => {
+        if (this.#lookup !== lookup) return
+        this.#lookup = undefined
+        this.#patienceMs = firstPatienceMs
+      }
+      this.#client.config.credentials().then(onEnded, onEnded)
+    } else if (systemClock.nowMs() - this.#lookup.sinceMs >= this.#patienceMs) {
+      this.#patienceMs = Math.min(2 * this.#patienceMs, maxPatienceMs)
+      this.#reload()
+    }
+  }
+
+  #reload(): void {
+    this.#reloadedMs = systemClock.nowMs()
+    this.#lookup = undefined
+    // The SDK reads a profile only once, but an agent may have renewed its file. The connections stay.
+    const { requestHandler } = this.#client.config
+    this.#client = this.#newClient({ ignoreCache: true, requestHandler })
   }
 
   /** Returns true if the request may succeed now. */
@@ -193,12 +227,7 @@ export class S3Place implements Place {
     if (/content-?md5/i.test(name + message)) return (this.#sendsMd5 = true)
     if (![...refusedCredentials, 'AccessDenied', 'CredentialsProviderError'].includes(name))
       return false
-    if (systemClock.nowMs() - this.#reloadedMs >= reloadMs) {
-      this.#reloadedMs = systemClock.nowMs()
-      // The SDK reads a profile only once, but an agent may have renewed its file. The connections stay.
-      const { requestHandler } = this.#client.config
-      this.#client = this.#newClient({ ignoreCache: true, requestHandler })
-    }
+    if (systemClock.nowMs() - this.#reloadedMs >= reloadMs) this.#reload()
     return name !== 'CredentialsProviderError'
   }
 
