@@ -1,6 +1,7 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
+import { warnOnce } from './weak-credentials.ts'
 
 interface CloudPlace {
   /** Empty, or ends with `/`. */
@@ -78,11 +79,22 @@ export function archiveOption(
   if (!(keepDays > 0 && keepDays <= 3_650))
     refuse('keepDays must be a number above 0, and at most 3650')
   const place = scheme.placeOf(url, refuse)
-  return {
-    label: `${url.protocol}//${url.host}${url.pathname}`,
-    place,
-    keepMs: keepDays * 86_400_000,
-  }
+  const label = `${url.protocol}//${url.host}${url.pathname}`
+  maybeWarnOfLeftover(text as string, key, label)
+  return { label, place, keepMs: keepDays * 86_400_000 }
+}
+
+/** Warns of what a shell would have removed, but an env file has kept. A service may already have its data there. */
+function maybeWarnOfLeftover(text: string, key: string, label: string): void {
+  const hasVariable = /\$\{.*\}/.test(text)
+  if (!hasVariable && !/\s#/.test(text)) return
+  const flaw = hasVariable
+    ? '${…}, a variable that nothing has expanded, so several environments may share this place'
+    : '" #", as before a comment, and the space counts as part of the URL'
+  warnOnce(
+    'CONCLAVE_BAD_OPTION',
+    `option ${key} has ${flaw}. The data is at ${label}: another prefix would begin empty, so copy the data before you correct it`,
+  )
 }
 
 function folderOf(url: URL, refuse: Refuse): ArchivePlace {

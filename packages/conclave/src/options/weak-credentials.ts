@@ -42,8 +42,17 @@ const placeholder = 'is blank, or a placeholder such as ${NAME} or undefined'
 
 /** Warns of a weak secret of the links. A short one only matters if other machines reach this peer. */
 export function checkSecret(secret: Uint8Array, isExposed: boolean): void {
+  // Random bytes can begin or end with whitespace too, but are no text.
+  const text = savedText(secret)
+  if (text !== text.trim() && /^[ -~]+$/.test(text.trim()) && !isPlaceholder(text)) {
+    warnOnce(
+      'CONCLAVE_BAD_OPTION',
+      'option secret begins or ends with whitespace, such as the line break of a file. That is part of the secret, so a peer without it is refused. To remove it, restart one peer at a time with secret: [old, trimmed], then again with only the trimmed one',
+      secret,
+    )
+  }
   const isShort = isExposed && secret.length < minSecretLength
-  const flaw = isPlaceholder(savedText(secret)) ? placeholder : undefined
+  const flaw = isPlaceholder(text) ? placeholder : undefined
   if (flaw === undefined && !isShort) return
   warnOnce(
     'CONCLAVE_WEAK_SECRET',

@@ -39,6 +39,7 @@ import { attempt } from '../session/attempt.ts'
 import { connect } from '../session/remote/connect.ts'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
+import { checkSameService } from './same-service.ts'
 import { SharedInspection } from './shared-inspection.ts'
 
 /**
@@ -47,7 +48,7 @@ import { SharedInspection } from './shared-inspection.ts'
  *
  * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
  * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another
- * process uses the directory.
+ * process uses the directory, unless that runs another service (`CONFIG_MISMATCH`).
  */
 export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
@@ -62,6 +63,7 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
     // Ignore file system errors here, because `open` reports them in more detail.
     if (error instanceof CoordinationError) throw error
   })
+  const begunMs = systemClock.nowMs()
   let keeper: PeerKeeper
   const finding = new Promise<SharedPeer>((resolve, reject: (error: Error) => void) => {
     keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
@@ -80,7 +82,16 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
       void keeper.close()
     })
   })
-  const found = finding.then(warningIfAlone(options))
+  const checked = finding.then(async (peer) => {
+    try {
+      if (keeper.place === 'elsewhere') await checkSameService(resolved, begunMs)
+      return peer
+    } catch (error) {
+      await keeper.close()
+      throw error
+    }
+  })
+  const found = checked.then(warningIfAlone(options))
   return new WaitReports(systemClock, () => reasonsOf(keeper, dir)).during(what, found, onWait)
 }
 

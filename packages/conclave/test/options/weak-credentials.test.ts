@@ -20,7 +20,7 @@ async function warningsOf(check: (checks: Checks) => unknown): Promise<string[]>
   const checks = await freshChecks()
   const warnings: string[] = []
   const note = ({ code, message }: NodeJS.ErrnoException): void => {
-    if (code === 'CONCLAVE_WEAK_SECRET' || code === 'CONCLAVE_SUPER_USER') warnings.push(message)
+    if (/^CONCLAVE_(WEAK_SECRET|SUPER_USER|BAD_OPTION)$/.test(code ?? '')) warnings.push(message)
   }
   process.on('warning', note)
   try {
@@ -111,4 +111,32 @@ test('certificates in UTF-16 are read, by a peer and by a client', () => {
 
   expect(credentialsOption(saved, 'tls')).toEqual(texts)
   expect(clientTlsOption(saved)).toEqual(texts)
+})
+
+test('whitespace around a secret causes a warning, and stays part of it', async () => {
+  const secret = `${'a1'.repeat(16)}\n`
+  for (const given of [secret, Buffer.from(secret), ` ${secret.trim()}`])
+    expect(await ofSecret(given)).toEqual([expect.stringContaining('whitespace')])
+  expect(await ofSecret(Buffer.from(`20${'ff01'.repeat(15)}0a`, 'hex'))).toEqual([])
+
+  const { resolveOptions } = await freshChecks()
+  const { network } = resolveOptions({ dir: 'data', ensemble: 's3://bucket/shop', secret })
+  expect(network?.secret?.[0]).toHaveLength(33)
+  await new Promise(setImmediate)
+})
+
+test.each([
+  ['shop-${STAGE}', 'shop-${STAGE}/', 1],
+  ['shop # production', 'shop /', 1],
+  ['shop-$%7BSTAGE%7D', 'shop-${STAGE}/', 0],
+])('the prefix %j stays %j, with %i warning', async (path, prefix, count) => {
+  const [url, secret] = [`s3://bucket/${path}`, 'a1'.repeat(16)]
+  for (const options of [{ ensemble: url }, { ensemble: 'standalone', backup: url }]) {
+    const warnings = await warningsOf(({ resolveOptions }) =>
+      expect(resolveOptions({ dir: 'data', secret, ...options }).archive?.place).toMatchObject({
+        prefix,
+      }),
+    )
+    expect(warnings).toHaveLength(count)
+  }
 })

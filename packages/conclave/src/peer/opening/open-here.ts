@@ -20,6 +20,7 @@ import { lookUp } from '../discovery/look-up.ts'
 import type { Peer } from '../api/peer.ts'
 import { DiskWatch, segmentBytesFor } from '../resources/disk-watch.ts'
 import { MemoryWatch } from '../resources/memory-watch.ts'
+import { withSettings } from '../ports/service-settings.ts'
 import { watchSharers } from '../ports/sharer-sessions.ts'
 import { openSocketFiles } from '../ports/socket-files.ts'
 import { startPeer, type Dependencies, type StartedPeer } from '../start-peer.ts'
@@ -107,7 +108,7 @@ export async function openHere(
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
     const answerAdmin = adminHandler(started.peer, options.discovery === null ? undefined : recover)
-    await openSocketFiles(dir, started.driver.clients, endpoint, answerAdmin)
+    await openSocketFiles(dir, started.driver.clients, endpoint, withSettings(answerAdmin, options))
     return started
   } catch (error) {
     await started.peer.close({ timeoutMs: 1 }).catch(() => undefined)

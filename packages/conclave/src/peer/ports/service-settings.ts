@@ -1,0 +1,47 @@
+/** The settings that say which service a peer belongs to. It tells them to the processes that share its directory. */
+import type { RequestListener } from 'node:http'
+import { formatAddress } from '@conclave/core/internal'
+import type { PeerOptions } from '../../options/options.ts'
+import { fingerprinter } from '../archive/fingerprints.ts'
+
+/** Served only on the socket file. */
+export const settingsPath = '/v1/settings'
+
+/** Processes of different versions compare these texts. */
+export interface ServiceSettings {
+  /** The form of the option `ensemble`. */
+  readonly form: string
+  readonly name: string | null
+  /** The bucket and prefix, with the server if one is named. */
+  readonly bucket: string | null
+  readonly fingerprints: readonly string[]
+}
+
+export function settingsOf(options: PeerOptions): ServiceSettings {
+  const { discovery, network, ignoredSecrets, archive } = options
+  const secrets = network?.secret ?? (archive && ignoredSecrets) ?? []
+  const endpoint = archive?.place.type === 'file' ? undefined : archive?.place.endpoint
+  const server = endpoint === undefined ? '' : ` at ${new URL(endpoint).host}`
+  return {
+    form: formOf(options),
+    name: discovery?.name || null,
+    bucket: archive && archive.label.replace(/\/+$/, '') + server,
+    fingerprints: fingerprinter(secrets)(0),
+  }
+}
+
+/** Adds the route for the settings to the handler of the socket file. */
+export function withSettings(handler: RequestListener, options: PeerOptions): RequestListener {
+  return (request, response) => {
+    if (request.url === settingsPath) response.end(JSON.stringify(settingsOf(options)))
+    else handler(request, response)
+  }
+}
+
+function formOf({ discovery, network }: PeerOptions): string {
+  if (discovery === null) return network === null ? "'standalone'" : 'a list of members'
+  const { source } = discovery
+  if (source.type === 'list') return source.addresses.map(formatAddress).sort().join()
+  if ('name' in source) return `${source.type}://${source.name}`
+  return source.type === 'registry' ? 'discovery by a bucket' : 'discovery by a function'
+}

@@ -1,0 +1,49 @@
+/**
+ * Compares the settings of `share()` with those of the peer that already runs in its directory. A reload changes
+ * settings on purpose, so most differences only cause a warning.
+ */
+import { CoordinationError } from '@conclave/core'
+import { systemClock } from '@conclave/runtime'
+import { HostRequests } from '../admin/http/host-requests.ts'
+import type { PeerOptions } from '../options/options.ts'
+import { settingsOf, settingsPath, type ServiceSettings } from '../peer/ports/service-settings.ts'
+import { warn } from '../platform/warning.ts'
+
+const maxWaitMs = 5_000
+
+/** Rejects with `CONFIG_MISMATCH` if the peer is that of another service. Accepts a host that does not tell. */
+export async function checkSameService(options: PeerOptions, begunMs: number): Promise<void> {
+  const { dir, call } = options
+  const { signal: never } = new AbortController()
+  const leftMs = begunMs + (call.timeoutMs ?? Infinity) - systemClock.nowMs()
+  const limits = { signal: call.signal, timeoutMs: Math.max(1, Math.min(leftMs, maxWaitMs)) }
+  const running = (await new HostRequests(dir, systemClock, never, () => never)
+    .json({ what: `share ${dir}`, path: settingsPath, isUrgent: true }, limits)
+    .catch(() => undefined)) as ServiceSettings | undefined
+  if (running === undefined) return
+  const own = settingsOf(options)
+  const hasOtherSecret =
+    own.fingerprints.length + running.fingerprints.length > 0 &&
+    !own.fingerprints.some((one) => running.fingerprints.includes(one))
+  if (!hasOtherSecret && describe(own) === describe(running)) return
+  const difference = `the peer in ${dir} runs with ${describe(running)}, but this process has ${describe(own)}${hasOtherSecret ? ', and they have no secret in common' : ''}`
+  if (
+    conflict(own.name, running.name) ||
+    (hasOtherSecret && conflict(own.bucket, running.bucket))
+  ) {
+    const message = `${difference}. That is another service: give each its own dir, or stop the other processes first`
+    throw new CoordinationError('CONFIG_MISMATCH', message, { path: dir })
+  }
+  warn(
+    'CONCLAVE_OTHER_SETTINGS',
+    `${difference}. This process uses the running peer and its data. That is right for a reload; otherwise give it its own dir`,
+  )
+}
+
+function conflict(own: string | null, running: string | null): boolean {
+  return own !== null && running !== null && own !== running
+}
+
+function describe({ form, name, bucket }: ServiceSettings): string {
+  return `${form}${bucket === null ? '' : ` (${bucket})`}${name === null ? '' : `, named ${JSON.stringify(name)}`}`
+}
