@@ -135,7 +135,7 @@ try {
   const { page, errors } = await openPage(browser, address, { viewport: desktop })
   assert.match(
     await textOf(page, 'h1'),
-    /3 of 3 voters, peer \d leads since \d\d:\d\d, one may fail/,
+    /3 of 3 voters, peer \d leads since \d\d:\d\d UTC[-+:\d]*, one may fail/,
   )
   const held = await new Lock(session, '/shop/locks/new', { id: 'me' }).acquire()
   await page.getByRole('link', { name: 'new', exact: true }).waitFor()

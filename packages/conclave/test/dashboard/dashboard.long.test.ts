@@ -1,5 +1,6 @@
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { runInNewContext } from 'node:vm'
 import type { Peer } from 'conclave'
 import { dashboard, type Dashboard, type DashboardOptions } from 'conclave/dashboard'
 import { join, Lock, overview } from 'conclave/recipes'
@@ -8,6 +9,7 @@ import { fastify } from 'fastify'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { visible } from '../../src/admin/dashboard/markup.ts'
 import { overviewPage, warningsOf } from '../../src/admin/dashboard/overview-page.ts'
+import { pageScript } from '../../src/admin/dashboard/page-script.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 async function standalone(options?: DashboardOptions): Promise<{ peer: Peer; pages: Dashboard }> {
@@ -321,4 +323,51 @@ test('the dashboard shows skipped times of jobs and stored schedules, and operat
   )
   await pages.fetch(post({ action: 'pause', ...ofPlan }))
   expect(await plans.get('<acme>')).toMatchObject({ isPaused: true })
+})
+
+test('the top names the failing jobs, and their pages have the causes', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const cause = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' })
+  const job = app.schedule('report', '0 3 1 1 *', () =>
+    Promise.reject(new Error('no mail', { cause })),
+  )
+  app.schedule('healthy', '0 3 1 1 *', () => undefined)
+  await job.runNow()
+  await group.clock.sleep(1_000)
+  const session = await group.peer(1).session()
+  const page = async (): Promise<string> =>
+    overviewPage({
+      status: group.peer(1).status(),
+      overview: await overview(session),
+      readMs: undefined,
+      problem: undefined,
+      events: [],
+      nowMs: (await job.lastRun())!.startedAt.getTime(),
+      query: new URLSearchParams(),
+    }).text
+
+  expect(await page()).toMatch(
+    /^\s*<p class="notice bad">\s*1 job needs\s+attention:\s+<a[^>]+>report<\/a> \(failed\)/,
+  )
+  for (const text of [await page(), await read(dashboard(group.peer(1)), 'job=/shop/jobs/report')])
+    expect(text).toContain('Error: no mail; cause: Error: refused (ECONNREFUSED)')
+  await job.pause()
+  expect(await page()).not.toContain('attention')
+})
+
+test.each([
+  [0, 'UTC'],
+  [480, 'UTC-8'],
+  [-330, 'UTC+5:30'],
+])('a browser with the offset %i shows times in %s', (offset, zone) => {
+  const time = { dateTime: '2026-01-01T12:00:00Z', textContent: '' }
+  const formatting = pageScript.slice(
+    pageScript.indexOf('const two'),
+    pageScript.indexOf('document.addEventListener'),
+  )
+  const program = `Date.prototype.getTimezoneOffset = () => offset\n${formatting}\nshowTimes(root)`
+  runInNewContext(program, { offset, root: { querySelectorAll: () => [time] } })
+
+  expect(time.textContent.split(' ').at(-1)).toBe(zone)
 })

@@ -85,7 +85,14 @@ export function historyText(records: readonly JobRecord[]): string {
   return tableOf(rows, ['BEGAN', 'FOR', 'ATTEMPT', 'RESULT', 'TOOK', 'BY', 'ERROR'])
 }
 
+/** Shows only the last cause, which is the deepest. */
 function errorText(error: RecordedError | undefined): string {
-  const text = error === undefined ? '' : `${error.name}: ${error.message}`
-  return text.length > maxErrorLength ? `${text.slice(0, maxErrorLength)}…` : text
+  if (error === undefined) return ''
+  return [error, ...(error.causes ?? []).slice(-1)]
+    .map(({ name, message, code = '' }) => {
+      const whole = `${name}: ${message}`
+      const text = whole.length > maxErrorLength ? `${whole.slice(0, maxErrorLength)}…` : whole
+      return text.includes(code) ? text : `${text} (${code})`
+    })
+    .join('; cause: ')
 }

@@ -5,7 +5,7 @@ import { znodeLink } from './links.ts'
 import { cell, hidden, html, moment, type Content, type Markup } from './markup.ts'
 import { nextTime, resultBadge, tones } from './overview-rows.ts'
 import { paged } from './paging.ts'
-import { duration } from './words.ts'
+import { duration, errorText } from './words.ts'
 
 /** What to show of a job. */
 export interface JobQuery {
@@ -150,7 +150,7 @@ function attemptRow(record: JobRecord, nowMs: number): Markup {
     </td>
     <td data-label="Result">
       <span class="badge ${tones[state]}">${record.skipped ? 'skipped' : state}</span>
-      ${error && html`<small class="bad">${error.name}: ${error.message}</small>`}
+      ${error && html`<small class="bad">${errorText(error)}</small>`}
     </td>
     ${cell('Took', ms !== undefined && duration(ms))} ${cell('Where', by)}
   </tr>`

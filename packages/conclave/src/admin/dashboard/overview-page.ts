@@ -9,6 +9,7 @@ import {
 } from '@conclave/recipes'
 import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
 import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
+import { jobHref, schedulesHref } from './links.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { peerCards } from './peer-cards.ts'
@@ -37,6 +38,7 @@ const maxRows = 25
 /** Only the latest membership changes are shown, so that they do not push the locks and jobs down the page. */
 const maxChanges = 5
 const maxUnreadable = 5
+const maxTroubledJobs = 5
 /** How long the notice of an ensemble's restart is shown: long enough to outlast a weekend. */
 const restartShownMs = 3 * 24 * 60 * 60 * 1_000
 /** For each list: its title, its query parameter, and its text when empty. */
@@ -54,8 +56,8 @@ export function overviewPage(facts: OverviewFacts): Markup {
   const { overview, problem, events } = facts
   const filter = facts.query.get('find') ?? ''
   return html`
-    ${restartNotice(facts)} ${peerCards(facts.status)}
-    ${filter === '' && changeSection(facts.status)}
+    ${overview && jobsNotice(overview, facts.nowMs)} ${restartNotice(facts)}
+    ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
     ${overview && treeSections(overview, facts)}
     ${
@@ -75,6 +77,27 @@ export function overviewPage(facts: OverviewFacts): Markup {
 /** Returns the list of what has happened. */
 export function eventSection(events: readonly RecentEvent[]): Markup {
   return section('Recent events', undefined, eventList(events))
+}
+
+/** Names the jobs that fail or do not run. A failed `once` has told its caller, and may never be called again. */
+function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
+  const troubled = [
+    ...troubledFirst(
+      jobs.filter(({ kind }) => kind !== 'once'),
+      nowMs,
+    ),
+    ...schedules,
+  ].filter((one) => !['ok', 'paused'].includes(jobCondition(one, nowMs)))
+  if (troubled.length === 0) return undefined
+  const links = troubled.slice(0, maxTroubledJobs).map((one, at) => {
+    const href = 'planCount' in one ? schedulesHref(one.path) : jobHref(one.path)
+    return html`${at > 0 && ', '}<a href="${href}">${one.name}</a> (${jobCondition(one, nowMs)})`
+  })
+  const restCount = troubled.length - links.length
+  return html`<p class="notice bad">
+    ${counted(troubled.length, 'job needs', 'jobs need')} attention:
+    ${links}${restCount > 0 && ` and ${restCount} more`}.
+  </p>`
 }
 
 /** Says what may have been lost at the last restart of the ensemble, if that is recent. */

@@ -2,7 +2,7 @@
 import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
 import { jobHref, znodeLink } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
-import { duration } from './words.ts'
+import { duration, errorText } from './words.ts'
 
 const kinds: Readonly<Record<LockState['kind'], string>> = {
   lock: 'lock',
@@ -105,7 +105,7 @@ function jobRow(job: JobState, nowMs: number): Markup {
   const { name, group, path, kind, by, startedMs, error } = job
   const link =
     kind === 'once' ? znodeLink(path, name) : html`<a href="${jobHref(path)}">${name}</a>`
-  const message = error && `${error.name}: ${error.message.slice(0, 200)}`
+  const message = error && errorText(error, 200)
   return html`<tr>
     <td>${link} <small>${group !== undefined && `${group} · `}${kind}</small></td>
     <td data-label="Last result">

@@ -12,6 +12,14 @@ let lostAt
 
 const two = (number) => String(number).padStart(2, '0')
 
+// Returns ' UTC', ' UTC-8' or ' UTC+5:30'. Each date has its own offset, because of daylight saving time.
+const zoneOf = (date) => {
+  const offset = date.getTimezoneOffset()
+  if (offset === 0) return ' UTC'
+  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60]
+  return ' UTC' + (offset < 0 ? '+' : '-') + hours + (minutes === 0 ? '' : ':' + two(minutes))
+}
+
 // Converts timestamps to local time. Today's are formatted by hand, because the first Intl formatter loads slowly.
 const showTimes = (root) => {
   const today = new Date().toDateString()
@@ -20,13 +28,13 @@ const showTimes = (root) => {
     const isToday = date.toDateString() === today
     const day = isToday ? '' : date.toLocaleDateString([], { month: 'short', day: 'numeric' }) + ', '
     const seconds = element.className === 'seconds' ? ':' + two(date.getSeconds()) : ''
-    element.textContent = day + two(date.getHours()) + ':' + two(date.getMinutes()) + seconds
+    element.textContent = day + two(date.getHours()) + ':' + two(date.getMinutes()) + seconds + zoneOf(date)
   }
 }
 
 // Shows the full date and time on hover.
 document.addEventListener('mouseover', ({ target }) => {
-  if (target.dateTime) target.title = new Date(target.dateTime).toLocaleString()
+  if (target.dateTime) target.title = new Date(target.dateTime).toLocaleString([], { timeZoneName: 'short' })
 })
 
 // The forms that the user has edited, which a refresh must not overwrite.
@@ -72,7 +80,7 @@ const poll = async () => {
     lostAt = undefined
     lost.hidden = true
   } catch (error) {
-    lostAt ??= new Date().toLocaleTimeString()
+    lostAt ??= new Date().toLocaleTimeString() + zoneOf(new Date())
     lost.textContent = 'Not up to date since ' + lostAt + ': ' + error.message + '. Trying again.'
     lost.hidden = false
   }

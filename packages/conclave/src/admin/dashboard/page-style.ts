@@ -79,7 +79,7 @@ input, textarea, button { padding: .45rem .7rem; border: 1px solid var(--line); 
 .partitions h3 .dim { font-weight: 400; }
 .partitions dl { display: grid; grid-template-columns: max-content 1fr; gap: .2rem 1.25rem; margin-top: .4rem; }
 .partitions dd { color: var(--dim); overflow-wrap: anywhere; }
-.events li { display: grid; grid-template-columns: 7rem 1fr; gap: .25rem 1rem; padding: .3rem 0; }
+.events li { display: grid; grid-template-columns: 10rem 1fr; gap: .25rem 1rem; padding: .3rem 0; }
 .events time { color: var(--dim); }
 .events .dot { margin-right: .35rem; }
 .path { display: flex; flex-wrap: wrap; margin-bottom: -.5rem; font-size: 1.05rem; }

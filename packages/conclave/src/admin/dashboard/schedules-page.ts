@@ -8,7 +8,7 @@ import { attempts, buttons, type JobQuery } from './job-page.ts'
 import { schedulesHref } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
 import { tones } from './overview-rows.ts'
-import { counted, duration } from './words.ts'
+import { counted, duration, errorText } from './words.ts'
 
 const timeoutMs = 5_000
 const pageSize = 25
@@ -69,8 +69,7 @@ export async function schedulesPage(
   })
   const lost = [
     ...failed.map(
-      ({ key, error }) =>
-        [key, error === undefined ? 'interrupted' : `${error.name}: ${error.message}`] as const,
+      ({ key, error }) => [key, error === undefined ? 'interrupted' : errorText(error)] as const,
     ),
     ...skipped.map((key) => [key, 'skipped'] as const),
   ]
@@ -133,7 +132,7 @@ function scheduleRow(path: string, schedule: StoredPlan, nowMs: number): Markup 
     <td>${scheduleLink(path, key)} <small>${times} ${timeZone}</small></td>
     <td data-label="Last result">
       <span class="badge ${tones[state ?? 'idle']}">${state ?? 'not run yet'}</span>
-      ${error && html`<small class="bad">${error.name}: ${error.message.slice(0, 200)}</small>`}
+      ${error && html`<small class="bad">${errorText(error, 200)}</small>`}
       ${skippedAt && html`<small class="bad">skipped its run of ${moment(skippedAt.getTime())}</small>`}
     </td>
     ${cell('Began', startedAt && moment(startedAt.getTime(), 'seconds'))} ${cell('Where', by)}

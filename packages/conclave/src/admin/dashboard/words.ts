@@ -1,4 +1,5 @@
-/** Formats counts, lists and durations for the dashboard's texts. */
+/** Formats counts, lists, durations and errors for the dashboard's texts. */
+import type { RecordedError } from '@conclave/recipes'
 
 /** Cached, because creating a formatter costs more than a hundred uses. */
 const digits = new Intl.NumberFormat('en')
@@ -35,4 +36,14 @@ export function duration(ms: number): string {
 /** Returns the text with a capital letter in front. */
 export function capitalized(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1)
+}
+
+/** Returns `TypeError: fetch failed; cause: Error: refused (ECONNREFUSED)`. `maxLength` limits each message. */
+export function errorText(error: RecordedError, maxLength = Infinity): string {
+  return [error, ...(error.causes ?? [])]
+    .map(({ name, message, code = '' }) => {
+      const text = `${name}: ${message.slice(0, maxLength)}`
+      return text.includes(code) ? text : `${text} (${code})`
+    })
+    .join('; cause: ')
 }
