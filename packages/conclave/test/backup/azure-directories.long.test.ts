@@ -2,17 +2,24 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { Zxid } from '@conclave/core/internal'
+import { Readable } from 'node:stream'
+import type { PageEnd } from '@conclave/core/internal'
+import { Archive, MemoryPlace } from '@conclave/storage'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { chainIdOf, partKey } from '../../../storage/src/archive/chain-objects.ts'
 import { archiveOption } from '../../src/options/archive-options.ts'
 import { openArchive } from '../../src/peer/archive/open-archive.ts'
 
 test('retention deletes the directories of expired chains, and of no others', async () => {
-  const ids = [1, 2, 3, 4, 5].map((day) => chainIdOf(day * 86_400_000, 1, day))
-  const [, chosen, expired, kept, begun] = ids
+  const place = new MemoryPlace()
+  const ids: string[] = []
+  for (const day of [1, 2, 3, 4, 5]) {
+    const start = { end: { last: 1, crc: 0 } as PageEnd, generation: 1, upToMs: day * 86_400_000 }
+    ids.push((await new Archive(place, () => day).uploadSnapshot(Readable.from([]), start)).id)
+  }
+  const [, chosen, , kept, begun] = ids
   const directories = new Set(ids)
-  const blobs = new Set([chosen, expired, kept].map((id) => partKey(id!, 1 as Zxid, 1, true)))
+  // The first directory was emptied earlier, and the last one has no blob yet.
+  const blobs = new Set([...place.objects.keys()].slice(1, -1))
   const server = createServer(({ method, url = '' }, response) => {
     const { pathname, searchParams } = new URL(url, 'http://here')
     const key = decodeURIComponent(pathname).replace('/shop/data/', '')
