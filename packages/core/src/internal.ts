@@ -221,7 +221,9 @@ export {
   type LivenessMessage,
   type Message,
   type Role,
+  isSaveMessage,
   maxFailureLength,
+  saveProtocolVersion,
 } from './step/messages.ts'
 export { PageError, type Page, type PageCodec, type PageDraft } from './state/page.ts'
 export { noPage, samePageEnd, type PageEnd } from './zxid.ts'
@@ -255,7 +257,7 @@ export type {
   Seed,
   WatchRecord,
 } from './step/archive.ts'
-export type { Listing, Registration } from './step/registry.ts'
+export type { Listing, Registration, RegistryUse } from './step/registry.ts'
 export { restoreCause } from './formation/recovery/manual.ts'
 export { isOutdated, profileOf } from './formation/archive/own-data.ts'
 export { rewoundHead } from './formation/archive/rewind.ts'

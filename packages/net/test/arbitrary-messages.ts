@@ -195,6 +195,8 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     failure: fc.option(fc.string()),
     mayExit: fc.boolean(),
   }),
+  'relief-request': message('relief-request', {}),
+  'relief-offer': message('relief-offer', {}),
   'leader-ack': message('leader-ack', { upTo: zxid }),
   commit: message('commit', { upTo: zxid, digest: fc.string({ maxLength: 64 }) }),
   requests: message('requests', { requests: fc.array(forwarded, { maxLength: 12 }) }),

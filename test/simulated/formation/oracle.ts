@@ -61,7 +61,7 @@ export class Oracle {
   }
 
   /** Makes a write of a new path, and notes its result. */
-  async record(replica: Replica, session: Session): Promise<void> {
+  async record(replica: Replica, session: Session): Promise<string> {
     this.#pathCount += 1
     const [path, sentMs] = [`/w-${this.#pathCount}`, this.#world.nowMs]
     const tokensBefore = new Map(this.#tokens)
@@ -76,6 +76,7 @@ export class Oracle {
     this.#tokens.set(ensembleId, Math.max(stat.czxid, this.#tokens.get(ensembleId) ?? 0))
     const longestMs = Math.max(this.#world.nowMs - sentMs, this.longestWriteMs.get(replica) ?? 0)
     this.longestWriteMs.set(replica, longestMs)
+    return path
   }
 
   /** Throws unless each running replica has all acknowledged writes of its ensemble. */

@@ -253,8 +253,8 @@ export class World {
   }
 
   /** Lets time pass, without a look at the replicas. */
-  sleep(ms: number): Promise<void> {
-    return this.#time.sleep(ms)
+  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return this.#time.sleep(ms, signal)
   }
 
   /** Lets time pass, and checks the invariants meanwhile. Throws if one is broken. */
@@ -323,7 +323,7 @@ export class World {
   /** Makes a new znode, or takes a turn at one that all replicas read and change. */
   async #call(replica: Replica, session: Session): Promise<void> {
     this.#callCount += 1
-    if (this.#callCount % 3 !== 0) return this.oracle.record(replica, session)
+    if (this.#callCount % 3 !== 0) return void (await this.oracle.record(replica, session))
     const data = String(this.#callCount)
     try {
       const found = await session.exists('/shared', { read: 'linearizable' })

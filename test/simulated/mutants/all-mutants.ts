@@ -2,6 +2,8 @@
 import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
 import { archiveMutants } from './catalogue/archive.ts'
+import { saveMutants } from './catalogue/saves.ts'
+import { ownerMutants } from './catalogue/owners.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
@@ -53,6 +55,8 @@ export const allMutants: readonly Mutant[] = [
   ...setbackMutants,
   ...archiveMutants,
   ...registryMutants,
+  ...ownerMutants,
+  ...saveMutants,
   ...jobMutants,
   ...durableWorkMutants,
   ...sharedDataMutants,

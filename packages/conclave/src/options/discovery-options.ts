@@ -80,6 +80,12 @@ export interface EnsembleDiscovery {
    * Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
+  /**
+   * What the replicas do while they cannot write to the bucket in `discover`. With `'continue'` they serve as long as
+   * they all reach each other. With `'stop'` they pause within 18 s, which rules out a second owner. Other forms of
+   * `discover` refuse this setting. Default: `'continue'`.
+   */
+  readonly bucketOutage?: 'continue' | 'stop' | undefined
 }
 
 /** Where the addresses of the replicas come from. */
@@ -93,12 +99,22 @@ export type AddressSource =
 /** The checked options of discovery. */
 export interface Discovery extends PolicyOptions {
   readonly source: AddressSource
+  /** `bucketOutage=stop`. */
+  readonly stopsInOutage?: true
 }
 
 type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
 
 const textKeys = ['name', 'zone', 'address']
-const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'shrink', 'replaceAfterMs']
+const settingKeys = [
+  ...textKeys,
+  'voters',
+  'bootstrap',
+  'volumes',
+  'shrink',
+  'replaceAfterMs',
+  'bucketOutage',
+]
 /** What the URL of a registry can have beside the settings of its place. */
 export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
@@ -143,7 +159,19 @@ export function discoveryOption(value: unknown): Discovery {
     zone: zoneOption(bag),
     replaceAfterMs: replaceAfterOption(bag),
     maxId: maxPeerId,
+    ...(stopsInOutage(bag, source) && { stopsInOutage: true }),
   }
+}
+
+function stopsInOutage({ bucketOutage }: Bag, source: AddressSource): boolean {
+  if (bucketOutage === undefined) return false
+  if (source.type !== 'registry') {
+    const hint =
+      "it needs a bucket as the ensemble, such as 's3://bucket/shop?bucketOutage=stop'; otherwise leave it out"
+    throw badOption('ensemble.bucketOutage', bucketOutage, hint)
+  }
+  if (bucketOutage === 'stop' || bucketOutage === 'continue') return bucketOutage === 'stop'
+  throw badOption('ensemble.bucketOutage', bucketOutage, "expected 'stop' or 'continue'")
 }
 
 /** Checks the option `backup`, which a registry implies. Throws `BAD_OPTION` if it names another place. */

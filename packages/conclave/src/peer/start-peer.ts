@@ -222,6 +222,7 @@ function archiveOptions(
     formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
     isRegistry: discovery?.source.type === 'registry',
+    stopsInOutage: discovery?.stopsInOutage === true,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,
     fingerprintsFor: fingerprinter(network?.secret ?? ignoredSecrets ?? []),

@@ -37,9 +37,19 @@ test.each([
   [{ ensemble: 's3://bucket/shop?regoin=eu' }, 'only these exist: keepDays, endpoint, region'],
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],
+  [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, "expected 'stop' or 'continue'"],
+  [{ ensemble: 'dns://shop:7000?bucketOutage=stop' }, 'needs a bucket as the ensemble'],
   [{ secret: undefined }, 'option secret is missing'],
 ])('refuses %j', (options, advice) => {
   expect(() => resolve(options)).toThrow(advice)
+})
+
+test.each([
+  ['?bucketOutage=stop', true],
+  ['?bucketOutage=continue', undefined],
+  ['', undefined],
+])('the query %j decides whether an outage of the bucket stops writes', (query, stops) => {
+  expect(resolve({ ensemble: `s3://bucket/shop${query}` }).discovery?.stopsInOutage).toBe(stops)
 })
 
 test('a host with the name of a scheme is still an address', () => {

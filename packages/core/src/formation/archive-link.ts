@@ -1,6 +1,7 @@
 /** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
 import type { Reason } from '../step/reason.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
+import type { RegistryUse } from '../step/registry.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
 import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
@@ -9,7 +10,7 @@ import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
 import { describe, describePendingRestore, reasonOf } from './support/reasons.ts'
-import { leaderlessMs, silentAddressMs } from './support/timing.ts'
+import { leaderlessMs, longWaitMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
   readonly applicant: Applicant
@@ -27,6 +28,8 @@ export class ArchiveLink {
   readonly #discovered: DiscoveredPeers
   readonly #directoryId: string
   readonly #mayStartEmpty: boolean
+  /** Since when the peer has searched although it has a leader, because the head pauses its ensemble. */
+  #pausedSinceMs = Infinity
 
   constructor({ applicant, state, discovered, options, voterCount }: Parts) {
     const { founderCount, directoryId } = options
@@ -48,9 +51,27 @@ export class ArchiveLink {
       !this.#applicant.hasSeenClosedHead &&
       hasUnreachedSurvivor(this.#discovered, this.#directoryId)
     const isCutOff = hasMissedOwner || hasMissedSurvivor
-    this.#applicant.isStray = this.#discovered.hasRegistry && !hasData && isCutOff
+    const isStray = this.#discovered.hasRegistry && !hasData && isCutOff
+    this.#applicant.yields = this.#discovered.isUnreached
+      ? 'unreached'
+      : isStray
+        ? 'stray'
+        : undefined
     this.#applicant.watch(this.#mayStartEmpty)
     return true
+  }
+
+  /** Tells the lookups what to do with the registry, and how urgent that is. */
+  useRegistry(use: RegistryUse, hasLeader: boolean): void {
+    const { nowMs } = this.#state
+    if (!this.#discovered.hasRegistry) return
+    this.#pausedSinceMs =
+      hasLeader && use === 'search' ? Math.min(this.#pausedSinceMs, nowMs) : Infinity
+    const waitsLong = hasLeader
+      ? nowMs - this.#pausedSinceMs >= longWaitMs
+      : this.#applicant.isSparing
+    this.#discovered.registryUse = use
+    this.#discovered.isSparing = use === 'list' || (use === 'search' && waitsLong)
   }
 
   /** Returns the action as the archive allows it, or `null` if it must wait. */

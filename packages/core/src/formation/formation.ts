@@ -291,13 +291,14 @@ export class Formation {
     return currentEpoch > 0 || !history.isEmpty || (damaged !== null && ensembleId !== 0)
   }
 
-  /** Only a peer that cannot serve reads the registry, so a settled ensemble makes no request for it. */
+  /** Only a peer that cannot serve, or a leader that misses something, reads the registry. A settled ensemble does not. */
   #watchArchive(): void {
     const { is, sinceMs } = this.#synced
     const isSearching = is
       ? awaitsHead(this.#parts.archiver?.pause ?? null) && this.#phase.type !== 'leaving'
       : this.#archive?.watch(this.#hasData, sinceMs, this.#chosen.hasLeader) === true
-    this.#discovered.readsRegistry = isSearching && this.#discovered.hasRegistry
+    const needsEntries = this.#reconciler?.needsEntries === true
+    this.#archive?.useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', is)
   }
 
   #onRegistryConsulted(event: FormationEvent & { readonly type: 'registry-consulted' }): void {
@@ -305,7 +306,13 @@ export class Formation {
     const { archiver } = this.#parts
     if (archiver !== undefined) archiver.roster.own = own
     if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
-    if (failure === undefined) this.#discovered.onRegistryRead(listing, this.#state.nowMs)
+    // A leader that serves introduces itself only while the head is its own, and reports failures as those of the backup.
+    if (
+      this.#discovered.registryUse === 'list' &&
+      listing?.owners.at(-1) !== this.#state.ensembleId
+    )
+      this.#discovered.onRegistryRead(null, this.#state.nowMs)
+    else if (failure === undefined) this.#discovered.onRegistryRead(listing, this.#state.nowMs)
     else this.#discovered.onDiscoveryFailed(failure, this.#state.nowMs)
   }
 

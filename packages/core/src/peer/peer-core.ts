@@ -277,6 +277,8 @@ export class PeerCore {
       case 'chain-checked':
       case 'restore-prepared':
         return this.#archiver?.handle(event)
+      case 'watch-deleted':
+        return this.#archiver?.onWatchDeleted()
       case 'save-requested':
       case 'exit-requested':
       case 'exit-cancelled':

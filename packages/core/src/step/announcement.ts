@@ -90,6 +90,8 @@ export interface Ownership {
   readonly sessionMs: number
   /** True if the ensemble has never served, and its claim was removed. */
   readonly hasLostClaim: boolean
+  /** True if a write of the head has renewed that lease, and not a round of pings. Peers of 0.7.0 do not say. */
+  readonly isByHead?: boolean
 }
 
 /** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */

@@ -77,6 +77,10 @@ export interface WatchRecord {
   readonly liveOwner: EnsembleId
   /** How long the peer has watched since that owner's last write. */
   readonly ownerSilentMs: number
+  /** The value of `unchangedMs` when a request has last failed. */
+  readonly failedAfterMs?: number | undefined
+  /** With a registry: how long the peer has led while its requests failed, since the lease was last renewed (U7). */
+  readonly outageMs?: number | undefined
 }
 
 /** The result of reading or writing the head. `version` identifies it for the next compare-and-swap. */
@@ -153,6 +157,8 @@ export interface ArchiveOptions {
   readonly name: string | null
   /** True if the replicas also find each other here. registry.ts has the terms. */
   readonly isRegistry: boolean
+  /** With a registry: true if only a write of the head renews the lease. */
+  readonly stopsInOutage: boolean
   /** Whether the last leader closes the head. If not, the ensemble restarts from its disks, without the archive. */
   readonly closes: boolean
   /** Whether a newer chain may replace the data of a directory. */

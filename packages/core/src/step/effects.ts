@@ -18,6 +18,7 @@ import type { ArchiveEffect, SaveEffect, WatchRecord } from './archive.ts'
 import type { LogRecord } from './log-record.ts'
 import type { Reason } from './reason.ts'
 import type { HoldRecord } from './recovered-state.ts'
+import type { RegistryUse } from './registry.ts'
 import type { Reopening } from './reopening.ts'
 import type { ZnodeReading } from '../state/read.ts'
 import type { Refusal, WriteResult } from '../state/request.ts'
@@ -192,10 +193,12 @@ export type FormationEffect =
   /** Look up the addresses of the replicas. Answered by `discovered` or `discovery-failed`. */
   | { readonly type: 'discover' }
   /**
-   * The same with a registry. A peer that searches publishes its entry, and reads the others. Any other peer only
-   * removes its entry. Answered by `registry-consulted`.
+   * The same with a registry. A peer that searches publishes its entry, and any other peer removes it.
+   * Answered by `registry-consulted`.
    */
-  | { readonly type: 'consult-registry'; readonly isSearching: boolean }
+  | { readonly type: 'consult-registry'; readonly use: RegistryUse }
+  /** Delete what `persist-watch` has stored, durably. Answered by `watch-deleted`. */
+  | { readonly type: 'delete-watch' }
   /** Exchange announcements with the peer at this address. Answered by `probed`. */
   | { readonly type: 'probe'; readonly address: MemberAddress }
   /** Store this flag durably in the data directory. Answered by `directory-marked`. */

@@ -203,13 +203,15 @@ export type Event =
   | FormationEvent
   | ArchiveEvent
   | SaveEvent
+  /** Answers `delete-watch`. */
+  | { readonly type: 'watch-deleted' }
 
 /** The events of a peer with discovery. */
 export type FormationEvent =
   /** Answers `discover`. */
   | { readonly type: 'discovered'; readonly addresses: readonly MemberAddress[] }
   | { readonly type: 'discovery-failed'; readonly reason: string }
-  /** Answers `consult-registry`. Only a search has a `listing` or a `failure`. */
+  /** Answers `consult-registry`. Only a lookup that has used the registry has a `listing` or a `failure`. */
   | {
       readonly type: 'registry-consulted'
       readonly own: Registration

@@ -207,7 +207,7 @@ export type DataMessage =
    */
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
 
-/** The messages of formation/archive/saves.ts. They use the data lane. */
+/** The messages of saves.ts and relief.ts in formation/archive. They use the data lane. */
 export type SaveMessage =
   /** Learner to leader: get all writes up to `upTo` into the archive now. Replaces the sender's earlier request. */
   | { readonly type: 'save-request'; readonly upTo: Zxid; readonly isExiting: boolean }
@@ -220,19 +220,30 @@ export type SaveMessage =
       /** True once the ensemble no longer needs a learner that is exiting. */
       readonly mayExit: boolean
     }
+  /** Leader to follower: the archive fails for the sender; try it. */
+  | { readonly type: 'relief-request' }
+  /** Follower to leader: the sender has just written to the archive, and can lead instead. */
+  | { readonly type: 'relief-offer' }
 
 /** Peers with an earlier version of the protocol know no `SaveMessage`. */
 export const saveProtocolVersion = 7
 export const maxFailureLength = 2_000
 
+const saveTypes: ReadonlySet<Message['type']> = new Set([
+  'save-request',
+  'save-reply',
+  'relief-request',
+  'relief-offer',
+])
+
 export function isSaveMessage(message: Message): message is SaveMessage {
-  return message.type === 'save-request' || message.type === 'save-reply'
+  return saveTypes.has(message.type)
 }
 
 export type Message = LivenessMessage | DataMessage | SaveMessage
 
 /** The messages that Zab handles. */
-export type ZabMessage = Exclude<Message, SaveMessage | { readonly type: 'report' }>
+export type ZabMessage = Exclude<Message, SaveMessage | { type: 'report' }>
 
 const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'notification',

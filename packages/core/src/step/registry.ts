@@ -11,7 +11,12 @@ export interface Registration {
   readonly addresses: readonly MemberAddress[]
   /** The name of its machine or pod, for messages. */
   readonly hostname?: string | undefined
+  /** In the head: true for an observer that follows the leader, but does not answer at its address. */
+  readonly isUnreached?: boolean | undefined
 }
+
+/** What a lookup does with the registry: nothing, read it, or also keep an entry there. */
+export type RegistryUse = 'none' | 'list' | 'search'
 
 export interface Listing {
   /** The lineage in the head. */
@@ -19,4 +24,6 @@ export interface Listing {
   /** The members that the head names, the leader first. */
   readonly members: readonly Registration[]
   readonly entries: readonly Registration[]
+  /** True if a further replica may have an entry, which could not be read. */
+  readonly isPartial?: boolean
 }

@@ -244,7 +244,8 @@ export class Following {
       this.#lastHeardMs = nowMs
       machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
       const proofs = machine.takeSessionHeartbeats()
-      this.#send({ type: 'pong', epoch: this.#epoch, round: ping.round, proofs, progress: 0 })
+      const round = this.#state.hasStoredHold ? 0 : ping.round
+      this.#send({ type: 'pong', epoch: this.#epoch, round, proofs, progress: 0 })
       return
     }
     if (ping.progress > this.#leaderProgress) {

@@ -62,7 +62,16 @@ function laterFields({
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
   const logState = [isDiskHung, isDamaged, jointVoters]
-  const owned = ownership ? [[ownership.leaseMs, ownership.sessionMs, ownership.hasLostClaim]] : []
+  const owned = ownership
+    ? [
+        [
+          ownership.leaseMs,
+          ownership.sessionMs,
+          ownership.hasLostClaim,
+          ownership.isByHead === true,
+        ],
+      ]
+    : []
   if (hasArchive) return [...fields, recovery, ...logState, true, ...owned]
   if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
   return recovery === null ? fields : [...fields, recovery]
@@ -113,6 +122,7 @@ function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
     leaseMs: tuple.count('leaseMs'),
     sessionMs: tuple.count('sessionMs'),
     hasLostClaim: tuple.boolean('hasLostClaim'),
+    ...(tuple.more && tuple.boolean('isByHead') && { isByHead: true }),
   }
 }
 

@@ -12,7 +12,14 @@
  * Invalid input throws a `ProtocolError`. Decoded messages share no memory with a frame, with two exceptions: large
  * request payloads, and a page or chunk that fills most of the underlying buffer.
  */
-import { laneOf, messageOf, type Message, type Page } from '@conclave/core/internal'
+import {
+  isSaveMessage,
+  laneOf,
+  saveProtocolVersion,
+  messageOf,
+  type Message,
+  type Page,
+} from '@conclave/core/internal'
 import { Packr } from 'msgpackr/index-no-eval'
 import {
   detach,
@@ -80,6 +87,7 @@ export class Codec {
     })
     // Older peers know neither the successor in `goodbye` (added in version 2) nor `leader-ack` (added in version 5).
     for (const message of messages) {
+      if (version < saveProtocolVersion && isSaveMessage(message)) continue
       if (message.type === 'proposal' || message.type === 'snap-chunk') {
         batch.flush()
         pieces.push(...this.#encodeBulk(message))

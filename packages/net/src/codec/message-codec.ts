@@ -261,6 +261,8 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         mayExit: tuple.boolean('mayExit'),
       }),
     },
+    'relief-request': { number: 36, write: () => [], read: () => ({ type: 'relief-request' }) },
+    'relief-offer': { number: 37, write: () => [], read: () => ({ type: 'relief-offer' }) },
     'leader-ack': {
       number: 33,
       write: (m) => [m.upTo],

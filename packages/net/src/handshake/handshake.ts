@@ -35,7 +35,7 @@ import type { Identity } from '../transport.ts'
  * The versions of the peers' protocol that this code supports. Since version 2, a leader can name its successor in
  * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
  * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
- * sender's capacity. Since version 7, a learner may send `save-request`.
+ * sender's capacity. Since version 7, there are the messages of `SaveMessage`.
  */
 export const protocolVersions: VersionRange = { min: 1, max: 7 }
 

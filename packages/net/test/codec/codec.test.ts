@@ -73,6 +73,13 @@ describe('the codec', () => {
     )
   })
 
+  test('a peer with version 6 gets no message about saves', () => {
+    const messages = sampleMessages.filter(({ type }) => /^(save|relief|commit)/.test(type))
+    const frames = framesOf(Buffer.concat(codec.encodeData(messages, 6)))
+
+    expect(frames.flatMap((frame) => codec.decodeData(frame))).toMatchObject([{ type: 'commit' }])
+  })
+
   test('every message arrives as it was sent', () => {
     fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 8 }), (messages) => {

@@ -35,8 +35,15 @@ export class Registry {
   /** Reads the head and the entries. With `nowMs`, it also deletes those that have expired. */
   async read(nowMs?: number): Promise<Listing> {
     const [{ head }, entries] = await Promise.all([this.#archive.readHead(), this.#entries(nowMs)])
+    const contents = [...this.#contents.values()]
+    const isPartial = contents.includes(undefined) || contents.length === maxEntryCount
     // Even the profile of an earlier epoch is worth a try, because it names each directory.
-    return { owners: head?.lineage ?? [], members: head?.profile?.members ?? [], entries }
+    return {
+      owners: head?.lineage ?? [],
+      members: head?.profile?.members ?? [],
+      entries,
+      isPartial,
+    }
   }
 
   /** Deletes the expired entries, and returns the keys of the others. */
@@ -77,9 +84,11 @@ export class Registry {
   }
 }
 
-function parse(bytes: Uint8Array | null): Registration | null {
+function parse(bytes: Uint8Array | null): Registration | null | undefined {
+  // Its replica may have renewed it since the listing.
+  if (bytes === null) return undefined
   try {
-    const parsed: unknown = JSON.parse(Buffer.from(bytes ?? []).toString())
+    const parsed: unknown = JSON.parse(Buffer.from(bytes).toString())
     return isRegistration(parsed) ? parsed : null
   } catch {
     return null

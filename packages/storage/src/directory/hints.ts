@@ -27,6 +27,13 @@ export class HintWriter<T> {
     this.#write = write
   }
 
+  /** Runs the task after the records so far, and before later ones. */
+  interpose(task: () => Promise<void>): Promise<void> {
+    const done = this.written.then(task)
+    this.written = done.catch(() => undefined)
+    return done
+  }
+
   note(record: T): void {
     const isQueued = this.#next !== undefined
     this.#next = record

@@ -1,7 +1,7 @@
 /**
- * Reads and writes the file `led-at`, which records when the peer last had a leader. Automatic recovery uses this time
- * (F16). The file is not synced, and errors are ignored, because an older or missing time is always safe. It is
- * separate from `conclave.json`, because nodemon restarts a process that changes a JSON file.
+ * Reads and writes the file `led-at`, which records when the peer last had a leader (F16), or with a registry when its
+ * lease was last renewed (U7). The file is not synced, and errors are ignored, because an older or missing time is always
+ * safe. It is separate from `conclave.json`, because nodemon restarts a process that changes a JSON file.
  */
 import { constants, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -72,6 +72,9 @@ export class MemoryStore<T> {
       noteWatch: (record) => {
         this.#watched = record
       },
+      deleteWatch: async () => {
+        this.#watched = undefined
+      },
       readWatch: async () => this.#watched,
       log,
       snapshot,

@@ -41,7 +41,7 @@ import {
   type DirectoryIdentity,
   type RestartNote,
 } from '../directory/directory.ts'
-import { readHeadWatch, writeHeadWatch } from '../directory/head-watch.ts'
+import { deleteHeadWatch, readHeadWatch, writeHeadWatch } from '../directory/head-watch.ts'
 import { HintWriter } from '../directory/hints.ts'
 import { readHeldFor, writeHeldFor } from '../directory/held-for.ts'
 import { readLedAt, writeLedAt } from '../directory/led-at.ts'
@@ -107,6 +107,8 @@ export interface Store<T> {
   noteHold(record: HoldRecord): void
   /** Stores, in the background, what the peer has observed of its archive's head. */
   noteWatch(record: WatchRecord): void
+  /** Resolves once not even a power failure can bring those records back. */
+  deleteWatch(): Promise<void>
   readWatch(): Promise<WatchRecord | undefined>
   readonly log: Log
   readonly snapshot: Snapshot<T>
@@ -405,6 +407,10 @@ class OpenStore<T> implements DiskStore<T> {
 
   noteWatch(record: WatchRecord): void {
     if (this.#closed === null) this.#watches.note(record)
+  }
+
+  deleteWatch(): Promise<void> {
+    return this.#watches.interpose(() => deleteHeadWatch(this.#directory))
   }
 
   readWatch(): Promise<WatchRecord | undefined> {

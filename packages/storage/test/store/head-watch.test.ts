@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { systemClock as clock } from '@conclave/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { openDirectory } from '../../src/directory/directory.ts'
-import { readHeadWatch, writeHeadWatch } from '../../src/directory/head-watch.ts'
+import { deleteHeadWatch, readHeadWatch, writeHeadWatch } from '../../src/directory/head-watch.ts'
 
 test('B3: what a peer has observed of the head counts only if the record is complete', async () => {
   const path = await mkdtemp(join(tmpdir(), 'conclave-head-watch-'))
@@ -21,4 +21,9 @@ test('B3: what a peer has observed of the head counts only if the record is comp
     await writeFile(join(path, 'head-watch'), text)
     expect(await readHeadWatch(directory)).toBeUndefined()
   }
+
+  await writeHeadWatch(directory, record)
+  await deleteHeadWatch(directory)
+  await deleteHeadWatch(directory)
+  expect(await readHeadWatch(directory)).toBeUndefined()
 })

@@ -43,13 +43,19 @@ export class Auditor {
     this.#unsaved = []
   }
 
+  /** Counts the owner's writes so far as saved, because the failure at hand must not lose them. */
+  require(isKept: (write: Write) => boolean = () => true): void {
+    const owner = ownerOf(this.#bucket.head)
+    this.saved.push(...this.#unsaved.filter((one) => one.ensembleId === owner && isKept(one)))
+  }
+
   /** Throws unless the pod has all saved writes. */
   check({ replica }: Pick<Pod, 'replica'>): void {
     const { tree } = replica.inside.started.core.replica
     const lost = this.saved.find(({ path }) => tree.get(path) === undefined)
     if (lost === undefined) return
     this.#fail(
-      `B2: ${this.#service.world.nameOf(replica)} serves without ${lost.path}, which the backup had`,
+      `B2: ${this.#service.world.nameOf(replica)} serves without ${lost.path}, which was safe`,
     )
   }
 

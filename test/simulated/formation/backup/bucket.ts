@@ -17,7 +17,9 @@ export class Bucket {
   uploadMs = 0
   /** The share of requests that lose their answer, or arrive after their sender has given up. */
   lossRate = 0
-  outageOf: (pod: Pod) => Outage | undefined = () => undefined
+  outageOf: (pod: Pod, key?: string) => Outage | undefined = () => undefined
+  /** How much longer this request takes. `key` is that of an object or a folder. */
+  delayMsOf: (pod: Pod, key: string) => number = () => 0
   requestCount = 0
   /** The requests that have met an outage or a loss. */
   faultCount = 0
@@ -41,24 +43,24 @@ export class Bucket {
   connect(pod: Pod): Place {
     const { place } = this
     return {
-      get: (key) => this.#request(pod, 'read', () => place.get(key)),
-      list: (folder) => this.#request(pod, 'read', () => place.list(folder)),
-      folders: (folder) => this.#request(pod, 'read', () => place.folders(folder)),
+      get: (key) => this.#request(pod, key, 'read', () => place.get(key)),
+      list: (folder) => this.#request(pod, folder, 'read', () => place.list(folder)),
+      folders: (folder) => this.#request(pod, folder, 'read', () => place.folders(folder)),
       put: async (key, bytes) => {
         if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
-        await this.#request(pod, 'write', () => place.put(key, bytes))
+        await this.#request(pod, key, 'write', () => place.put(key, bytes))
       },
       delete: async (key) => {
         // A crash in this world still runs the peer's cleanup.
-        if (pod.replica.isRunning) await this.#request(pod, 'write', () => place.delete(key))
+        if (pod.replica.isRunning) await this.#request(pod, key, 'write', () => place.delete(key))
       },
       getVersioned: async (key, signal) => {
-        const found = await this.#request(pod, 'read', () => place.getVersioned(key))
+        const found = await this.#request(pod, key, 'read', () => place.getVersioned(key))
         if (found && !signal?.aborted) this.onRead(decodeHead(found.bytes, found.version), pod)
         return found
       },
       swap: (key, bytes, version) =>
-        this.#request(pod, 'write', async () => {
+        this.#request(pod, key, 'write', async () => {
           const before = this.head
           const next = await place.swap(key, bytes, version)
           if (key === headKey && next !== null) this.onHead(this.head!, before, pod)
@@ -68,7 +70,12 @@ export class Bucket {
     }
   }
 
-  async #request<T>(pod: Pod, kind: 'read' | 'write', perform: () => Promise<T>): Promise<T> {
+  async #request<T>(
+    pod: Pod,
+    key: string,
+    kind: 'read' | 'write',
+    perform: () => Promise<T>,
+  ): Promise<T> {
     const [world, random] = [this.#world, this.#random]
     const travel = (): Promise<void> => world.sleep(random.integer(1, this.maxDelayMs))
     const never = new Promise<never>(() => undefined)
@@ -76,7 +83,7 @@ export class Bucket {
       while (pod.replica.isPaused) await world.sleep(100)
     }
     this.requestCount += 1
-    const outage = this.outageOf(pod)
+    const outage = this.outageOf(pod, key)
     const isLost = random.integer(0, 999) < 1_000 * this.lossRate
     const fate = isLost ? random.integer(1, 3) : 0
     if (isLost || outage !== undefined) this.faultCount += 1
@@ -84,6 +91,8 @@ export class Bucket {
     await whilePaused()
     if (outage === 'hangs') return never
     if (outage === 'refuses' || (outage === 'read-only' && kind === 'write')) throw new Error('503')
+    const delayMs = this.delayMsOf(pod, key)
+    if (delayMs > 0) await world.sleep(delayMs)
     if (fate === 1) await world.sleep(random.integer(5_000, 50_000))
     const result = await perform()
     await travel()

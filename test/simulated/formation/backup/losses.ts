@@ -8,6 +8,7 @@ import { Service, type Pod } from '../healing/service.ts'
 import type { World } from '../world.ts'
 import { Auditor } from './auditor.ts'
 import { Bucket, type Outage } from './bucket.ts'
+import { DurableWork } from './durable-work.ts'
 
 /** A recovery, the hold of a claim that was abandoned, and a restore by the winner. */
 const servesWithinMs = 130_000
@@ -19,7 +20,11 @@ export async function losses(world: World): Promise<'restored'> {
   const service = new Service(world, {}, bucket)
   const auditor = new Auditor(service, bucket)
   const run = new Run(world, service)
-  service.onOperator = (ensembleId) => auditor.forgive(ensembleId)
+  const durable = world.pick([true, false]) && new DurableWork(service, auditor)
+  service.onOperator = (ensembleId) => {
+    auditor.forgive(ensembleId)
+    if (durable) durable.isOver = true
+  }
   await run.deploy()
   await world.advance(world.pick([0, 0, 11_000]))
   const own = [
@@ -84,7 +89,9 @@ async function stopAll(service: Service, run: Run): Promise<void> {
 async function crashAll(service: Service, run: Run): Promise<void> {
   const { world } = service
   await world.advance(world.random.integer(0, 10_000))
-  for (const pod of service.running) service.lose(pod)
+  const pods = service.running
+  if (world.pick([true, false, false])) await run.watch(pods.map((pod) => service.exit(pod)))
+  for (const pod of pods) service.lose(pod)
   await run.replace()
 }
 

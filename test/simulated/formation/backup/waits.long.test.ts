@@ -161,14 +161,14 @@ describe('one empty replica', () => {
     expect(await service.timeToWrite(60_000)).toBeLessThan(10_000)
   })
 
-  test.each(['a failed request', 'a change'])('begins its hold again after %s', async (event) => {
+  test.each(['an outage', 'a change'])('begins its hold again after %s', async (event) => {
     const service = await backedUp()
     const { world, bucket } = service
     loseAll(service)
     const pod = await service.add({ bootstrap: 1 })
     await world.advance(22_000)
-    if (event === 'a failed request') bucket.outageOf = () => 'refuses'
-    await world.advance(3_000)
+    if (event === 'an outage') bucket.outageOf = () => 'refuses'
+    await world.advance(event === 'an outage' ? 14_000 : 3_000)
     service.crash(pod)
     bucket.outageOf = () => undefined
     if (event === 'a change')

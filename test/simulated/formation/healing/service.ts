@@ -52,6 +52,8 @@ export class Service {
   onReopening: (pod: Pod, reopening: Reopening) => boolean = () => true
   /** Is called when an operator recovers a pod. */
   onOperator: (ensembleId: number) => void = () => undefined
+  /** Changes the parts of each start of a pod. */
+  adapt: (pod: Pod, given: Dependencies) => Dependencies = (_, given) => given
   /** With a registry: the ports that a pod publishes. */
   portsOf: (pod: Pod) => readonly number[] = ({ port }) => [port]
   /** The time of day when the run began. */
@@ -59,6 +61,7 @@ export class Service {
   readonly #policy: Policy
   /** The last start of each pod on a replaced store. */
   readonly #reopened = new Map<Pod, Promise<void>>()
+  readonly #sleptMs = new Map<Pod, () => number>()
   #portCount = 0
 
   constructor(world: World, policy: Policy = {}, bucket?: Bucket) {
@@ -101,7 +104,7 @@ export class Service {
     const disk = new Disk((sync) => void world.sleep(0.5).then(sync, () => undefined))
     const pod = { port, disk, clockErrorMs, unlistedMs: Infinity } as Pod
     pod.replica = await world.add({ ...this.#policy, ...policy }, pod.port, (given) =>
-      this.#hostOf(pod, given),
+      this.adapt(pod, this.#hostOf(pod, given)),
     )
     this.pods.push(pod)
     return pod
@@ -117,6 +120,28 @@ export class Service {
   crash({ replica, disk }: Pod): void {
     if (replica.isRunning) this.world.crash(replica)
     disk.crash()
+  }
+
+  /** Ends the process by an exception. Its sessions keep writing meanwhile, as the clients of a port would. */
+  async exit(pod: Pod): Promise<void> {
+    const { world } = this
+    world.note(`${world.nameOf(pod.replica)} exits`)
+    await Promise.race([pod.replica.inside.started.driver.prepareExit(), world.sleep(3_000)])
+    await world.sleep(world.random.integer(5, 50))
+    this.crash(pod)
+  }
+
+  /** Suspends the pod's machine, and with it the monotonic clock. Returns the function that wakes it. */
+  suspend(pod: Pod): () => void {
+    const { world } = this
+    const [sinceMs, earlierMs] = [world.nowMs, this.#sleptMs.get(pod)?.() ?? 0]
+    let untilMs = Infinity
+    this.#sleptMs.set(pod, () => earlierMs + Math.min(world.nowMs, untilMs) - sinceMs)
+    pod.replica.pause()
+    return () => {
+      untilMs = world.nowMs
+      pod.replica.resume()
+    }
   }
 
   unlist(pod: Pod): void {
@@ -201,7 +226,7 @@ export class Service {
     return {
       ...given,
       clock: {
-        nowMs: () => clock.nowMs(),
+        nowMs: () => clock.nowMs() - (this.#sleptMs.get(pod)?.() ?? 0),
         wallMs: () => this.originMs + Math.floor(this.world.nowMs) + pod.clockErrorMs,
         after: (ms, callback) => clock.after(ms, callback),
         soon: (callback) => clock.soon(callback),

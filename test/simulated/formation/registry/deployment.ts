@@ -14,6 +14,8 @@ export class Deployment {
   readonly service: Service
   readonly auditor: Auditor
   readonly warden: Warden
+  /** True with `bucketOutage=stop`. */
+  readonly stops: boolean
 
   constructor(world: World, policy: Policy = {}) {
     Object.assign(world, { writeMs: 1_000, lookMs: 250 })
@@ -22,6 +24,7 @@ export class Deployment {
     this.service = new Service(world, { discover: memoryBackup, ...policy }, this.bucket)
     this.auditor = new Auditor(this.service, this.bucket)
     this.warden = new Warden(this.service, this.bucket)
+    this.stops = this.warden.isStrict = policy.bucketOutage === 'stop'
   }
 
   /** The running pods, the leader first. */
@@ -72,11 +75,69 @@ export class Deployment {
     await this.world.until('the pods have stopped', () => count === pods.length)
   }
 
+  /** Ends the processes by exceptions, at most `gapMs` apart, and deletes their directories. */
+  async exit(pods: readonly Pod[], gapMs = 0): Promise<void> {
+    const { world, service } = this
+    await Promise.all(
+      pods.map(async (pod) => {
+        await world.sleep(world.random.integer(0, gapMs))
+        await service.exit(pod)
+        service.lose(pod)
+      }),
+    )
+  }
+
+  /** Starts a pod that reaches the others, while nothing reaches it. */
+  async addBehindFirewall(): Promise<Pod> {
+    const { service } = this
+    const { portsOf } = service
+    const port = 100 + service.pods.length
+    service.portsOf = (pod) => (pod.port === port ? [port + 100] : portsOf(pod))
+    return service.add({}, 0, port)
+  }
+
+  /** Restarts the pods whenever they have not served for `afterMs`, until they do. */
+  watchOver(pods: readonly Pod[], afterMs: number): void {
+    const watch = async (pod: Pod): Promise<void> => {
+      for (;;) {
+        if (await this.world.sleep(afterMs).then(() => this.world.oracle.writeCount > count)) return
+        await this.restart(pod)
+      }
+    }
+    const count = this.world.oracle.writeCount
+    for (const pod of pods) watch(pod).catch(() => undefined)
+  }
+
+  /** Lets one read of the head in every `everyMs` exceed its time limit. */
+  slowDownOneRequest(everyMs: number): void {
+    let nextMs = this.world.nowMs + everyMs
+    this.bucket.delayMsOf = (_, key) => {
+      if (key !== 'head' || this.world.nowMs < nextMs) return 0
+      nextMs = this.world.nowMs + everyMs
+      return 6_000
+    }
+  }
+
+  /** Returns at least one pod, and spares `sparedCount` if there are more. */
+  some(sparedCount = 0): Pod[] {
+    const { world, pods } = this
+    return world
+      .shuffled(pods)
+      .slice(0, world.random.integer(1, Math.max(1, pods.length - sparedCount)))
+  }
+
+  /** Ends the faults of the network and of the bucket. */
+  calmDown(): void {
+    Object.assign(this.bucket, { maxDelayMs: 20, lossRate: 0, delayMsOf: () => 0 })
+    this.denyBucket([])
+    this.world.heal()
+  }
+
   /** Replaces each pod once its successor is ready. Returns false if one is not in time. */
-  async rollOut(policy?: Policy): Promise<boolean> {
+  async rollOut(policy?: Policy, withinMs = 15_000): Promise<boolean> {
     for (const old of this.service.running) {
       const { replica } = await this.service.add(policy)
-      if (!(await this.world.reaches(() => replica.isReady, 15_000))) return false
+      if (!(await this.world.reaches(() => replica.isReady, withinMs))) return false
       await this.retire([old])
     }
     return true

@@ -3,17 +3,26 @@
  * ensemble. The warden and the auditor watch throughout.
  */
 import type { Outage } from '../backup/bucket.ts'
+import { DurableWork } from '../backup/durable-work.ts'
 import { factsOf } from '../healing/referee.ts'
 import type { Pod } from '../healing/service.ts'
 import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
+import { keepPromise } from './promises.ts'
 
 const outages: readonly Outage[] = ['refuses', 'hangs', 'hangs', 'read-only']
 const clockErrorsMs = [0, 0, 0, 45_000, -45_000, -200 * 86_400_000, 3_000 * 86_400_000]
 
-export async function mishaps(world: World): Promise<'restored'> {
-  const deployment = new Deployment(world, { replaceAfterMs: world.pick([3_000, 15_000]) })
+export async function mishaps(
+  world: World,
+  bucketOutage: 'continue' | 'stop',
+): Promise<'restored'> {
+  const deployment = new Deployment(world, {
+    bucketOutage,
+    replaceAfterMs: world.pick([3_000, 15_000]),
+  })
   const { bucket, service } = deployment
+  if (world.pick([true, false])) new DurableWork(service, deployment.auditor)
   world.delays.maxLagMs = world.pick([0, 0, 100])
   // Beside its own port, a pod may publish one that leads nowhere, or to the first pod.
   const others = world.pick([[], [], [90], [1]])
@@ -28,35 +37,24 @@ export async function mishaps(world: World): Promise<'restored'> {
     const mishap = world.pick([
       partition,
       partition,
-      partition,
-      partition,
+      partitionInSteps,
       loseMachines,
       freeze,
-      deploy,
       stopAll,
+      keepPromise,
+      keepPromise,
+      keepPromise,
+      keepPromise,
     ])
     await mishap(deployment)
   }
-  calmDown(deployment)
+  deployment.calmDown()
   await deployment.settle()
   return 'restored'
 }
 
-function calmDown(deployment: Deployment): void {
-  Object.assign(deployment.bucket, { maxDelayMs: 20, lossRate: 0 })
-  deployment.denyBucket([])
-  deployment.world.heal()
-}
-
 function add({ world, service }: Deployment, port?: number): Promise<Pod> {
   return service.add({}, world.pick(clockErrorsMs), port)
-}
-
-/** Returns at least one pod, and spares `sparedCount` if there are more. */
-function someOf({ world, pods }: Deployment, sparedCount = 0): Pod[] {
-  return world
-    .shuffled(pods)
-    .slice(0, world.random.integer(1, Math.max(1, pods.length - sparedCount)))
 }
 
 /** All start at once, beside stale entries. Some may not reach the others, or restart at the worst moment. */
@@ -69,11 +67,11 @@ async function firstStart(deployment: Deployment): Promise<void> {
   })
   for (let count = world.pick([1, 2, 2, 3, 3, 3, 3, 5]); count > 0; count -= 1)
     await add(deployment)
-  if (world.pick([true, false, false])) deployment.cutOff(someOf(deployment))
+  if (world.pick([true, false, false])) deployment.cutOff(deployment.some())
   await world.reaches(() => bucket.head !== null, 5_000)
   if (world.pick([true, false, false, false])) await deployment.restart(world.pick(deployment.pods))
   await world.advance(1_000)
-  calmDown(deployment)
+  deployment.calmDown()
   await deployment.settle()
 }
 
@@ -81,7 +79,7 @@ async function firstStart(deployment: Deployment): Promise<void> {
 async function partition(deployment: Deployment): Promise<void> {
   const { world, bucket, pods } = deployment
   if (pods.length === 0) return
-  const some = someOf(deployment, 1)
+  const some = deployment.some(1)
   const others = pods.filter((pod) => !some.includes(pod))
   const [larger, smaller] = some.length > others.length ? [some, others] : [others, some]
   const denied = world.pick([larger, larger, larger, smaller, pods, []])
@@ -91,6 +89,12 @@ async function partition(deployment: Deployment): Promise<void> {
     () => Promise.all(denied.map((pod) => deployment.restart(pod))),
     async () => deployment.cutOff([await add(deployment)], world.pick([some, others])),
     () => (world.pick(pods).clockErrorMs += world.pick([60_000, -60_000])),
+    async () => {
+      const pod = world.pick(pods)
+      await deployment.service.exit(pod)
+      await world.sleep(200)
+      if (deployment.service.stopped.includes(pod)) await deployment.service.start(pod)
+    },
     () => undefined,
   ]
   const steps = [
@@ -111,10 +115,29 @@ async function partition(deployment: Deployment): Promise<void> {
   }
 }
 
+/** The network of a zone fails first towards the other pods, and much later towards the bucket. Or the other way round. */
+async function partitionInSteps(deployment: Deployment): Promise<void> {
+  const { world, bucket, pods } = deployment
+  if (pods.length === 0) return
+  const zone = pods.length > 1 && world.pick([true, true, false]) ? pods.slice(0, -1) : pods
+  const cut = async (): Promise<void> => {
+    if (zone === pods) await add(deployment)
+    deployment.cutOff(zone)
+  }
+  const deny = (): void => deployment.denyBucket(zone, world.pick(outages))
+  const [first, second] = zone === pods ? [deny, cut] : [cut, deny]
+  await first()
+  await world.advance(zone === pods ? 2_000 : world.pick([12_000, 22_000]))
+  await second()
+  await world.reaches(() => bucket.head?.claimant !== 0, 40_000)
+  await world.advance(6_000)
+  deployment.calmDown()
+}
+
 /** Their addresses fall silent, or go to new pods and to another service, which may even have an entry. */
 async function loseMachines(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
-  const [victims, fate] = [someOf(deployment), world.pick(['silent', 'reused', 'foreign'])]
+  const [victims, fate] = [deployment.some(), world.pick(['silent', 'reused', 'foreign'])]
   if (victims.length === 0) return
   for (const pod of victims) {
     if (fate === 'silent') world.vanish(pod.replica)
@@ -131,37 +154,33 @@ async function loseMachines(deployment: Deployment): Promise<void> {
   if (stranger) world.lose(stranger)
 }
 
+/** Processes are frozen, or their machines sleep. After that, their network may need a while. */
 async function freeze(deployment: Deployment): Promise<void> {
-  const { world } = deployment
-  const victims = someOf(deployment)
-  world.note(`paused: ports ${victims.map(({ port }) => port).join(', ')}`)
-  for (const { replica } of victims) replica.pause()
+  const { world, service } = deployment
+  const victims = world.pick([deployment.pods, deployment.some()])
+  const sleeps = world.pick([true, false])
+  world.note(`${sleeps ? 'asleep' : 'frozen'}: ports ${victims.map(({ port }) => port).join(', ')}`)
+  const wakers = victims.map((pod) => {
+    if (sleeps) return service.suspend(pod)
+    pod.replica.pause()
+    return () => pod.replica.resume()
+  })
   deployment.cutOff(victims)
-  deployment.denyBucket(world.pick([victims, []]))
-  if (world.pick([true, false])) deployment.cutOff([await add(deployment)], victims)
+  deployment.denyBucket(
+    world.pick([victims, victims, []]),
+    world.pick(['refuses', 'hangs'] as const),
+  )
+  if (world.pick([true, true, false])) deployment.cutOff([await add(deployment)], victims)
   await world.advance(world.pick([10_000, 42_000, 42_000]))
-  for (const { replica } of victims) replica.resume()
-  await world.advance(world.pick([0, 7_000]))
-  calmDown(deployment)
-}
-
-/** A rollout of a healthy service keeps its ensemble, even if the old pods' key is revoked. */
-async function deploy(deployment: Deployment): Promise<void> {
-  const { world, bucket } = deployment
-  calmDown(deployment)
-  await deployment.settle()
-  await world.advance(1_500)
-  const owner = bucket.head?.lineage.at(-1)
-  deployment.denyBucket(world.pick([[], deployment.pods]), 'refuses')
-  if (!(await deployment.rollOut())) throw new Error('U4: a rollout is stuck')
-  await deployment.settle(20_000)
-  if (bucket.head?.lineage.at(-1) !== owner) throw new Error('U4: a rollout has lost its ensemble')
+  for (const wake of wakers) wake()
+  await world.advance(world.pick([0, 7_000, 7_000]))
+  deployment.calmDown()
 }
 
 /** Any number of pods follows, on new directories or on some of the old ones. */
 async function stopAll(deployment: Deployment): Promise<void> {
   const { world, service, pods } = deployment
-  const kept = world.pick([[], [], someOf(deployment)])
+  const kept = world.pick([[], [], deployment.some()])
   const closing = Promise.all(kept.map((pod) => service.close(pod)))
   await Promise.all([closing, deployment.retire(pods.filter((pod) => !kept.includes(pod)))])
   for (let count = world.pick([1, 1, 3]) - kept.length; count > 0; count -= 1) await add(deployment)

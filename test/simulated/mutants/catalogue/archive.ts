@@ -299,9 +299,9 @@ const rows: readonly Row[] = [
   ],
   [
     'B9',
-    'the hold outlasts a failed request',
+    'the hold outlasts an outage',
     'head-watch',
-    'this.#note({ ...this.#record, unchangedMs: 0 })',
+    'this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })',
     '',
     'begins its hold again',
   ],

@@ -1,7 +1,7 @@
 /** Mutants of the rules of a registry: a bucket as the option `ensemble`. */
 import { failing, type Mutant } from '../mutant.ts'
 
-type Row = readonly [
+export type Row = readonly [
   invariant: string,
   bug: string,
   file: string,
@@ -70,8 +70,8 @@ const rows: readonly Row[] = [
     'U1',
     'the lease outlasts a sleep of the machine',
     'core/src/formation/archive/lease',
-    'this.#wallAheadMs + maxClockJumpMs',
-    'Infinity',
+    'sleptMs > maxClockJumpMs',
+    'false',
     'lease',
     'machine has slept',
   ],
@@ -79,7 +79,7 @@ const rows: readonly Row[] = [
     'U1',
     'an expired lease is renewed without a look at the head',
     'core/src/formation/archive/lease',
-    'this.leftMs === 0 && !hasArchiveFailed',
+    'this.leftMs === 0 && !this.#isArchiveDown',
     'false',
     'lease',
     'asks the bucket before',
@@ -142,8 +142,8 @@ const rows: readonly Row[] = [
     'U1',
     'followers do not learn the lease',
     'core/src/formation/archive/lease',
-    'if (ownership !== undefined)',
-    'if (false)',
+    'ownership.leaseMs === 0) return',
+    'true) return',
     'lease',
     'after a failover',
   ],
@@ -169,8 +169,8 @@ const rows: readonly Row[] = [
     'U2',
     'the head never omits a silent member',
     'core/src/formation/membership/reconciler',
-    'members.filter(isGone)',
-    '[]',
+    '>= goneAfterMs',
+    '>= Infinity',
     'lease',
     'once the head omits',
   ],
@@ -232,8 +232,8 @@ const rows: readonly Row[] = [
     'U3',
     'a settled ensemble reads the registry',
     'core/src/formation/formation',
-    'isSearching && this.#discovered',
-    'this.#discovered',
+    "isSearching ? 'search'",
+    "true ? 'search'",
     'discovery',
     'is removed when',
   ],
@@ -347,13 +347,16 @@ const rows: readonly Row[] = [
   ],
 ]
 
-export const registryMutants: readonly Mutant[] = rows.map(
-  ([invariant, bug, file, from, to, suite, test], index) => ({
-    id: `X${1400 + index}`,
+/** Numbers the rows from `firstId` on. */
+export function mutantsOf(all: readonly Row[], firstId: number): readonly Mutant[] {
+  return all.map(([invariant, bug, file, from, to, suite, test], index) => ({
+    id: `X${firstId + index}`,
     bug,
     origin: '',
     expects: [invariant],
     edits: [{ file: `packages/${file}.ts`, from, to }],
     found: failing(`test/simulated/formation/registry/${suite}.long.test.ts`, test),
-  }),
-)
+  }))
+}
+
+export const registryMutants = mutantsOf(rows, 1400)

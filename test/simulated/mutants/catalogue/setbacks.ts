@@ -71,7 +71,7 @@ export const setbackMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/recovery/hold.ts`,
-        from: 'someHaveData ? 0 : this.#held.msOf(replicas)',
+        from: 'this.#held.msOf(replicas)',
         to: '0',
       },
     ],

@@ -1,5 +1,5 @@
 /** Performs the lookups of a peer whose archive is its registry, and keeps the peer's entry there while it searches. */
-import { messageOf, type Event, type Registration } from '@conclave/core/internal'
+import { messageOf, type Event, type Registration, type RegistryUse } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { Registry, type Archive } from '@conclave/storage'
 
@@ -15,16 +15,18 @@ export interface RegistrarParts {
   readonly runId: number
 }
 
-/** A third of the time after which an entry expires. */
-const renewMs = 10_000
+/** Less than a third of the time after which an entry expires, and than the interval of sparing lookups. */
+const renewMs = 8_500
 /** How long `close` waits for the removal of the entry, which would otherwise expire. */
 const closeMs = 500
 
 export class Registrar {
   readonly #parts: RegistrarParts
   readonly #registry: Registry
-  #entry: { readonly key: string; readonly written: Promise<void> } | null = null
-  #removed: Promise<unknown> = Promise.resolve()
+  /** The keys that this peer has sent, and not deleted. */
+  #keys: readonly string[] = []
+  /** Settles when all writes and deletions so far have. */
+  #settled: Promise<unknown> = Promise.resolve()
   #count = 0
   #renewAtMs = -Infinity
   #isClosed = false
@@ -35,17 +37,16 @@ export class Registrar {
   }
 
   /** Answers the effect `consult-registry`. Never rejects. */
-  async consult(isSearching: boolean): Promise<Event> {
+  async consult(use: RegistryUse): Promise<Event> {
     const { clock, label } = this.#parts
     const answer = { type: 'registry-consulted', own: this.#parts.own() } as const
-    if (!isSearching) {
-      this.#withdraw()
-      return answer
-    }
+    if (use !== 'search') this.#withdraw()
+    if (use === 'none') return answer
     try {
       // The read comes first: SeaweedFS creates a missing bucket for a write, so a misspelt name would start empty.
       const listing = await this.#registry.read(clock.nowMs())
-      if (clock.nowMs() >= this.#renewAtMs && !this.#isClosed) this.#publish(answer.own)
+      if (use === 'search' && clock.nowMs() >= this.#renewAtMs && !this.#isClosed)
+        this.#publish(answer.own)
       return { ...answer, listing }
     } catch (error) {
       return { ...answer, failure: `cannot read ${label}: ${messageOf(error)}` }
@@ -62,7 +63,7 @@ export class Registrar {
     this.#withdraw()
     return new Promise((resolve) => {
       const cancel = this.#parts.clock.after(closeMs, resolve)
-      void this.#removed.then(cancel).then(resolve)
+      void this.#settled.then(cancel).then(resolve)
     })
   }
 
@@ -70,19 +71,27 @@ export class Registrar {
   #publish(own: Registration): void {
     const { clock, runId } = this.#parts
     const [key, writing] = this.#registry.add(runId, (this.#count += 1), own)
-    const written = writing.catch(() => undefined)
-    this.#withdraw(written)
-    this.#entry = { key, written }
+    const earlier = this.#keys
+    // A write that fails may still take effect. That entry expires, so only the last one is remembered.
+    this.#keys = [...earlier.slice(0, 1), key]
     this.#renewAtMs = clock.nowMs() + renewMs
+    // The old entry stays until the new one is there, because a leader removes a member that has none (U2).
+    const renewed = writing.then(
+      () => this.#delete(earlier),
+      () => undefined,
+    )
+    this.#settled = Promise.all([this.#settled, renewed]).then(() => undefined)
   }
 
-  #withdraw(after?: Promise<void>): void {
-    const entry = this.#entry
-    this.#entry = null
+  #withdraw(): void {
+    const keys = this.#keys
+    this.#keys = []
     this.#renewAtMs = -Infinity
-    if (entry === null) return
-    this.#removed = Promise.all([this.#removed, entry.written, after])
-      .then(() => this.#parts.archive.place.delete(entry.key))
-      .catch(() => undefined)
+    if (keys.length > 0) this.#settled = this.#settled.then(() => this.#delete(keys))
+  }
+
+  async #delete(keys: readonly string[]): Promise<void> {
+    this.#keys = this.#keys.filter((key) => !keys.includes(key))
+    await Promise.allSettled(keys.map((key) => this.#parts.archive.place.delete(key)))
   }
 }

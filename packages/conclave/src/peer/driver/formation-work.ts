@@ -22,7 +22,10 @@ export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {
   readonly transport: Transport | null
-  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed' | 'noteHold' | 'noteWatch'>
+  readonly store: Pick<
+    Store<unknown>,
+    'identity' | 'mark' | 'noteLed' | 'noteHold' | 'noteWatch' | 'deleteWatch'
+  >
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly registrar: Registrar | undefined
   readonly warn: Warn | undefined
@@ -51,7 +54,7 @@ export function formationWork({
           (error: unknown) => ({ type: 'discovery-failed', reason: messageOf(error) }),
         )
       case 'consult-registry':
-        return registrar?.consult(effect.isSearching) ?? null
+        return registrar?.consult(effect.use) ?? null
       case 'probe':
         return {
           type: 'probed',
@@ -63,6 +66,11 @@ export function formationWork({
           throw storageError('conclave.json', error)
         })
         return { type: 'directory-marked', mark: effect.mark }
+      case 'delete-watch':
+        await store.deleteWatch().catch((error: unknown) => {
+          throw storageError('head-watch', error)
+        })
+        return { type: 'watch-deleted' }
       case 'persist-leader-time':
         store.noteLed(effect.wallMs)
         return null

@@ -31,11 +31,20 @@ function onExit(): void {
   for (const { thread, number } of asked) {
     // This runs only if the process lives on: a later listener has thrown, or a program has emitted the event itself.
     setImmediate(() => void thread.ask({ type: 'cancel-exit' }).catch(() => undefined))
-    try {
-      const warning = thread.awaitAnswer(number, untilMs)
-      if (typeof warning === 'string') warnAtExit('CONCLAVE_BACKUP_FAILED', warning)
-    } catch {
-      // The thread has not answered. An error from here would replace the application's own, and its exit code.
-    }
+    const failure = failureOf(thread, number, untilMs)
+    if (failure === undefined) continue
+    warnAtExit(
+      'CONCLAVE_BACKUP_FAILED',
+      `this process exits, but its last writes may not be backed up: ${failure}`,
+    )
+  }
+}
+
+/** Never throws: an error from here would replace the application's own, and its exit code. */
+function failureOf(thread: WorkerChannel, number: number, untilMs: number): string | undefined {
+  try {
+    return thread.awaitAnswer(number, untilMs) as string | undefined
+  } catch {
+    return `the peer's thread has not answered within ${maxDelayMs} ms`
   }
 }

@@ -45,7 +45,7 @@ export type WorkerRequest =
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
-  /** The answer comes within this time. It is a warning if writes are left unsaved. */
+  /** The answer comes within this time. If writes are left unsaved, it says why. */
   | { readonly type: 'exit'; readonly withinMs: number }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 

@@ -124,14 +124,15 @@ class PeerService {
   async #prepareExit(number: number, withinMs: number): Promise<void> {
     const { driver } = this.#started
     const { lastApplied } = driver.replica
-    const isLate = await Promise.race([driver.prepareExit(), sleep(withinMs, true)])
+    const isLate = await Promise.race([
+      driver.prepareExit().then(() => false),
+      sleep(withinMs, true),
+    ])
     const { archive } = driver.core.inspect()
-    if (isLate !== true || archive === null || archive.savedUpTo >= lastApplied)
+    if (!isLate || archive === null || archive.savedUpTo >= lastApplied)
       return this.#answerNow(number, { value: undefined })
     const why = archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
-    this.#answerNow(number, {
-      value: `this process exits, but its last writes may not be backed up: ${why}`,
-    })
+    this.#answerNow(number, { value: why })
   }
 
   async #answer(number: number, request: WorkerRequest): Promise<void> {
@@ -166,7 +167,8 @@ class PeerService {
       case 'close':
         return peer.close(new CloseBudget({ ...request, signal }, systemClock))
       case 'cancel-exit':
-        return Promise.resolve(this.#started.driver.cancelExit())
+        this.#started.driver.cancelExit()
+        return Promise.resolve()
       case 'save':
         return this.#started.driver.save(request)
       case 'inspect':

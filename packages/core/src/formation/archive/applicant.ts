@@ -19,7 +19,7 @@ import {
 } from './own-data.ts'
 import { reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
 import type { TenureParts } from './tenure.ts'
-import { headHoldMs, pollMs } from './timing.ts'
+import { headHoldMs } from './timing.ts'
 
 /** A bootstrap or an automatic recovery that formation is ready for. */
 export interface Intent {
@@ -30,7 +30,7 @@ export interface Intent {
 
 export class Applicant {
   /** See `Claimant`. */
-  isStray = false
+  yields: Claimant['yields']
   readonly #parts: TenureParts
   #logged: OwnData | null = null
   #blocker: ArchiveBlocker | null = null
@@ -79,6 +79,16 @@ export class Applicant {
     return watch.head === undefined || isForeign(watch.head, this.#data, options.name)
   }
 
+  /** How long the head has not changed, including the time before a restart. */
+  get unchangedMs(): number {
+    return this.#parts.watch.record.unchangedMs
+  }
+
+  /** True if the peer has waited for long, and no end is in sight. */
+  get isSparing(): boolean {
+    return this.#parts.claim.polling.isSparing
+  }
+
   /** When this peer has last seen that a living owner had written the head. */
   get ownerSeenMs(): number {
     const { hasSeenOwnerAlive, changedMs } = this.#parts.watch
@@ -117,10 +127,10 @@ export class Applicant {
 
   /** Reads the head now and then, so that this hold runs beside that of formation. */
   watch(mayStartEmpty: boolean): void {
-    const { access, claim } = this.#parts
+    const { claim } = this.#parts
     const claimant = this.#claimantOf({ ensembleId: 0, mayStartEmpty, isClosing: false })
     this.#blocker = claim.blockerOf(claimant) ?? claim.restoreBlocker
-    access.read(true, pollMs)
+    claim.polling.step(this.#blocker)
   }
 
   /**
@@ -170,7 +180,7 @@ export class Applicant {
     return {
       data,
       ensembleId,
-      isStray: this.isStray,
+      yields: this.yields,
       mayRestore: true,
       mayStartEmpty: mayStartEmpty || data.lineage.length > 0,
     }

@@ -10,6 +10,8 @@
  *   uploads.ts        when to upload what
  *   saves.ts          a peer's wait for an upload: for durable calls, and at an exit
  *   save-requests.ts  the leader's answers to those
+ *   relief.ts         the hand-over of a leader that alone has lost the archive
+ *   polling.ts        how a peer that waits spares requests
  *   head-access.ts    the requests for the head
  *   head-watch.ts     how long the head has not changed, and whether its owner was alive
  *   marker-access.ts  the marker in the tree
@@ -18,7 +20,7 @@
  *   lease.ts          with a registry: how long the owner may serve
  *   isolation.ts      what its leader does after that
  *
- * Invariants B1 to B13, and U1 to U6: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B14, and U1 to U10: docs/internals/PROTOCOL.md.
  */
 import type { PeerId } from '../../ids.ts'
 import type { Ownership } from '../../step/announcement.ts'
@@ -36,6 +38,7 @@ import { Lease } from './lease.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
 import { awaitsHead, pauseOf, type Contact, type Pause } from './pauses.ts'
 import { describeBlocker, reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
+import { Relief } from './relief.ts'
 import { Roster } from './roster.ts'
 import type { SaveRequest, SaveRequests } from './save-requests.ts'
 import { Saves } from './saves.ts'
@@ -68,6 +71,7 @@ export class Archiver {
   /** Only with a registry. */
   readonly lease: Lease | null
   readonly #isolation: Isolation | null
+  readonly #relief: Relief
   readonly #parts: TenureParts
   #tenure: Tenure | null = null
   #ending: Ending = 'none'
@@ -99,6 +103,7 @@ export class Archiver {
       lease,
     }
     this.applicant = new Applicant(this.#parts)
+    this.#relief = new Relief(this.#parts)
     this.saves = new Saves(this.#parts)
   }
 
@@ -116,7 +121,8 @@ export class Archiver {
   get ownership(): Ownership | undefined {
     if (this.lease === null) return undefined
     const leaseMs = awaitsHead(this.pause) ? 0 : this.lease.leftMs
-    return { leaseMs, sessionMs: this.lease.sessionMs, hasLostClaim: this.applicant.hasLostClaim }
+    const { sessionMs, isByHead } = this.lease
+    return { leaseMs, sessionMs, isByHead, hasLostClaim: this.applicant.hasLostClaim }
   }
 
   /** The state of the ending that `end` has asked for. */
@@ -180,12 +186,21 @@ export class Archiver {
     else if (event.type === 'restore-prepared') claim.onPrepared(event.failure)
     else uploads.onUploaded(event)
     if (event.type === 'head-accessed' && this.saves.readsHead) this.saves.onHeadRead()
+    if (event.type === 'head-accessed' && this.#relief.isProbing) this.#relief.onProbed()
+    if (event.failure !== undefined && this.#tenure?.isDisplaced === false) this.#relief.onFailure()
     this.lease?.maybeRenewByHead()
   }
 
+  onWatchDeleted(): void {
+    this.#parts.watch.onDeleted()
+  }
+
   onMessage(from: PeerId, message: SaveMessage): void {
-    if (message.type === 'save-request') this.#onRequest(from, message)
-    else if (from === this.#parts.zab.followed) this.saves.onReply(message)
+    if (message.type === 'save-request') return this.#onRequest(from, message)
+    if (message.type === 'relief-offer') return this.#relief.onOffer(from)
+    if (from !== this.#parts.zab.followed) return
+    if (message.type === 'save-reply') this.saves.onReply(message)
+    else this.#relief.onRequest()
   }
 
   /** Tells a leader what to do before it leaves. */
@@ -251,7 +266,8 @@ export class Archiver {
     if (zab.servedLearners === null) {
       if (zab.isFollowing) {
         if (this.#contact === 'none') this.#contact = 'made'
-        if (!this.saves.readsHead || !access.isBusy) access.forget()
+        const awaitsAnswer = access.isBusy && (this.saves.readsHead || this.#relief.isProbing)
+        if (!awaitsAnswer) access.forget()
         watch.clear()
         claim.forget()
       }
@@ -260,6 +276,7 @@ export class Archiver {
     }
     if (this.#tenure?.epoch !== state.currentEpoch) {
       this.#tenure = new Tenure(this.#parts)
+      this.#relief.reset()
       this.#nextMs = 0
     }
     const { requests } = this.#tenure
@@ -272,6 +289,7 @@ export class Archiver {
     this.#tenure.step(this.#ending, awaitsHead(this.pause))
     if (!awaitsHead(this.pause)) this.lease?.maybeRenewByRound()
     if (this.#failure !== undefined) this.#contact = 'failed'
+    if (this.#tenure.blocker === null) this.#relief.reset()
     this.#maybeWarn()
   }
 

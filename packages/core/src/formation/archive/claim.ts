@@ -31,13 +31,14 @@ import {
   replacesCorrupt,
   type OwnData,
 } from './own-data.ts'
+import { Polling } from './polling.ts'
 import type { ArchiveBlocker } from './reasons.ts'
 import type { Roster } from './roster.ts'
 import {
+  afterFailureMs,
   backoffMs,
   claimAfterMs,
   headHoldMs,
-  pollMs,
   renewMs,
   strangerHoldMs,
   strayHoldMs,
@@ -62,8 +63,8 @@ export interface Claimant {
   readonly mayRestore: boolean
   /** False with `bootstrap=false`. */
   readonly mayStartEmpty: boolean
-  /** True for an empty replica with a registry that has not reached replicas which were alive (U5). */
-  readonly isStray?: boolean
+  /** With a registry: why the replica lets others go first. It is empty and has not reached them (U5), or they have not reached it (U10). */
+  readonly yields?: 'stray' | 'unreached' | undefined
 }
 
 /** A restore of one chain. The driver builds the new store while this peer renews the claim. */
@@ -79,6 +80,7 @@ interface Restore {
 }
 
 export class Claim {
+  readonly polling: Polling
   readonly #parts: ClaimParts
   /** The id in this peer's last claim for its own data. Formation draws a new one each time that it asks. */
   #claimedId: EnsembleId = 0
@@ -89,6 +91,7 @@ export class Claim {
 
   constructor(parts: ClaimParts) {
     this.#parts = parts
+    this.polling = new Polling(parts)
   }
 
   /** The state of this peer's restore, while the head has its claim. */
@@ -143,8 +146,8 @@ export class Claim {
   }
 
   /** Returns the blocker that only time removes, if there is one. */
-  #waitFor(head: Head, { data, ensembleId, isStray }: Claimant): ArchiveBlocker | null {
-    const { unchangedMs, claimant, ownerSilentMs } = this.#parts.watch.record
+  #waitFor(head: Head, { data, ensembleId, yields }: Claimant): ArchiveBlocker | null {
+    const { unchangedMs, failedAfterMs = 0, claimant, ownerSilentMs } = this.#parts.watch.record
     const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, claimant]
     if (head.claimant !== 0 && ownIds.includes(head.claimant)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
@@ -154,7 +157,8 @@ export class Claim {
       head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
     const overMs = unchangedMs - Math.max(holdMs, this.#leaseHoldMs(head, data))
     if (overMs < 0) return occupantOf(head)
-    return isStray === true && overMs < strayHoldMs ? { type: 'stray' } : null
+    if (unchangedMs - failedAfterMs < Math.min(holdMs, afterFailureMs)) return occupantOf(head)
+    return yields !== undefined && overMs < strayHoldMs ? { type: yields } : null
   }
 
   /** With a registry, the owner may still serve while its lease lasts, and its sessions expire only after that (U1). */
@@ -180,7 +184,7 @@ export class Claim {
     const { access } = this.#parts
     const blocker = this.blockerOf(claimant)
     if (blocker !== null || access.reading === undefined) {
-      access.read(true, pollMs)
+      this.polling.step(blocker)
       return blocker ?? { type: 'reading' }
     }
     const { data } = claimant

@@ -8,6 +8,9 @@ import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { HeadWatch } from './head-watch.ts'
 
+/** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. */
+type ReadKind = 'read' | 'watch' | 'probe'
+
 export class HeadAccess {
   /** `undefined` until the head is read, and after a request that has failed. */
   reading: HeadReading | undefined
@@ -22,7 +25,7 @@ export class HeadAccess {
   readonly #watch: HeadWatch
   readonly #state: ZabState
   #request: {
-    readonly kind: 'read' | 'probe' | 'write'
+    readonly kind: ReadKind | 'write'
     readonly sentMs: number
     isStale?: true
   } | null = null
@@ -46,11 +49,11 @@ export class HeadAccess {
   }
 
   /** Reads the head, unless a request is in flight, or one was answered within `intervalMs`. */
-  read(probes: boolean, intervalMs: number): void {
+  read(kind: ReadKind, intervalMs: number): void {
     const { nowMs, outbox } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
-    this.#request = { kind: probes ? 'probe' : 'read', sentMs: nowMs }
-    outbox.add({ type: 'read-head', probes })
+    this.#request = { kind, sentMs: nowMs }
+    outbox.add({ type: 'read-head', probes: kind === 'probe' })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
@@ -80,8 +83,9 @@ export class HeadAccess {
     // A conflict is no failure, so read again at once.
     this.#answeredMs = reading === undefined && failure === undefined ? -Infinity : nowMs
     this.reading = reading
-    if (reading === undefined) this.#watch.restartHold()
+    if (failure !== undefined) this.#watch.onFailed(sentMs)
+    else if (reading === undefined) this.#watch.restartHold()
     else if (kind === 'write') this.#watch.onWritten(reading)
-    else this.#watch.onRead(reading, kind === 'probe', sentMs)
+    else this.#watch.onRead(reading, kind !== 'read', sentMs)
   }
 }

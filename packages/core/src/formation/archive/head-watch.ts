@@ -2,16 +2,16 @@
  * What a peer that waits has observed of the head: how long it has not changed, whether its owner was alive, and the
  * peer's own claim. That outlasts restarts, which a liveness probe may cause more often than one hold takes.
  *
- * Only the time between two probing reads of one run counts, so no wall clock is involved.
+ * Only the time between two successive reads of one run counts, so no wall clock is involved.
  *
- * Invariants: B3 the time of the hold is that of one version of the head, without a failed request; B9 restarts cause no
- * endless wait.
+ * Invariants: B3 the time of the hold is that of one version of the head, without an outage; B9 restarts cause no
+ * endless wait; U9 no stored hold outlasts a ping that renews the lease.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import { ownerOf } from './own-data.ts'
-import { maxPollGapMs } from './timing.ts'
+import { maxPollGapMs, outageMs, pollMs } from './timing.ts'
 
 const blank: WatchRecord = {
   service: 0,
@@ -29,12 +29,31 @@ export class HeadWatch {
   changedMs = -Infinity
   readonly #state: ZabState
   #record: WatchRecord
-  /** The end of the time that is counted; `null` unless the last request was a probing read. */
+  /** The end of the time that is counted; `null` unless the last request was a read that counts. */
   #countedUpToMs: number | null = null
+  #failingSinceMs = Infinity
+  #outageMs: number
+  /** True if the disk may have a hold. Records are not synced, so a later one without a hold proves nothing. */
+  #mayBeStored: boolean
+  #pendingDeleteCount = 0
 
   constructor(state: ZabState, stored: WatchRecord | undefined) {
     this.#state = state
     this.#record = stored ?? blank
+    this.#outageMs = stored?.outageMs ?? 0
+    this.#mayBeStored = stored !== undefined
+    this.#tellZab()
+  }
+
+  /** See `WatchRecord`. The lease counts it, and it is stored in steps of `pollMs`. */
+  get outageMs(): number {
+    return this.#outageMs
+  }
+
+  set outageMs(ms: number) {
+    const isStep = Math.floor(ms / pollMs) !== Math.floor(this.#outageMs / pollMs)
+    this.#outageMs = ms
+    if (isStep) this.#persist()
   }
 
   get record(): WatchRecord {
@@ -56,23 +75,46 @@ export class HeadWatch {
   clear(): void {
     this.head = undefined
     this.#countedUpToMs = null
+    this.#failingSinceMs = Infinity
     this.#note(blank)
+    this.#deleteStored()
   }
 
-  /** Forgets how long the head has not changed, after a failed request or a sign that the owner lives. */
+  /** Forgets how long the head has not changed, after an outage or a sign that the owner lives. */
   restartHold(): void {
     this.#countedUpToMs = null
-    this.#note({ ...this.#record, unchangedMs: 0 })
+    this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })
+  }
+
+  /** The same, even across a power failure. That is complete once `hasStoredHold` is false. */
+  discardHold(): void {
+    this.restartHold()
+    this.#deleteStored()
+  }
+
+  onDeleted(): void {
+    this.#pendingDeleteCount -= 1
+    this.#tellZab()
+  }
+
+  /** A failure pauses the hold. An outage resets it, because the owner could not renew the head either. */
+  onFailed(sentMs: number): void {
+    this.#failingSinceMs = Math.min(this.#failingSinceMs, sentMs)
+    if (this.#state.nowMs - this.#failingSinceMs >= outageMs) return this.restartHold()
+    this.#countedUpToMs = null
+    this.#note({ ...this.#record, failedAfterMs: this.#record.unchangedMs })
   }
 
   onWritten({ head }: HeadReading): void {
     this.head = head
     this.#countedUpToMs = null
+    this.#failingSinceMs = Infinity
     if (head === null || head.claimant === 0) return this.#note(blank)
     this.#note({ ...this.#record, service: head.service, unchangedMs: 0, claimant: head.claimant })
   }
 
-  onRead(reading: HeadReading, isProbe: boolean, sentMs: number): void {
+  onRead(reading: HeadReading, counts: boolean, sentMs: number): void {
+    this.#failingSinceMs = Infinity
     if (reading.head === null) {
       this.clear()
       this.head = null
@@ -82,7 +124,7 @@ export class HeadWatch {
     const { head, version } = reading
     const before = this.#record.service === head.service ? this.#record : blank
     const isSame = before.version === version
-    const gapMs = isProbe && this.#countedUpToMs !== null ? sentMs - this.#countedUpToMs : null
+    const gapMs = counts && this.#countedUpToMs !== null ? sentMs - this.#countedUpToMs : null
     const wasPaused = gapMs !== null && gapMs >= maxPollGapMs
     const isCounting = gapMs !== null && isSame && !wasPaused
     const watchedMs = isCounting ? gapMs : 0
@@ -91,13 +133,14 @@ export class HeadWatch {
       service: head.service,
       version,
       unchangedMs: isSame && !wasPaused ? before.unchangedMs + watchedMs : 0,
+      failedAfterMs: isSame && !wasPaused ? before.failedAfterMs : undefined,
       claimant: before.claimant,
       liveOwner: this.#liveOwnerIn(head, before.liveOwner),
       ownerSilentMs: isSame || head.claimant !== 0 ? before.ownerSilentMs + watchedMs : 0,
     })
     this.head = head
     // A version is certain only from the answer of its first read to the request of its last one.
-    this.#countedUpToMs = isCounting ? sentMs : isProbe ? nowMs : null
+    this.#countedUpToMs = isCounting ? sentMs : counts ? nowMs : null
   }
 
   /** Compares only the heads of one run: a change during a stop may be long ago. */
@@ -113,9 +156,29 @@ export class HeadWatch {
   }
 
   #note(record: WatchRecord): void {
-    if (isWorthKeeping(record) || isWorthKeeping(this.#record))
-      this.#state.outbox.add({ type: 'persist-watch', record })
+    const matters = isWorthKeeping(record) || isWorthKeeping(this.#record)
     this.#record = record
+    if (matters) this.#persist()
+  }
+
+  #persist(): void {
+    const record = { ...this.#record, outageMs: Math.floor(this.#outageMs) }
+    this.#state.outbox.add({ type: 'persist-watch', record })
+    this.#mayBeStored ||= record.unchangedMs > 0
+    this.#tellZab()
+  }
+
+  #deleteStored(): void {
+    if (!this.#mayBeStored || !this.#state.hasStoredHold) return
+    this.#mayBeStored = false
+    this.#pendingDeleteCount += 1
+    this.#state.outbox.add({ type: 'delete-watch' })
+  }
+
+  /** Only with a registry do pings renew a lease. */
+  #tellZab(): void {
+    const isRegistry = this.#state.options.archive?.isRegistry === true
+    this.#state.hasStoredHold = isRegistry && (this.#mayBeStored || this.#pendingDeleteCount > 0)
   }
 }
 

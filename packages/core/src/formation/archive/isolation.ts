@@ -1,4 +1,4 @@
-/** What a leader does if its lease (lease.ts) has run out, because it reaches neither the archive nor all members. */
+/** What a leader does if its lease (lease.ts) has run out, and it does not reach the archive. */
 import { nameOf } from '../support/notices.ts'
 import type { Lease, LeaseParts } from './lease.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
@@ -19,10 +19,12 @@ export class Isolation {
 
   /** Why this peer's leader does not serve, if it is isolated. */
   get blocker(): ArchiveBlocker | null {
-    const { zab, access } = this.#parts
+    const { zab, access, options } = this.#parts
     const { failure } = access
-    if (this.#lease.hasLeaderNone) return { type: 'leader-isolated' }
+    if (this.#lease.hasLeaderNone)
+      return { type: options.stopsInOutage ? 'leader-stopped' : 'leader-isolated' }
     if (failure === undefined || zab.servedLearners === null || this.#lease.isHeld) return null
+    if (options.stopsInOutage) return { type: 'stopped', failure }
     const missed = this.#lease.missed.map(({ address }) => nameOf(address))
     return missed.length === 0 ? null : { type: 'isolated', failure, missed }
   }
@@ -33,7 +35,8 @@ export class Isolation {
     const { id, nowMs, voters, outbox } = state
     const { blocker } = this
     if (this.#lease.isHeld) this.#hasActed = false
-    this.#sinceMs = blocker?.type === 'isolated' ? Math.min(this.#sinceMs, nowMs) : Infinity
+    const isOwn = blocker?.type === 'isolated' || blocker?.type === 'stopped'
+    this.#sinceMs = isOwn ? Math.min(this.#sinceMs, nowMs) : Infinity
     if (blocker === null || this.#hasActed || nowMs < this.#sinceMs + pollMs) return
     this.#hasActed = true
     const message = `this replica ${describeBlocker(blocker, this.#label)}`

@@ -4,25 +4,30 @@
  *
  * A member claims no sooner than `claimAfterMs` plus the longest session after each of these, so each renews the lease:
  * - a write of the head, from the time at which it was sent;
- * - a round of pings that every member has answered, from its start.
+ * - a round of pings that every member has answered, from its start. That does not stop a replica which is no member,
+ *   so `bucketOutage=stop` does without it.
  *
  * The lease belongs to the ensemble. Its peers pass it on in the answers to probes, so a new leader needs no archive.
  *
- * Invariant U1: a partition between the members that the head names never makes two owners.
+ * Invariants: U1 a partition between members never makes two owners; U7 an ensemble that may have been replaced first
+ * tries the archive; U8 with `bucketOutage=stop`, only the head renews the lease.
  */
 import type { Member } from '../../ensemble/configuration.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { Announcement } from '../../step/announcement.ts'
+import type { ArchiveOptions } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
+import { persistLeaderTimeMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { ownerOf } from './own-data.ts'
-import { leaseMs, maxClockJumpMs, usualSessionMs } from './timing.ts'
+import { lapseMs, leaseMs, maxClockJumpMs, maxPollGapMs, usualSessionMs } from './timing.ts'
 
 export interface LeaseParts {
   readonly state: ZabState
   readonly zab: Zab
+  readonly options: ArchiveOptions
   readonly access: HeadAccess
   readonly watch: HeadWatch
   readonly replica: () => Replica
@@ -41,8 +46,14 @@ interface Round {
 export class Lease {
   /** The longest session timeout that every claimant is known to wait for. */
   sessionMs = usualSessionMs
+  /** True if a write of the head has renewed the lease. */
+  isByHead = false
   readonly #parts: LeaseParts
   #untilMs = -Infinity
+  /** When the lease was last renewed, even before a restart or a sleep. */
+  #renewedMs = -Infinity
+  #nextPersistMs = -Infinity
+  #tickMs: number | undefined
   #round: Round | null = null
   #hasLeaderNone = false
   #wallAheadMs = Infinity
@@ -54,6 +65,7 @@ export class Lease {
   }
 
   get leftMs(): number {
+    if (this.#needsHead && !this.isByHead) return 0
     return Math.max(0, Math.floor(this.#untilMs - this.#parts.state.nowMs))
   }
 
@@ -81,11 +93,22 @@ export class Lease {
   }
 
   tick(wallMs: number): void {
-    const { nowMs } = this.#parts.state
-    if (wallMs - nowMs > this.#wallAheadMs + maxClockJumpMs) {
+    const { state, zab, access, watch } = this.#parts
+    const { nowMs } = state
+    if (this.#tickMs === undefined) {
+      const ageMs = wallMs - (state.options.formation?.ledAtMs ?? -Infinity)
+      if (ageMs >= 0) this.#renewedMs = nowMs - ageMs
+    }
+    const [gapMs, sleptMs] = [nowMs - (this.#tickMs ?? nowMs), wallMs - nowMs - this.#wallAheadMs]
+    if (sleptMs > maxClockJumpMs) {
       this.#untilMs = -Infinity
       this.#awakeSinceMs = nowMs
+      this.#renewedMs -= sleptMs
     }
+    if (Math.max(gapMs, sleptMs) >= maxPollGapMs) watch.outageMs = 0
+    else if (access.failure !== undefined && zab.role === 'leader')
+      watch.outageMs = Math.min(watch.outageMs + gapMs, leaseMs)
+    this.#tickMs = nowMs
     this.#wallAheadMs = wallMs - nowMs
     // The next head omits a session that has ended.
     this.sessionMs = Math.min(this.sessionMs, this.#longestSessionMs)
@@ -95,29 +118,44 @@ export class Lease {
   onProbed({ ensembleId, id, leader, ownership }: Announcement, askedMs: number): void {
     if (ensembleId !== this.#parts.state.ensembleId) return
     if (leader !== 0 && leader === id) this.#hasLeaderNone = ownership?.leaseMs === 0
-    if (ownership !== undefined) this.#extend(askedMs, ownership.leaseMs, ownership.sessionMs)
+    if (ownership === undefined || ownership.leaseMs === 0) return
+    this.#extend(askedMs, ownership.leaseMs, ownership.sessionMs, ownership.isByHead === true)
   }
 
   maybeRenewByHead(): void {
     const { state, access } = this.#parts
     const head = access.written
     if (head?.claimant === 0 && !head.isClosed && ownerOf(head) === state.ensembleId)
-      this.#extend(access.writtenMs, leaseMs, head.sessionMs)
+      this.#extend(access.writtenMs, leaseMs, head.sessionMs, true)
   }
 
   /** Only for a leader that nothing else pauses. */
   maybeRenewByRound(): void {
-    const { state, access, watch } = this.#parts
+    const { state, watch } = this.#parts
+    if (this.#needsHead) return
     const round = this.#round
     if (round?.epoch !== state.currentEpoch || round.sessionMs !== this.#longestSessionMs)
       return this.#beginRound()
-    // Replicas that were all stopped may have been replaced, so an expired lease needs the archive if that answers.
-    const hasArchiveFailed = access.failedMs >= Math.max(this.#awakeSinceMs, state.nowMs - leaseMs)
-    if (this.missed.length > 0 || (this.leftMs === 0 && !hasArchiveFailed)) return
+    if (this.missed.length > 0 || (this.leftMs === 0 && !this.#isArchiveDown)) return
     // This peer is a member too. Followers clear their watch while they follow.
-    watch.restartHold()
-    this.#extend(round.startMs, leaseMs, round.sessionMs)
+    watch.discardHold()
+    if (state.hasStoredHold) return
+    this.#extend(round.startMs, leaseMs, round.sessionMs, false)
     this.#beginRound()
+  }
+
+  get #needsHead(): boolean {
+    return this.#parts.options.stopsInOutage && this.#parts.zab.role === 'leader'
+  }
+
+  /**
+   * An expired lease needs the archive if that answers. One failure proves little after a long stop: the replicas may have
+   * been replaced, and a network that has just started often fails at first.
+   */
+  get #isArchiveDown(): boolean {
+    const { state, access, watch } = this.#parts
+    if (state.nowMs - this.#renewedMs >= lapseMs && watch.outageMs < leaseMs) return false
+    return access.failedMs >= Math.max(this.#awakeSinceMs, state.nowMs - leaseMs)
   }
 
   get #longestSessionMs(): number {
@@ -137,9 +175,18 @@ export class Lease {
     if (!this.isHeld) state.outbox.stepAgain()
   }
 
-  #extend(fromMs: number, forMs: number, sessionMs: number): void {
-    if (fromMs < this.#awakeSinceMs || fromMs + forMs <= this.#untilMs) return
+  #extend(fromMs: number, forMs: number, sessionMs: number, isByHead: boolean): void {
+    const { state, watch } = this.#parts
+    if (fromMs < this.#awakeSinceMs || (this.#needsHead && !isByHead)) return
+    const isUsable = this.isByHead || !this.#needsHead
+    if (isUsable && fromMs + forMs <= this.#untilMs) return
     this.#untilMs = fromMs + forMs
+    this.#renewedMs = this.#untilMs - leaseMs
+    this.isByHead = isByHead
     this.sessionMs = Math.max(usualSessionMs, sessionMs)
+    watch.outageMs = 0
+    if (state.nowMs < this.#nextPersistMs) return
+    this.#nextPersistMs = state.nowMs + persistLeaderTimeMs
+    state.outbox.add({ type: 'persist-leader-time', wallMs: this.#renewedMs + this.#wallAheadMs })
   }
 }

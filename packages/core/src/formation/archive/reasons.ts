@@ -3,12 +3,12 @@ import type { Reason, RoutineStep } from '../../step/reason.ts'
 
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
-  | { readonly type: 'failing'; readonly failure: string }
+  | { readonly type: 'failing' | 'stopped'; readonly failure: string }
   | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
   | { readonly type: 'claimed'; readonly hostname: string | null }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
-  | { readonly type: 'leader-isolated' | 'stray' }
+  | { readonly type: 'leader-isolated' | 'leader-stopped' | 'stray' | 'unreached' }
   | { readonly type: 'foreign'; readonly name: string | null; readonly hasData: boolean }
 
 const routineSteps: Partial<Record<ArchiveBlocker['type'], RoutineStep>> = {
@@ -43,6 +43,12 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `accepts no writes, because it reaches neither ${label} nor ${blocker.missed.join(', ')}, so other replicas may continue the service. It resumes when either is back. The request to the bucket has failed: ${blocker.failure}`
     case 'leader-isolated':
       return `accepts no writes until the leader reaches either ${label} or all replicas; the leader's status says which are missing`
+    case 'stopped':
+      return `accepts no writes, because it cannot write to ${label}, and bucketOutage is stop. It resumes when the bucket is back. The request has failed: ${blocker.failure}`
+    case 'leader-stopped':
+      return `accepts no writes until the leader can write to ${label}, because bucketOutage is stop; the leader's status has the failure`
+    case 'unreached':
+      return `could not be reached by the service at ${label}, so it lets other replicas go first for a minute. Allow connections to its port`
     case 'stray':
       return `could not reach the service at ${label} while that ran, so it lets other replicas go first for a minute`
     case 'head-missing':

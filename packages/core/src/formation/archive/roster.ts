@@ -14,6 +14,8 @@ export class Roster {
   own: Registration | undefined
   /** The members that the leader is about to remove. */
   omitted: readonly Member[] = []
+  /** The observers that the leader cannot reach (U10). */
+  unreached: readonly Member[] = []
   readonly #state: ZabState
   readonly #access: HeadAccess
 
@@ -32,8 +34,16 @@ export class Roster {
         if (id === ownId && this.own !== undefined) return this.own
         if (directoryId === undefined || address === undefined) return []
         const isCommitted = memberWith(configurations.committed, directoryId) !== undefined
-        return isCommitted ? { directoryId, addresses: [address] } : []
+        const isUnreached = this.unreached.some((one) => one.directoryId === directoryId)
+        return isCommitted
+          ? { directoryId, addresses: [address], ...(isUnreached && { isUnreached }) }
+          : []
       })
+  }
+
+  /** True if the head cannot be written, so that it may name only replicas that are gone. */
+  get isStale(): boolean {
+    return this.#access.failure !== undefined
   }
 
   /** Returns false only if this leader's last write has succeeded, and omits the member. */

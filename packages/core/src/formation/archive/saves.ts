@@ -109,7 +109,7 @@ export class Saves {
     const { state, access } = this.#parts
     if (!this.isWaiting || state.nowMs < this.#nextReadMs) return
     this.#nextReadMs = state.nowMs + headGapMs
-    access.read(false, 0)
+    access.read('read', 0)
   }
 
   #savedUpToBy(reading: HeadReading): number {

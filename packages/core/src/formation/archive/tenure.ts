@@ -218,13 +218,13 @@ export class Tenure {
     const isLeaseLow = lease !== null && lease.leftMs < leaseMs - renewMs
     const isUrgent =
       isPaused || isLeaseLow || this.#ending.type !== 'none' || !this.requests.isEmpty
-    access.read(this.isDisplaced, isUrgent ? pollMs : retryMs)
+    access.read(this.isDisplaced ? 'probe' : 'read', isUrgent ? pollMs : retryMs)
   }
 
   #leaveAlone({ name }: Head, data: OwnData, isPaused: boolean): void {
     this.blocker = { type: 'foreign', name, hasData: !data.isPristine }
     this.hasEnded = true
-    this.#parts.access.read(false, isPaused ? pollMs : foreignPollMs)
+    this.#parts.access.read('read', isPaused ? pollMs : foreignPollMs)
   }
 
   /** Replaces a head that somebody has deleted, if this ensemble has used it. */
@@ -234,7 +234,7 @@ export class Tenure {
     if (this.blocker?.type !== 'head-missing') uploads.forget()
     this.blocker = { type: 'head-missing' }
     this.hasEnded = data.marker === null
-    if (data.marker === null) return access.read(false, retryMs)
+    if (data.marker === null) return access.read('read', retryMs)
     // The snapshot comes first, because a head without a chain would let other replicas start empty (B5).
     const head = claim.newHead(data)
     this.#inheritedLast = Infinity

@@ -6,6 +6,8 @@ export const renewMs = 10_000
 export const headHoldMs = 30_000
 /** With a registry: how long a leader serves after its lease was renewed. That outlasts one request that hangs. */
 export const leaseMs = 18_000
+/** An ensemble whose lease was last renewed this long ago may have been replaced. */
+export const lapseMs = headHoldMs
 /** A claimant then waits this long, and for the longest session, which counts as at least `usualSessionMs`. */
 export const claimAfterMs = 20_000
 export const usualSessionMs = 10_000
@@ -32,6 +34,14 @@ export const foreignPollMs = 60_000
 export const checkChainMs = 120_000
 /** A peer that has not read the head for this long was paused, and begins its hold again. */
 export const maxPollGapMs = 15_000
+/** Requests that fail for this long are an outage, which resets a hold. */
+export const outageMs = 10_000
+/** After a shorter failure, a claim needs this long without one, in which an owner can renew the head. */
+export const afterFailureMs = renewMs
+/** An open head that has not changed for this long has missed a renewal, so a takeover may follow. */
+export const overdueMs = renewMs + pollMs
+/** A leader whose requests have failed for `afterMs` looks for a successor, but hands over only once in `everyMs`. */
+export const reliefMs = { afterMs: 30_000, everyMs: 600_000 }
 /** How long the first leader after a start waits for the head before it serves, in case it has been replaced. */
 export const firstLookMs = 1_000
 /** The interval of a serving leader's decisions. */
@@ -49,6 +59,8 @@ export function backoffMs(failureCount: number): number {
 
 /** The elections that an ensemble may have had since it last reached the archive. */
 export const epochsSkippedAfterCrash = 100
+/** No such hand-over happens once the ensemble has used this many of them. */
+export const maxReliefEpochs = epochsSkippedAfterCrash / 5
 
 /** Bounds the average rate of uploads under a flood of writes: 4 MiB a second, before compression. */
 export const maxBytesPerMs = 4_194

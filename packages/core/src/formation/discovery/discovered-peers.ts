@@ -23,7 +23,7 @@ import {
   type ProbeResult,
   type Sighting,
 } from '../../step/announcement.ts'
-import type { Listing } from '../../step/registry.ts'
+import type { Listing, RegistryUse } from '../../step/registry.ts'
 import { freshProbeMs, listingMs, rememberMs, sightingMs, slowLookupMs } from '../support/timing.ts'
 
 /** A received announcement, with the address at which its sender is reached. `atMs` is the time of receipt. */
@@ -68,8 +68,10 @@ export class DiscoveredPeers {
   failure: string | null = null
   /** True if the source is a registry. */
   readonly hasRegistry: boolean
-  /** With a registry: whether lookups read it. The others make no request, and list nobody. */
-  readsRegistry = false
+  /** With a registry: what lookups do there. With `none` they make no request, and list nobody. */
+  registryUse: RegistryUse = 'none'
+  /** True if those requests are not urgent. */
+  isSparing = false
   /** What the last successful lookup has read there. */
   listing: Listing | null = null
   readonly #outbox: Outbox
@@ -83,6 +85,7 @@ export class DiscoveredPeers {
   #nowMs = 0
   #lookupStartedMs = -Infinity
   #isLookingUp = false
+  #lastUse: RegistryUse = 'none'
 
   constructor(outbox: Outbox, own: DirectoryId, hasRegistry = false) {
     this.hasRegistry = hasRegistry
@@ -90,9 +93,29 @@ export class DiscoveredPeers {
     this.#own = own
   }
 
-  /** The last announcement of every peer that has made contact, even a peer of another service. */
+  /**
+   * The last announcement of every peer that has made contact, even a peer of another service. A search ignores a member
+   * that neither its leader nor this peer could reach, because nobody could join it (U10).
+   */
   get heard(): readonly Heard[] {
-    return [...this.#heard.values()]
+    const all = [...this.#heard.values()]
+    if (this.registryUse !== 'search') return all
+    return all.filter(
+      ({ directoryId }) => !this.#isMarked(directoryId) || this.#sightings.has(directoryId),
+    )
+  }
+
+  /** True if this peer is such a member. */
+  get isUnreached(): boolean {
+    return this.#isMarked(this.#own) && !this.heard.some((one) => this.#listsUs(one))
+  }
+
+  /** Returns true if a fresh listing, which began at `sinceMs` or later, proves that the directory has no entry. */
+  lacksEntry(directoryId: DirectoryId | undefined, sinceMs: number): boolean {
+    const { listing, listedAsOfMs } = this
+    if (listing === null || listing.isPartial === true) return false
+    if (listedAsOfMs < Math.max(sinceMs, this.#nowMs - listingMs)) return false
+    return !listing.entries.some((one) => one.directoryId === directoryId)
   }
 
   /** The trusted part of `heard`: the peers that our discovery lists, or whose discovery lists this peer. */
@@ -156,13 +179,13 @@ export class DiscoveredPeers {
 
   /** Begins a lookup, unless one is running or has begun within `everyMs`. */
   lookUp(nowMs: number, everyMs: number): void {
-    if (this.#isLookingUp || nowMs - this.#lookupStartedMs < everyMs) return
+    const use = this.registryUse
+    const isFirstListing = use === 'list' && this.#lastUse !== use
+    if (this.#isLookingUp || (nowMs - this.#lookupStartedMs < everyMs && !isFirstListing)) return
     this.#isLookingUp = true
     this.#lookupStartedMs = nowMs
-    const isSearching = this.readsRegistry
-    this.#outbox.add(
-      this.hasRegistry ? { type: 'consult-registry', isSearching } : { type: 'discover' },
-    )
+    this.#lastUse = use
+    this.#outbox.add(this.hasRegistry ? { type: 'consult-registry', use } : { type: 'discover' })
   }
 
   /** Begins a probe, unless one of this address is running or has begun within `everyMs`. */
@@ -272,6 +295,12 @@ export class DiscoveredPeers {
     const owners = this.listing?.owners ?? []
     if (!hasData || owners.length === 0) return false
     return ![ensembleId, ...(configuration?.supersedes ?? [])].some((id) => owners.includes(id))
+  }
+
+  #isMarked(directoryId: DirectoryId): boolean {
+    return (
+      this.listing?.members.find((one) => one.directoryId === directoryId)?.isUnreached === true
+    )
   }
 
   #isNamed(other: Announcement): boolean {

@@ -97,8 +97,9 @@ export class Neighbours {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
     const needsFrequentLookups =
-      discovered.readsRegistry || isSearching || discovered.awaitsFirstChange
-    discovered.lookUp(nowMs, needsFrequentLookups ? lookupMs.searching : lookupMs.settled)
+      discovered.registryUse === 'search' || isSearching || discovered.awaitsFirstChange
+    const usualMs = needsFrequentLookups ? lookupMs.searching : lookupMs.settled
+    discovered.lookUp(nowMs, discovered.isSparing ? lookupMs.sparing : usualMs)
     for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
     for (const address of unverified) discovered.probe(address, nowMs, probeMs.searching)
     for (const address of leaseHolders) discovered.probe(address, nowMs, probeMs.settled)

@@ -5,7 +5,8 @@ import type { DiscoveredPeers } from './discovered-peers.ts'
 
 function unreachedMembers(discovered: DiscoveredPeers, ownId: string): readonly Registration[] {
   return (discovered.listing?.members ?? []).filter(
-    ({ directoryId }) => directoryId !== ownId && !discovered.isDirectoryListed(directoryId),
+    ({ directoryId, isUnreached }) =>
+      isUnreached !== true && directoryId !== ownId && !discovered.isDirectoryListed(directoryId),
   )
 }
 

@@ -15,6 +15,7 @@ import type { Zab } from '../../zab/zab.ts'
 import type { Announcement } from '../../step/announcement.ts'
 import type { Neighbours } from '../discovery/neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
+import { SinceTimes } from './since-times.ts'
 import { departureResultOf } from './departure.ts'
 import type { Heard, DiscoveredPeers } from '../discovery/discovered-peers.ts'
 import {
@@ -22,7 +23,9 @@ import {
   lagMs,
   lingerMs,
   legacyNearDeadlineMs,
+  registeredMs,
   successorLookups,
+  unreachedMs,
 } from '../support/timing.ts'
 
 export interface ReconcilerParts {
@@ -44,7 +47,12 @@ export interface ReconcilerParts {
 
 /** What a leader needs of archive/archiver.ts. */
 interface ArchiveOwner {
-  readonly roster: { omitted: readonly Member[]; mayName(member: Member): boolean }
+  readonly roster: {
+    omitted: readonly Member[]
+    unreached: readonly Member[]
+    readonly isStale: boolean
+    mayName(member: Member): boolean
+  }
   readonly requests: { readonly lingers: boolean; isExiting(id: PeerId): boolean } | undefined
   readonly progress: 'running' | 'failing' | 'done'
   readonly isClosed: boolean
@@ -52,25 +60,6 @@ interface ArchiveOwner {
 }
 
 type Learners = ReadonlyMap<PeerId, Readonly<Learner>>
-
-/** For each member, the time since which a condition has held without a break. */
-class SinceTimes {
-  #sinceMs = new Map<PeerId, number>()
-
-  /** The latest of these times. */
-  get latestMs(): number {
-    return Math.max(...this.#sinceMs.values())
-  }
-
-  sinceMsOf(id: PeerId): number | undefined {
-    return this.#sinceMs.get(id)
-  }
-
-  /** Notes that the condition holds for these members now, and for no others. */
-  note(members: readonly Member[], nowMs: number): void {
-    this.#sinceMs = new Map(members.map(({ id }) => [id, this.#sinceMs.get(id) ?? nowMs]))
-  }
-}
 
 export class Reconciler {
   readonly epoch: number
@@ -82,11 +71,15 @@ export class Reconciler {
   unverified: readonly Member[] = []
   /** With an archive: the voters that have announced none. */
   votersWithoutArchive: readonly PeerId[] = []
+  /** With a registry: true if the leader must list its entries, to find a silent member (U2) or new replicas (U4). */
+  needsEntries = false
   readonly #parts: ReconcilerParts
   /** Since when each member has been silent (not following this leader), synced, or leaving. */
   readonly #silent = new SinceTimes()
   readonly #synced = new SinceTimes()
   readonly #leaving = new SinceTimes()
+  /** Since when each synced observer has not answered a probe. */
+  readonly #unanswered = new SinceTimes()
   readonly #leadsSinceMs: number
   /** When this leader last moved a vote to another zone. */
   #spreadMs = -Infinity
@@ -115,7 +108,7 @@ export class Reconciler {
   }
 
   #observe({ members }: Configuration, own: Announcement, learners: Learners): void {
-    const { state, discovered, archiver, replaceAfterMs } = this.#parts
+    const { state, discovered, archiver } = this.#parts
     const { nowMs, lastCommitted } = state
     const isOwn = ({ id }: Member): boolean => id === state.id
     const isSilent = (one: Member): boolean => !isOwn(one) && !learners.has(one.id)
@@ -126,11 +119,40 @@ export class Reconciler {
     this.#silent.note(members.filter(isSilent), nowMs)
     this.#synced.note(members.filter(isSynced), nowMs)
     this.#leaving.note(members.filter(isLeaving), nowMs)
-    const isGone = ({ id, role }: Member): boolean =>
-      role !== 'voter' && nowMs - (this.#silent.sinceMsOf(id) ?? nowMs) >= replaceAfterMs
-    if (archiver !== undefined) archiver.roster.omitted = members.filter(isGone)
+    if (archiver !== undefined)
+      this.#updateRoster(
+        archiver.roster,
+        members.filter(({ role }) => role !== 'voter'),
+      )
     if (nowMs - this.#commits.atMs < lagMs) return
     this.#commits = { older: this.#commits.newer, newer: lastCommitted, atMs: nowMs }
+  }
+
+  /** Decides which observers the next head omits, and which it marks as unreached. */
+  #updateRoster(roster: ArchiveOwner['roster'], observers: readonly Member[]): void {
+    const { state, discovered, neighbours, replaceAfterMs } = this.#parts
+    const { nowMs } = state
+    const silentSinceMs = ({ id }: Member): number => this.#silent.sinceMsOf(id) ?? Infinity
+    const goneAfterMs = Math.max(replaceAfterMs, discovered.hasRegistry ? registeredMs : 0)
+    const silent = observers.filter((one) => nowMs - silentSinceMs(one) >= goneAfterMs)
+    roster.omitted = silent
+    if (!discovered.hasRegistry) return
+    // A member with an entry still runs, and takes over if the head falls silent. The lease must keep missing it.
+    roster.omitted = silent.filter((one) =>
+      discovered.lacksEntry(one.directoryId, silentSinceMs(one) + registeredMs),
+    )
+    this.needsEntries = silent.length > 0 || roster.isStale
+    const unanswered = observers.filter((one) => neighbours.reachOf(one) !== 'answered')
+    this.#unanswered.note(
+      unanswered.filter(({ id }) => this.#synced.sinceMsOf(id) !== undefined),
+      nowMs,
+    )
+    const marked = roster.unreached.map(({ directoryId }) => directoryId)
+    roster.unreached = unanswered.filter(
+      ({ id, directoryId }) =>
+        marked.includes(directoryId) ||
+        nowMs - (this.#unanswered.sinceMsOf(id) ?? nowMs) >= unreachedMs,
+    )
   }
 
   /**
@@ -201,7 +223,10 @@ export class Reconciler {
     this.votersWithoutArchive = members.filter(lacksArchive).map(({ id }) => id)
     // Voters that are marked as left stop at any moment. Opening the head for a successor would leave it open (B9).
     const hasEnded = departureResultOf(own, configuration) === 'last'
+    const isUnreached = ({ directoryId }: Member | Heard): boolean =>
+      archiver.roster.unreached.some((one) => one.directoryId === directoryId)
     const stays = (one: Member): boolean => {
+      if (isUnreached(one)) return false
       if (hasEnded && one.hasLeft === true) return false
       const { leaving, silentMs, isExiting } = conditionOf(one)
       return one.id !== state.id && leaving === null && silentMs === 0 && isExiting !== true
@@ -210,7 +235,9 @@ export class Reconciler {
     const isSuccessorThere =
       !hasEnded &&
       own.isNearDeadline !== true &&
-      discovered.introduced.some((one) => this.#isFreshSuccessor(one, ensembleId))
+      discovered.introduced.some(
+        (one) => this.#isFreshSuccessor(one, ensembleId) && !isUnreached(one),
+      )
     const isLast =
       own.isLeaving &&
       !members.some(stays) &&

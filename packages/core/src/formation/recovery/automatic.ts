@@ -129,7 +129,8 @@ export class AutoRecovery {
     if (!needsHold) this.#hold.end()
     this.#holdResult = needsHold ? this.#hold.step(own) : null
     this.#decideVote(own)
-    this.#maybePersistLeaderTime(own)
+    // With a registry, the lease records its renewals instead.
+    if (!hasRegistry) this.#maybePersistLeaderTime(own)
     if (own.isLeaving) return this.#maybeStartEnsemble(own)
     if (awaitsSuccessorData) return this.#maybeTakeBack(introduced)
     return this.#maybeSetAside(own) ?? this.#maybeStartEnsemble(own)

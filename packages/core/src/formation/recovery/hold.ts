@@ -47,6 +47,7 @@ export interface HoldParts {
   readonly applicant:
     | {
         readonly hasSeenChain: boolean
+        readonly unchangedMs: number
         readonly terms: RestoreTerms
         replacesCorrupt(ensembleId: EnsembleId): boolean
       }
@@ -150,7 +151,8 @@ export class Hold {
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const required = someHaveData ? replicas.filter((one) => !isEmpty(one)) : replicas
     this.#setDataView(viewOf(required))
-    if (!this.isRunning) this.#earlierMs = someHaveData ? 0 : this.#held.msOf(replicas)
+    if (!this.isRunning)
+      this.#earlierMs = someHaveData ? this.#watchedMs : this.#held.msOf(replicas)
     this.#setHoldMs('actor' in plan && plan.isUrgent)
     this.view = problems.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
     const dissenting = others.filter((one) => !this.#agrees(one))
@@ -204,6 +206,12 @@ export class Hold {
       .sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))[0]
   }
 
+  /** With a registry, the claim keeps two owners apart. So its time counts here too, and a break only pauses the hold (U9). */
+  get #watchedMs(): number {
+    const { discovered, applicant } = this.#parts
+    return discovered.hasRegistry ? Math.floor(applicant?.unchangedMs ?? 0) : 0
+  }
+
   #reset(): void {
     this.view = 0
     this.dataView = 0
@@ -227,7 +235,8 @@ export class Hold {
 
   #setHoldMs(isUrgent: boolean): void {
     const leftMs = (isUrgent ? closingHoldMs : recoveryHoldMs) - this.#earlierMs
-    this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs)
+    const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
+    this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs - waitedMs)
   }
 
   #agrees({ healing }: Announcement): boolean {

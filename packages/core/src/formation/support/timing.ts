@@ -11,8 +11,13 @@
 
 /** Time between two rounds of decisions, unless something happens. */
 export const decideMs = 100
-/** The lookup interval. `searching` applies while a peer has no leader, is leaving, or expects a change. */
-export const lookupMs = { searching: 1_000, settled: 5_000 }
+/**
+ * The lookup interval. `searching` applies while a peer has no leader, is leaving, or expects a change. `sparing` is for
+ * requests to a registry that are not urgent, and stays below `listingMs`.
+ */
+export const lookupMs = { searching: 1_000, settled: 5_000, sparing: 9_000 }
+/** A peer that has waited this long for the same reason makes fewer requests to its archive. */
+export const longWaitMs = 60_000
 /**
  * The probe interval for one address. `urgent` applies while a request to that peer is pending, and `searching` during
  * a search or while its reachability is unknown.
@@ -67,6 +72,10 @@ export const awaitedMs = 2_000
  * one machine share usually restarts in another process sooner.
  */
 export const deadMs = 1_000
+/** With a registry: a member that has lost its leader has published its entry after this time. */
+export const registeredMs = leaderlessMs + 5 * lookupMs.searching
+/** An observer that follows for this long without answering a probe is behind a firewall. */
+export const unreachedMs = 2 * reachMs
 /** To move a vote to another zone, the observer must be synced for this long, and the last move at least this old. */
 export const stabilizationMs = 60_000
 

@@ -1,0 +1,47 @@
+/** A process with a bucket that ends without `close()`. The simulation has the cases with several replicas. */
+import { execFile } from 'node:child_process'
+import { Archive, FolderPlace, loadCurrent } from '@conclave/storage'
+import { expect, test } from 'vitest'
+import { bundled } from '../../../../test/support/processes/one-file.ts'
+import { temporaryFolder } from '../workspace.ts'
+
+const program = await bundled('packages/conclave/test/backup/exiting-program.ts')
+
+async function run(
+  bucket: string,
+  how: string,
+): Promise<{ code: unknown; stdout: string; stderr: string }> {
+  const args = [program, await temporaryFolder(), bucket, how]
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, (error, stdout, stderr) =>
+      resolve({ code: error?.code, stdout, stderr }),
+    )
+  })
+}
+
+test.each([
+  ['exception', 1],
+  ['exit', 7],
+  ['false alarm', 7],
+])(
+  '%s: the bucket has the last write, and the process keeps its code and its listeners',
+  async (how, code) => {
+    const bucket = await temporaryFolder()
+    const { stderr, ...ending } = await run(bucket, how)
+    const archive = new Archive(new FolderPlace(bucket), () => 1)
+    const { head } = await archive.readHead()
+    const { replica } = await loadCurrent(archive, head!)
+
+    expect(ending).toEqual({ code, stdout: `listener ${code}\n` })
+    expect(stderr.includes('Error: a bug of the shop')).toBe(how === 'exception')
+    expect(replica.tree.get('/last')).toBeDefined()
+    expect([head?.isClosed, replica.sessions.size]).toEqual([false, 1])
+  },
+)
+
+test('a process whose bucket fails still ends, and warns of its last writes', async () => {
+  const { code, stderr } = await run(await temporaryFolder(), 'broken bucket')
+
+  expect(code).toBe(7)
+  expect(stderr).toContain('its last writes may not be backed up')
+})

@@ -1,0 +1,66 @@
+/**
+ * Moves the leadership away from a peer that alone has lost the archive, so that the uploads continue.
+ *
+ * Invariant B14: a leader whose requests keep failing hands over only to a voter that has just written a probe, and not
+ * without end. Each hand-over uses up one of the epochs that a takeover skips (B4).
+ */
+import type { PeerId } from '../../ids.ts'
+import { ownerOf } from './own-data.ts'
+import type { TenureParts } from './tenure.ts'
+import { maxReliefEpochs, reliefMs, renewMs } from './timing.ts'
+
+export class Relief {
+  /** True on a follower until its probe is answered. */
+  isProbing = false
+  readonly #parts: TenureParts
+  #failingSinceMs = Infinity
+  #askedMs = -Infinity
+  #handedOverMs = -Infinity
+
+  constructor(parts: TenureParts) {
+    this.#parts = parts
+  }
+
+  /** The archive works for this leader, or its tenure begins. */
+  reset(): void {
+    this.#failingSinceMs = Infinity
+    this.#askedMs = -Infinity
+  }
+
+  /** A request of this leader has failed. One that is only slow does not count. */
+  onFailure(): void {
+    const { state, zab } = this.#parts
+    const { nowMs } = state
+    this.#failingSinceMs = Math.min(this.#failingSinceMs, nowMs)
+    if (nowMs < Math.max(this.#failingSinceMs, this.#askedMs) + reliefMs.afterMs) return
+    if (nowMs < this.#handedOverMs + reliefMs.everyMs) return
+    this.#askedMs = nowMs
+    for (const id of zab.syncedLearners) {
+      if (state.voters.includes(id)) state.send(id, { type: 'relief-request' })
+    }
+  }
+
+  onRequest(): void {
+    const { access } = this.#parts
+    if (access.isBusy) return
+    this.isProbing = true
+    access.read('probe', 0)
+  }
+
+  onProbed(): void {
+    const { state, zab, access } = this.#parts
+    const head = access.reading?.head
+    this.isProbing = false
+    if (!head || ownerOf(head) !== state.ensembleId) return
+    if (state.currentEpoch - head.epoch < maxReliefEpochs)
+      state.send(zab.followed, { type: 'relief-offer' })
+  }
+
+  onOffer(from: PeerId): void {
+    const { state, zab } = this.#parts
+    if (state.nowMs - this.#askedMs > renewMs || zab.servedLearners === null) return
+    if (!state.voters.includes(from) || !zab.syncedLearners.includes(from)) return
+    this.#handedOverMs = state.nowMs
+    zab.handOver(from)
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * The rows of the table of failures in docs/deploy.md. Each causes its event in a healthy service, and throws if writes
+ * stop for longer than the row says. It tells the auditor what must not be lost.
+ */
+import { viewOf } from '../oracle.ts'
+import type { Deployment } from './deployment.ts'
+
+/** The pods write once a second, and may need a new session. */
+const brieflyMs = 5_000
+/** "About 40 s". */
+const takeoverMs = 45_000
+
+export const promises = {
+  'a rollout, blue/green, scaling, an eviction': rollOut,
+  'all replicas stop in order, as in scaling to zero': stopInOrder,
+  'an uncaught exception or `process.exit()`': exit,
+  'one of three or more replicas is killed': killOne,
+  'two of three voters are lost, or a voter of two replicas': loseVoters,
+  'all replicas, or the only one, are killed and lose their disks': loseAll,
+  'only the leader loses the bucket': denyLeader,
+  'the bucket is down': denyAll,
+}
+
+/** Tests a random row. */
+export async function keepPromise(deployment: Deployment): Promise<void> {
+  const { world } = deployment
+  const [row, test] = world.pick(Object.entries(promises))
+  deployment.calmDown()
+  await deployment.settle()
+  await world.until(
+    'a backup without a failure',
+    () => {
+      const { failure, ageMs = Infinity } = world.leader?.peer.status().backup ?? {}
+      return failure === undefined && ageMs < 11_000
+    },
+    130_000,
+  )
+  await world.advance(world.random.integer(1_500, 6_000))
+  world.note(`row: ${row}`)
+  try {
+    await test(deployment)
+    deployment.calmDown()
+    await deployment.settle()
+  } catch (cause) {
+    throw new Error(`"${row}": ${(cause as Error).message}`, { cause })
+  }
+}
+
+async function expectWrites({ world, service }: Deployment, forMs: number): Promise<void> {
+  for (const endMs = world.nowMs + forMs; world.nowMs < endMs;) await service.timeToWrite(brieflyMs)
+}
+
+/** A takeover also waits for the longest session. */
+function sessionMsIn({ bucket }: Deployment): number {
+  return Math.max(0, bucket.head!.sessionMs - 10_000)
+}
+
+async function scaleTo(deployment: Deployment, count: number): Promise<void> {
+  if (deployment.pods.length >= count) return
+  await deployment.service.addMany(count - deployment.pods.length)
+  await deployment.settle(30_000)
+}
+
+/** The old pods' key may be revoked. Or it can only read, even after one more rollout. */
+async function rollOut(deployment: Deployment): Promise<void> {
+  const { world, bucket, auditor, stops } = deployment
+  const owner = bucket.head?.lineage.at(-1)
+  const outage = stops ? undefined : world.pick([undefined, 'refuses', 'read-only'] as const)
+  if (outage === 'read-only') {
+    bucket.outageOf = () => outage
+    // The head names none of the new pods, and they cannot register. So this rollout may stall.
+    await deployment.rollOut()
+  }
+  if (outage !== undefined) deployment.denyBucket(deployment.pods, outage)
+  auditor.require()
+  if (!(await deployment.rollOut({}, outage === 'read-only' ? 28_000 : 15_000)))
+    throw new Error('U4: the rollout is stuck')
+  await deployment.settle(20_000)
+  if (bucket.head?.lineage.at(-1) !== owner) throw new Error('U4: the ensemble was replaced')
+}
+
+/** A worker behind a firewall may run on. */
+async function stopInOrder(deployment: Deployment): Promise<void> {
+  const { world, service, auditor, pods } = deployment
+  const workers = world.pick([true, false]) ? [await deployment.addBehindFirewall()] : []
+  await world.advance(workers.length * 8_000)
+  await deployment.retire(pods)
+  auditor.require()
+  await world.advance(world.pick([0, 0, workers.length * 35_000]))
+  const { replica } = await service.add()
+  await world.until(
+    'the new replica',
+    () => replica.isReady,
+    10_000 + deployment.bucket.head!.sessionMs,
+  )
+  await deployment.retire(workers)
+}
+
+/** Some or all replicas crash on a bad request, or short scripts end. */
+async function exit(deployment: Deployment): Promise<void> {
+  const { world, service, auditor, pods } = deployment
+  const scripts = await service.addMany(world.pick([0, 0, 2]))
+  await deployment.settle(30_000)
+  const victims = scripts.length > 0 ? scripts : world.pick([pods, deployment.some(1)])
+  await deployment.exit(victims, world.pick([0, 100, 500, 3_000]))
+  auditor.require()
+  if (service.running.length > 0) return void (await service.timeToWrite(brieflyMs))
+  await service.add()
+  await service.timeToWrite(takeoverMs + sessionMsIn(deployment))
+}
+
+async function killOne(deployment: Deployment): Promise<void> {
+  await scaleTo(deployment, 3)
+  deployment.service.lose(deployment.world.pick(deployment.pods))
+  deployment.auditor.require()
+  await expectWrites(deployment, 5_000)
+}
+
+async function loseVoters(deployment: Deployment): Promise<void> {
+  await scaleTo(deployment, 2)
+  const { world, service, auditor, pods } = deployment
+  const { voters } = world
+  const victims = world.shuffled(pods.filter(({ replica }) => voters.includes(replica)))
+  for (const pod of victims.slice(0, pods.length > 2 ? 2 : 1)) service.lose(pod)
+  const keptUpTo = Math.max(...service.running.map(({ replica }) => viewOf(replica).lastDurable))
+  auditor.require(({ zxid }) => zxid <= keptUpTo)
+  await expectTakeover(deployment)
+}
+
+async function loseAll(deployment: Deployment): Promise<void> {
+  const { world, service, auditor, pods } = deployment
+  for (const pod of pods) service.lose(pod)
+  auditor.require(({ sentMs }) => sentMs < world.nowMs - 12_000)
+  await service.addMany(world.pick([1, 1, 3]))
+  await expectTakeover(deployment)
+}
+
+/** Watchdogs and a few slow requests may delay it, but not for good. */
+async function expectTakeover(deployment: Deployment): Promise<void> {
+  const { world, service } = deployment
+  const hindrance = world.pick(['none', 'watchdog', 'slow requests'])
+  await world.advance(500)
+  if (hindrance === 'watchdog')
+    deployment.watchOver(service.running, world.random.integer(18_000, 28_000))
+  if (hindrance === 'slow requests')
+    deployment.slowDownOneRequest(world.random.integer(22_000, 28_000))
+  const withinMs = (takeoverMs + sessionMsIn(deployment)) * (hindrance === 'none' ? 1 : 2)
+  const count = world.oracle.writeCount
+  await world.until(
+    `a write; hindrance: ${hindrance}`,
+    () => world.oracle.writeCount > count,
+    withinMs,
+  )
+}
+
+async function denyLeader(deployment: Deployment): Promise<void> {
+  await scaleTo(deployment, 3)
+  const { world, bucket, auditor, pods } = deployment
+  deployment.denyBucket([pods[0]!], world.pick(['refuses', 'hangs', 'read-only'] as const))
+  await world.advance(1_000)
+  auditor.require()
+  const before = bucket.head?.chain?.end.last
+  await world.until('an upload', () => bucket.head?.chain?.end.last !== before, 60_000)
+}
+
+async function denyAll(deployment: Deployment): Promise<void> {
+  const { world, service, auditor, pods, stops } = deployment
+  const { members } = world.leader!.peer.status()
+  // "Replace a dead voter: until then, an outage of the bucket stops writes."
+  const isWhole = members.filter(({ hasLeft }) => !hasLeft).length === pods.length
+  deployment.denyBucket(pods, world.pick(['refuses', 'hangs', 'read-only'] as const))
+  if (isWhole && !stops) await expectWrites(deployment, 25_000)
+  else await world.advance(25_000)
+  auditor.require()
+  deployment.denyBucket([])
+  await service.timeToWrite(2 * brieflyMs)
+}
