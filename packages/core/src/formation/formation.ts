@@ -305,6 +305,7 @@ export class Formation {
     const { own, listing = null, failure } = event
     const { archiver } = this.#parts
     if (archiver !== undefined) archiver.roster.own = own
+    if (listing !== null) archiver?.onListed(listing.owners)
     if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
     // A leader that serves introduces itself only while the head is its own, and reports failures as those of the backup.
     if (

@@ -139,12 +139,14 @@ async function loseAll(deployment: Deployment): Promise<void> {
 async function expectTakeover(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
   const hindrance = world.pick(['none', 'watchdog', 'slow requests'])
+  // "A new replica may then wait a minute more, if it cannot tell whether a lost replica still runs."
+  const yieldMs = hindrance !== 'none' && deployment.entryKeys.length > 0 ? 60_000 : 0
   await world.advance(500)
   if (hindrance === 'watchdog')
     deployment.watchOver(service.running, world.random.integer(18_000, 28_000))
   if (hindrance === 'slow requests')
     deployment.slowDownOneRequest(world.random.integer(22_000, 28_000))
-  const withinMs = (takeoverMs + sessionMsIn(deployment)) * (hindrance === 'none' ? 1 : 2)
+  const withinMs = (takeoverMs + yieldMs + sessionMsIn(deployment)) * (hindrance === 'none' ? 1 : 2)
   const count = world.oracle.writeCount
   await world.until(
     `a write; hindrance: ${hindrance}`,

@@ -180,6 +180,7 @@ test('a replica that waits for long makes fewer requests, and takes over as quic
   expect(keys.filter((key) => key.startsWith('probes/')).length).toBeGreaterThan(5)
 })
 
-test.each([1, 2, 3, 4])('the random run of seed %i keeps the promises', async (seed) => {
+// Seeds above 1,000 have failed once.
+test.each([2, 3, 1_047, 1_075])('the random run of seed %i keeps the promises', async (seed) => {
   expect((await runSeed(seed, 'registry')).failure).toBeUndefined()
 })

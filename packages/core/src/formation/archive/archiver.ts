@@ -22,7 +22,7 @@
  *
  * Invariants B1 to B14, and U1 to U10: docs/internals/PROTOCOL.md.
  */
-import type { PeerId } from '../../ids.ts'
+import type { EnsembleId, PeerId } from '../../ids.ts'
 import type { Ownership } from '../../step/announcement.ts'
 import type { ArchiveEvent } from '../../step/archive.ts'
 import type { CoreStatus } from '../../step/effects.ts'
@@ -189,6 +189,15 @@ export class Archiver {
     if (event.type === 'head-accessed' && this.#relief.isProbing) this.#relief.onProbed()
     if (event.failure !== undefined && this.#tenure?.isDisplaced === false) this.#relief.onFailure()
     this.lease?.maybeRenewByHead()
+  }
+
+  /** A listing has the head's owners too, and may name a successor while this leader's own request hangs (B6). */
+  onListed(owners: readonly EnsembleId[]): void {
+    const { state, access } = this.#parts
+    if (this.#tenure?.isDisplaced !== false || !owners.slice(0, -1).includes(state.ensembleId))
+      return
+    this.#tenure.isDisplaced = true
+    access.forget()
   }
 
   onWatchDeleted(): void {
