@@ -323,7 +323,10 @@ export class World {
   /** Makes a new znode, or takes a turn at one that all replicas read and change. */
   async #call(replica: Replica, session: Session): Promise<void> {
     this.#callCount += 1
-    if (this.#callCount % 3 !== 0) return void (await this.oracle.record(replica, session))
+    if (this.#callCount % 3 !== 0) {
+      await this.oracle.record(replica, session)
+      return
+    }
     const data = String(this.#callCount)
     try {
       const found = await session.exists('/shared', { read: 'linearizable' })

@@ -14,6 +14,6 @@ if (how === 'broken bucket') {
   writeFileSync(bucket, '')
   await session.create('/lost')
 }
-process.on('exit', (code) => console.log(`listener ${code}`))
+process.on('exit', (code) => process.stdout.write(`listener ${code}\n`))
 if (how === 'exception') throw new Error('a bug of the shop')
 process.exit(7)

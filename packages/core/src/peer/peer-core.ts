@@ -9,7 +9,9 @@ import { assert } from '../assert.ts'
 import type { Effect, CoreStatus } from '../step/effects.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
-import type { Event } from '../step/events.ts'
+import type { ArchiveEvent, SaveEvent } from '../step/archive.ts'
+import type { Event, FormationEvent, WatchDeleted } from '../step/events.ts'
+import type { SessionEvent } from '../host/hosting.ts'
 import type { Announcement } from '../step/announcement.ts'
 import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
@@ -271,6 +273,14 @@ export class PeerCore {
         return this.#zab.handOver(event.to)
       case 'close-requested':
         return this.#close(event)
+      default:
+        this.#onOther(event)
+    }
+  }
+
+  /** Handles the events that are not for Zab or the store. */
+  #onOther(event: ArchiveEvent | SaveEvent | WatchDeleted | FormationEvent | SessionEvent): void {
+    switch (event.type) {
       case 'head-accessed':
       case 'snapshot-uploaded':
       case 'log-uploaded':

@@ -203,8 +203,12 @@ export type Event =
   | FormationEvent
   | ArchiveEvent
   | SaveEvent
-  /** Answers `delete-watch`. */
-  | { readonly type: 'watch-deleted' }
+  | WatchDeleted
+
+/** Answers `delete-watch`. */
+export interface WatchDeleted {
+  readonly type: 'watch-deleted'
+}
 
 /** The events of a peer with discovery. */
 export type FormationEvent =

@@ -104,9 +104,9 @@ async function exit(deployment: Deployment): Promise<void> {
   const victims = scripts.length > 0 ? scripts : world.pick([pods, deployment.some(1)])
   await deployment.exit(victims, world.pick([0, 100, 500, 3_000]))
   auditor.require()
-  if (service.running.length > 0) return void (await service.timeToWrite(brieflyMs))
-  await service.add()
-  await service.timeToWrite(takeoverMs + sessionMsIn(deployment))
+  const isAnyLeft = service.running.length > 0
+  if (!isAnyLeft) await service.add()
+  await service.timeToWrite(isAnyLeft ? brieflyMs : takeoverMs + sessionMsIn(deployment))
 }
 
 async function killOne(deployment: Deployment): Promise<void> {

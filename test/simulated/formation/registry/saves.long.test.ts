@@ -71,7 +71,7 @@ describe('a save', () => {
 
     await expect(save(deployment, session, 5_000)).rejects.toMatchObject({
       outcome: 'unknown',
-      message: expect.stringContaining('file:///memory: 503'),
+      message: expect.stringContaining('file:///memory: 503') as unknown,
     })
     deployment.denyBucket([])
     await world.advance(3_000)

@@ -56,7 +56,9 @@ describe('the hold of a survivor', () => {
           return {
             ...store,
             // The records that end a hold are the unsynced ones that get lost.
-            noteWatch: (record) => void (record.unchangedMs > 0 && store.noteWatch(record)),
+            noteWatch: (record) => {
+              if (record.unchangedMs > 0) store.noteWatch(record)
+            },
             deleteWatch: () =>
               disk === 'slow' ? new Promise(() => undefined) : store.deleteWatch(),
           }
@@ -168,7 +170,10 @@ test('a replica that waits for long makes fewer requests, and takes over as quic
   deployment.cutOff([pods[0]!])
   await world.advance(70_000)
   const keys: string[] = []
-  bucket.delayMsOf = (pod, key) => (pod === pods[1] && keys.push(key), 0)
+  bucket.delayMsOf = (pod, key) => {
+    if (pod === pods[1]) keys.push(key)
+    return 0
+  }
   await world.advance(60_000)
   expect(keys.length).toBeLessThan(70)
   const { counter } = bucket.head!

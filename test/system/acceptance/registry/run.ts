@@ -75,12 +75,23 @@ const failoverAndRollout: Steps = async (fleet, say) => {
   assert.equal((await fleet.statusOf(fleet.ids[0]!))?.ensembleId, ensembleId, 'it took a recovery')
 }
 
-/** All replicas but one lose that one and the bucket. They have a quorum and the leadership, and keep running. */
-function isolatedVoters(replicaCount: number, fault: 'unplug' | 'cutOff'): Steps {
+/**
+ * All replicas but one lose that one and the bucket. They have a quorum and the leadership, and keep running. `released`
+ * says which run 0.7.0.
+ */
+function isolatedVoters(
+  replicaCount: number,
+  fault: 'unplug' | 'cutOff',
+  released?: 'first' | 'others',
+): Steps {
   return async (fleet, say) => {
     const { history, subnet } = fleet
+    const current = fleet.program
+    fleet.program = released === 'first' ? await replicaBeforeDurable() : current
     await fleet.start()
+    fleet.program = released === 'others' ? await replicaBeforeDurable() : current
     await fleet.start(replicaCount - 1)
+    fleet.program = current
     await sleep(5_000)
     const voters = await fleet.settled()
     const survivor = voters.pop()!
@@ -188,6 +199,10 @@ const programs = {
   interfaces: program('several-interfaces', failoverAndRollout),
   'isolated-voter': program('ipv4', isolatedVoters(2, 'unplug')),
   'isolated-majority': program('ipv4', isolatedVoters(3, 'cutOff')),
+  'older-voter': program('ipv4', isolatedVoters(2, 'unplug', 'first')),
+  'older-survivor': program('ipv4', isolatedVoters(2, 'unplug', 'others')),
+  'older-leader': program('ipv4', isolatedVoters(3, 'cutOff', 'first')),
+  'older-followers': program('ipv4', isolatedVoters(3, 'cutOff', 'others')),
   ipv6: program('ipv6', failoverAndRollout),
   'revoked-key': program('ipv4', revokedKey(3)),
   'revoked-key-alone': program('ipv4', revokedKey(1)),

@@ -129,10 +129,11 @@ class PeerService {
       sleep(withinMs, true),
     ])
     const { archive } = driver.core.inspect()
-    if (!isLate || archive === null || archive.savedUpTo >= lastApplied)
-      return this.#answerNow(number, { value: undefined })
-    const why = archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
-    this.#answerNow(number, { value: why })
+    const isUnsaved = isLate && archive !== null && archive.savedUpTo < lastApplied
+    const value = isUnsaved
+      ? (archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`)
+      : undefined
+    this.#answerNow(number, { value })
   }
 
   async #answer(number: number, request: WorkerRequest): Promise<void> {

@@ -134,11 +134,10 @@ export class Hold {
     const excused = applicant?.hasSeenChain === true ? restarting : []
     const missed = problems.find(({ address }) => !excused.includes(address))
     if (!someHaveData && missed !== undefined) return this.#resetFor(missed.problem)
-    const restartingCount = restarting.length
     const plan = planRecovery({
       own,
       replicas,
-      restartingCount,
+      restartingCount: restarting.length,
       listed,
       quorum,
       voterCount,
