@@ -11,6 +11,7 @@
  *   saves.ts          a peer's wait for an upload: for durable calls, and at an exit
  *   save-requests.ts  the leader's answers to those
  *   relief.ts         the hand-over of a leader that alone has lost the archive
+ *   cautions.ts       the warnings for cases that only an operator can resolve
  *   polling.ts        how a peer that waits spares requests
  *   head-access.ts    the requests for the head
  *   head-watch.ts     how long the head has not changed, and whether its owner was alive
@@ -20,7 +21,7 @@
  *   lease.ts          with a registry: how long the owner may serve
  *   isolation.ts      what its leader does after that
  *
- * Invariants B1 to B14, and U1 to U10: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B14, and U1 to U11: docs/internals/PROTOCOL.md.
  */
 import type { EnsembleId, PeerId } from '../../ids.ts'
 import type { Ownership } from '../../step/announcement.ts'
@@ -30,6 +31,7 @@ import type { SaveMessage } from '../../step/messages.ts'
 import type { Zxid } from '../../zxid.ts'
 import { defaultCloseMs } from '../support/timing.ts'
 import { Applicant } from './applicant.ts'
+import { Cautions } from './cautions.ts'
 import { Claim } from './claim.ts'
 import { HeadAccess } from './head-access.ts'
 import { HeadWatch } from './head-watch.ts'
@@ -72,6 +74,7 @@ export class Archiver {
   readonly lease: Lease | null
   readonly #isolation: Isolation | null
   readonly #relief: Relief
+  readonly #cautions: Cautions
   readonly #parts: TenureParts
   #tenure: Tenure | null = null
   #ending: Ending = 'none'
@@ -104,6 +107,7 @@ export class Archiver {
     }
     this.applicant = new Applicant(this.#parts)
     this.#relief = new Relief(this.#parts)
+    this.#cautions = new Cautions(this.#parts)
     this.saves = new Saves(this.#parts)
   }
 
@@ -187,6 +191,7 @@ export class Archiver {
     else uploads.onUploaded(event)
     if (event.type === 'head-accessed' && this.saves.readsHead) this.saves.onHeadRead()
     if (event.type === 'head-accessed' && this.#relief.isProbing) this.#relief.onProbed()
+    if (event.type === 'head-accessed') this.#cautions.onHeadAccessed()
     if (event.failure !== undefined && this.#tenure?.isDisplaced === false) this.#relief.onFailure()
     this.lease?.maybeRenewByHead()
   }
@@ -231,6 +236,7 @@ export class Archiver {
     this.#stepTenure()
     this.#answerRequests()
     this.saves.step()
+    this.#cautions.step(this.#tenure)
     this.#isolation?.step()
     if (this.#isCorruptAndAlone && this.#ending === 'none')
       this.applicant.clear({ ensembleId: 0, mayStartEmpty: false, isClosing: false })
@@ -276,7 +282,7 @@ export class Archiver {
       if (zab.isFollowing) {
         if (this.#contact === 'none') this.#contact = 'made'
         const awaitsAnswer = access.isBusy && (this.saves.readsHead || this.#relief.isProbing)
-        if (!awaitsAnswer) access.forget()
+        if (!awaitsAnswer && !this.#cautions.isReading) access.forget()
         watch.clear()
         claim.forget()
       }

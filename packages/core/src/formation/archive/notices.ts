@@ -1,5 +1,6 @@
-/** The warnings of a leader that becomes the owner of the archive. Status texts are in reasons.ts. */
+/** The warnings of a leader that becomes the owner of the archive, and those of cautions.ts. Status texts are in reasons.ts. */
 import type { ArchiveOptions, Chain } from '../../step/archive.ts'
+import { maxEpoch } from '../../zxid.ts'
 import type { Warning } from '../support/notices.ts'
 
 export function emptyStartWarning(label: string): Warning {
@@ -14,4 +15,19 @@ export function replacedChainWarning(
   const time = formatTime(upToMs)
   const message = `the data that an operator has restored or recovered replaces the backup at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\`, and add any settings of the option backup to that URL`
   return { type: 'warn', code: 'CONCLAVE_RESTARTED', message }
+}
+
+export function takenPrefixWarning(label: string): Warning {
+  const message = `this service has stopped, because another one uses ${label}. Keep these replicas and their directories: they may have the only copy of the data. First check that URL. If it is right, the prefix was emptied, and a new replica has begun an empty service there. To bring the data back, stop the new replicas, and move all objects out of the prefix. This service then uploads its data, and continues without their writes. Afterwards start them on empty directories`
+  return { type: 'warn', code: 'CONCLAVE_PREFIX_TAKEN', message }
+}
+
+export function copiedPrefixWarning(label: string): Warning {
+  const message = `this replica has joined a running service that does not write to ${label}. If that is a copy of a bucket, this replica reads and changes the data of the original service. To work on the copy instead, stop this replica, run \`conclave backups export\` on the copy, \`conclave restore\` that file into an empty directory, and start it as standalone, without the option backup. If you are moving the service to this bucket, or replacing credentials that no longer work, finish the rollout`
+  return { type: 'warn', code: 'CONCLAVE_PREFIX_COPIED', message }
+}
+
+export function epochsWarning(epoch: number): Warning {
+  const message = `this service has used half of its epochs, and cannot elect a leader after the last one. It is at ${String(epoch)} of ${String(maxEpoch)}. End any crash loop, because each takeover skips epochs. Then stop the writers, run \`conclave dump\`, and \`conclave load\` the result into a service with a new prefix and empty directories, without minToken. Its fencing tokens are lower, so reset those that a database has stored`
+  return { type: 'warn', code: 'CONCLAVE_EPOCHS_LOW', message }
 }

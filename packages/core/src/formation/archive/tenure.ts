@@ -119,7 +119,9 @@ export class Tenure {
   }
 
   #beginEnding(type: Ending): void {
-    const { state, replica } = this.#parts
+    const { state, replica, uploads } = this.#parts
+    // The chain may soon be the only copy of the data.
+    if (type === 'close') uploads.requestCheck()
     // Test the archive before closing the marker: a successor could not serve while the archive is away.
     if (type === 'close') this.#confirmAfterMs = state.nowMs
     this.#ending = { type, upTo: type === 'none' ? 0 : replica().lastApplied }
@@ -171,6 +173,7 @@ export class Tenure {
 
   #isChainFinal(head: Head, data: OwnData): boolean {
     const { uploads, marker } = this.#parts
+    if (uploads.isChecking) return false
     const chain = uploads.chainFor(head)
     const isMarked =
       hasOwnMarker(head, data) && isClosedMarker(data.marker) && marker.proposed === null
@@ -318,7 +321,7 @@ export class Tenure {
     }
     this.hasEnded = this.#isClosing
       ? state === 'closed' && head.isClosed
-      : (usable?.end.last ?? 0) >= this.#ending.upTo
+      : (usable?.end.last ?? 0) >= this.#ending.upTo && !uploads.isChecking
     const failure = access.failure ?? uploads.failure
     this.blocker = failure === undefined ? null : { type: 'failing', failure }
   }

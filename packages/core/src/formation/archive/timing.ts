@@ -32,6 +32,10 @@ export const retryMs = 5_000
 export const foreignPollMs = 60_000
 /** The interval at which a leader looks whether objects of its chain were deleted, as a bucket's rule of expiry does. */
 export const checkChainMs = 120_000
+/** How long the last leader waits for that check before it stops. */
+export const lastCheckMs = 1_000
+/** The delays before each read in which a new follower looks for itself in the head. The second outlasts a renewal that hangs. */
+export const copyCheckDelaysMs = [3_000, leaseMs]
 /** A peer that has not read the head for this long was paused, and begins its hold again. */
 export const maxPollGapMs = 15_000
 /** Requests that fail for this long are an outage, which resets a hold. */

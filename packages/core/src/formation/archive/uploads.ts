@@ -14,6 +14,7 @@ import { samePageEnd, type Zxid } from '../../zxid.ts'
 import {
   backoffMs,
   checkChainMs,
+  lastCheckMs,
   maxBytesPerMs,
   maxRunCountOf,
   minLogBytes,
@@ -62,6 +63,7 @@ export class Uploads {
   #failedMs = -Infinity
   #failureCount = 0
   #nextCheckMs: number | undefined
+  #awaitsCheckUntilMs = -Infinity
   /** The last chain that has lacked an object. */
   #incompleteId: string | undefined
 
@@ -80,6 +82,16 @@ export class Uploads {
 
   isIncomplete(chain: Chain | null): boolean {
     return chain !== null && chain.id === this.#incompleteId
+  }
+
+  /** True while a check is in flight, and still worth the wait of a leader that stops. */
+  get isChecking(): boolean {
+    return this.#parts.state.nowMs < this.#awaitsCheckUntilMs
+  }
+
+  /** Makes the next step check that the chain has all its objects. */
+  requestCheck(): void {
+    this.#nextCheckMs = -Infinity
   }
 
   /** Forgets all uploads, because another leader may have changed the chain. */
@@ -122,6 +134,7 @@ export class Uploads {
   }
 
   onChecked(incompleteId: string | undefined): void {
+    this.#awaitsCheckUntilMs = -Infinity
     if (incompleteId === undefined || incompleteId === this.#incompleteId) return
     this.#incompleteId = incompleteId
     const { state, options } = this.#parts
@@ -167,6 +180,7 @@ export class Uploads {
     this.#nextCheckMs ??= nowMs + checkChainMs
     if (nowMs < this.#nextCheckMs) return
     this.#nextCheckMs = nowMs + checkChainMs
+    this.#awaitsCheckUntilMs = nowMs + lastCheckMs
     outbox.add({ type: 'check-chain', chain })
   }
 

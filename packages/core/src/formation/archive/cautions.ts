@@ -1,0 +1,75 @@
+/**
+ * Notices three cases in which any automatic rule would have to guess what the operator meant. notices.ts has the texts.
+ *
+ * Invariant U11: a prefix that another service has taken, a replica on a copy of the prefix, and the use of half of the
+ * epochs each cause a warning, and change nothing.
+ */
+import { maxEpoch } from '../../zxid.ts'
+import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from './notices.ts'
+import type { Tenure, TenureParts } from './tenure.ts'
+import { copyCheckDelaysMs } from './timing.ts'
+
+export class Cautions {
+  /** True on a follower until its read of the head is answered. */
+  isReading = false
+  readonly #parts: TenureParts
+  /** One for each read that is left. Only a peer that starts empty chooses its ensemble by the head. */
+  #delaysMs: readonly number[]
+  #waitsSinceMs = Infinity
+  #hasWarnedOfEpochs = false
+  #hasWarnedOfPrefix = false
+
+  constructor(parts: TenureParts) {
+    const { options, state } = (this.#parts = parts)
+    this.#delaysMs = options.isRegistry && state.currentEpoch === 0 ? copyCheckDelaysMs : []
+  }
+
+  step(tenure: Tenure | null): void {
+    if (tenure === null) return this.#maybeReadHead()
+    this.#delaysMs = []
+    this.#maybeWarnOfEpochs(tenure)
+    this.#maybeWarnOfPrefix(tenure)
+  }
+
+  /** A leader names a new member in its head within seconds. So a head that still omits this peer may not be the leader's. */
+  onHeadAccessed(): void {
+    if (!this.isReading) return
+    const { state, access, options } = this.#parts
+    const members = access.reading?.head?.profile?.members
+    const isNamed = members?.some((one) => one.directoryId === state.options.formation?.directoryId)
+    if (isNamed === false && this.#delaysMs.length === 1)
+      state.outbox.add(copiedPrefixWarning(options.label))
+    this.#delaysMs = isNamed === true ? [] : this.#delaysMs.slice(1)
+    this.#waitsSinceMs = Infinity
+    this.isReading = false
+  }
+
+  #maybeReadHead(): void {
+    const { state, zab, access } = this.#parts
+    const delayMs = this.#delaysMs[0]
+    if (delayMs === undefined) return
+    // A head omits the members that have left.
+    const isMember = state.members.some(({ id, hasLeft }) => id === state.id && hasLeft !== true)
+    this.#waitsSinceMs =
+      isMember && zab.followed !== 0 ? Math.min(this.#waitsSinceMs, state.nowMs) : Infinity
+    if (access.isBusy || state.nowMs < this.#waitsSinceMs + delayMs) return
+    this.isReading = true
+    access.read('read', 0)
+  }
+
+  #maybeWarnOfEpochs({ epoch }: Tenure): void {
+    if (this.#hasWarnedOfEpochs || epoch < maxEpoch / 2) return
+    this.#hasWarnedOfEpochs = true
+    this.#parts.state.outbox.add(epochsWarning(epoch))
+  }
+
+  #maybeWarnOfPrefix({ blocker }: Tenure): void {
+    const { state, options, marker } = this.#parts
+    if (blocker === null) this.#hasWarnedOfPrefix = false
+    if (blocker?.type !== 'foreign' || this.#hasWarnedOfPrefix || !options.isRegistry) return
+    // Data that has never had a bucket, or has another name, is only at the wrong URL. The status says that.
+    if (marker.applied === null || blocker.name !== options.name) return
+    this.#hasWarnedOfPrefix = true
+    state.outbox.add(takenPrefixWarning(options.label))
+  }
+}
