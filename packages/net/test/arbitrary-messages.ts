@@ -195,6 +195,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     failure: fc.option(fc.string()),
     mayExit: fc.boolean(),
   }),
+  'save-refusal': message('save-refusal', {}),
   'relief-request': message('relief-request', {}),
   'relief-offer': message('relief-offer', {}),
   'leader-ack': message('leader-ack', { upTo: zxid }),

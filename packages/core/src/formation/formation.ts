@@ -273,7 +273,7 @@ export class Formation {
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leaderMember = this.#findLeader()
-    this.#watchArchive()
+    this.#watchArchive(leaderMember)
     this.#stepReconciler()
     this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
     if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
@@ -292,10 +292,16 @@ export class Formation {
   }
 
   /** Only a peer that cannot serve, or a leader that misses something, reads the registry. A settled ensemble does not. */
-  #watchArchive(): void {
+  #watchArchive(leader: Member | undefined): void {
+    const { archiver } = this.#parts
+    if (archiver === undefined) return
+    const heard = this.#discovered.heardOf(leader?.directoryId)
+    const isCurrent = heard?.epoch === this.#state.currentEpoch
+    archiver.saves.leaderWithoutArchive =
+      isCurrent && heard.hasArchive !== true ? leader?.id : undefined
     const { is, sinceMs } = this.#synced
     const isSearching = is
-      ? awaitsHead(this.#parts.archiver?.pause ?? null) && this.#phase.type !== 'leaving'
+      ? awaitsHead(archiver.pause) && this.#phase.type !== 'leaving'
       : this.#archive?.watch(this.#hasData, sinceMs, this.#chosen.hasLeader) === true
     const needsEntries = this.#reconciler?.needsEntries === true
     this.#archive?.useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', is)

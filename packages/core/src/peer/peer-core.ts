@@ -308,14 +308,7 @@ export class PeerCore {
 
   #onSaveMessage(from: PeerId, message: SaveMessage): void {
     if (this.#archiver !== null) return this.#archiver.onMessage(from, message)
-    // Under a leader without the option, the service has no archive to wait for. A rollout that adds one must finish.
-    if (message.type === 'save-request')
-      this.#state.send(from, {
-        type: 'save-reply',
-        upTo: message.upTo,
-        failure: null,
-        mayExit: true,
-      })
+    if (message.type === 'save-request') this.#state.send(from, { type: 'save-refusal' })
   }
 
   #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {

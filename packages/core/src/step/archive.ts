@@ -81,6 +81,8 @@ export interface WatchRecord {
   readonly failedAfterMs?: number | undefined
   /** With a registry: how long the peer has led while its requests failed, since the lease was last renewed (U7). */
   readonly outageMs?: number | undefined
+  /** When this record was written, in ms since 1970. Only `outageMs` ages by it. */
+  readonly writtenAtMs?: number | undefined
 }
 
 /** The result of reading or writing the head. `version` identifies it for the next compare-and-swap. */
@@ -145,8 +147,8 @@ export type SaveEvent =
 
 export type SaveEffect =
   | { readonly type: 'saved'; readonly upTo: Zxid }
-  /** The process may end: a longer wait would not help the ensemble. */
-  | { readonly type: 'finish-exit' }
+  /** The process may end: a longer wait would not help. `failure` says why writes may be left unsaved. */
+  | { readonly type: 'finish-exit'; readonly failure: string | undefined }
 
 /** The option `backup`, as the core needs it. */
 export interface ArchiveOptions {

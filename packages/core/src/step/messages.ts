@@ -220,6 +220,8 @@ export type SaveMessage =
       /** True once the ensemble no longer needs a learner that is exiting. */
       readonly mayExit: boolean
     }
+  /** Leader to learner: the sender has no archive, so there is nothing to wait for. */
+  | { readonly type: 'save-refusal' }
   /** Leader to follower: the archive fails for the sender; try it. */
   | { readonly type: 'relief-request' }
   /** Follower to leader: the sender has just written to the archive, and can lead instead. */
@@ -232,6 +234,7 @@ export const maxFailureLength = 2_000
 const saveTypes: ReadonlySet<Message['type']> = new Set([
   'save-request',
   'save-reply',
+  'save-refusal',
   'relief-request',
   'relief-offer',
 ])

@@ -263,6 +263,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'relief-request': { number: 36, write: () => [], read: () => ({ type: 'relief-request' }) },
     'relief-offer': { number: 37, write: () => [], read: () => ({ type: 'relief-offer' }) },
+    'save-refusal': { number: 38, write: () => [], read: () => ({ type: 'save-refusal' }) },
     'leader-ack': {
       number: 33,
       write: (m) => [m.upTo],

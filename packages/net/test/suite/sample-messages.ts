@@ -176,6 +176,7 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
   ack: { type: 'ack', upTo: makeZxid(4, 1) },
   'save-request': { type: 'save-request', upTo: makeZxid(4, 2), isExiting: true },
   'save-reply': { type: 'save-reply', upTo: makeZxid(4, 1), failure: '503', mayExit: false },
+  'save-refusal': { type: 'save-refusal' },
   'relief-request': { type: 'relief-request' },
   'relief-offer': { type: 'relief-offer' },
   'leader-ack': { type: 'leader-ack', upTo: makeZxid(4, 2) },

@@ -66,6 +66,20 @@ describe('a replica whose bucket fails', () => {
     },
   )
 
+  test('forgets an outage that was long ago', async () => {
+    const deployment = await deployed(1)
+    const { world, service, pods } = deployment
+    deployment.denyBucket(pods, 'refuses')
+    for (const upMs of [15_000, 0]) {
+      service.crash(pods[0]!)
+      await world.sleep(600_000)
+      await service.start(pods[0]!)
+      await world.advance(upMs)
+    }
+
+    expect(await service.timeToWrite(30_000)).toBeGreaterThan(18_000)
+  })
+
   test('serves at once after a quick restart, and after a long stop despite a watchdog', async () => {
     const deployment = await deployed(1)
     const { world, service, pods } = deployment

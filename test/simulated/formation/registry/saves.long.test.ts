@@ -27,9 +27,8 @@ async function save(
   return world.nowMs - sinceMs
 }
 
-/** Two replicas that take each other for version 0.7.0. */
-async function withOlderLeader(): Promise<Deployment> {
-  const deployment = new Deployment(newWorld())
+/** Lets the replicas take each other for version 0.7.0. */
+function pretendOlder(deployment: Deployment): void {
   deployment.service.adapt = (_, given) => ({
     ...given,
     openTransport: (identity, listener, ...rest) =>
@@ -42,6 +41,11 @@ async function withOlderLeader(): Promise<Deployment> {
         ...rest,
       ),
   })
+}
+
+async function withOlderLeader(): Promise<Deployment> {
+  const deployment = new Deployment(newWorld())
+  pretendOlder(deployment)
   await deployment.service.addMany(2)
   await deployment.settle()
   return deployment
@@ -151,19 +155,22 @@ describe('a save', () => {
     }
   })
 
-  test('does not block a rollout that adds the bucket', async () => {
-    const { world, service, bucket } = new Deployment(newWorld(), {
-      discover: () => [],
-      bootstrap: 1,
-    })
-    world.oracle.onWritten = () => undefined
-    await service.add({ backup: undefined })
-    await world.settle()
-    const session = await sessionOn(await service.add())
-    await session.saved!({ timeoutMs: 1_000 })
+  test.each(['a current', 'an older'])(
+    'does not block a rollout that adds the bucket, and warns: %s leader',
+    async (age) => {
+      const deployment = new Deployment(newWorld(), { discover: () => [], bootstrap: 1 })
+      const { world, service, bucket } = deployment
+      if (age === 'an older') pretendOlder(deployment)
+      world.oracle.onWritten = () => undefined
+      await service.add({ backup: undefined })
+      await world.settle()
+      const session = await sessionOn(await service.add())
+      await bucket.place.put('chains/left-over', Buffer.from(''))
+      await session.saved!({ timeoutMs: 1_000 })
 
-    expect(bucket.head).toBeNull()
-  })
+      expect(world.warningTexts.join()).toContain('the leader lacks the option backup')
+    },
+  )
 })
 
 describe('an exit', () => {
@@ -239,6 +246,29 @@ describe('an exit', () => {
     await Promise.all(pods.slice(1).map((pod) => service.exit(pod)))
 
     expect(rolesIn(pods[0]!)).toEqual(['voter', 'voter', 'voter'])
+  })
+
+  test('of a shared peer also saves what others write meanwhile', async () => {
+    const { service, world, bucket, pods } = await deployed(1)
+    const session = await sessionOn(pods[0]!)
+    pods[0]!.replica.inside.started.driver.clients.hasStandbys = () => true
+    bucket.uploadMs = 200
+    const exiting = service.exit(pods[0]!)
+    await world.sleep(100)
+    const { stat } = await session.create('/meanwhile')
+    await exiting
+
+    expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
+  })
+
+  test('without a quorum says that its writes are not saved', async () => {
+    const { service, world, pods } = await deployed(2)
+    service.lose(pods[0]!)
+    await world.advance(5_000)
+    const exiting = pods[1]!.replica.inside.started.driver.prepareExit()
+    await world.advance(10)
+
+    expect(await exiting).toBe('the ensemble has no leader')
   })
 
   test('that is cancelled lets the replica serve again', async () => {

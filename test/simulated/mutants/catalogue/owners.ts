@@ -59,9 +59,9 @@ const rows: readonly Row[] = [
   [
     'U7',
     'a restart forgets the outage',
-    'core/src/formation/archive/head-watch',
-    'stored?.outageMs ?? 0',
-    '0',
+    'core/src/formation/archive/lease',
+    '< maxRestartGapMs',
+    '< 0',
     'owners',
     'after a quick restart',
   ],
@@ -280,6 +280,15 @@ const rows: readonly Row[] = [
     'Infinity',
     'cautions',
     'check hangs',
+  ],
+  [
+    'U7',
+    'an old outage counts',
+    'core/src/formation/archive/lease',
+    '< maxRestartGapMs',
+    '< Infinity',
+    'owners',
+    'forgets an outage',
   ],
 ]
 

@@ -89,7 +89,7 @@ export class Driver implements SessionHost {
   readonly #sessions: SessionRegistry
   readonly #callbacks: ApplicationCallbacks
   #onHandedOver: (() => void) | undefined
-  #onMayExit: (() => void) | undefined
+  #onMayExit: ((failure?: string) => void) | undefined
   /** Called with the time of each step, for work that needs no timer of its own. */
   afterStep: ((nowMs: number) => void) | undefined
 
@@ -258,9 +258,9 @@ export class Driver implements SessionHost {
     })
   }
 
-  /** For a peer with an archive, whose process ends without `close()`. Resolves once it may: see `exit-requested`. */
-  prepareExit(): Promise<void> {
-    if (this.#isStopped) return Promise.resolve()
+  /** For a peer with an archive, whose process ends without `close()`. Resolves with the `failure` of `finish-exit`. */
+  prepareExit(): Promise<string | undefined> {
+    if (this.#isStopped) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       this.#onMayExit = resolve
       this.#enqueue({ type: 'exit-requested', stays: this.clients.hasStandbys() })
@@ -460,7 +460,7 @@ export class Driver implements SessionHost {
         this.#onHandedOver?.()
         return
       case 'finish-exit':
-        this.#onMayExit?.()
+        this.#onMayExit?.(effect.failure)
         return
       case 'fail':
         this.fail(new CoordinationError(effect.code, effect.detail, { outcome: 'unknown' }))

@@ -124,15 +124,12 @@ class PeerService {
   async #prepareExit(number: number, withinMs: number): Promise<void> {
     const { driver } = this.#started
     const { lastApplied } = driver.replica
-    const isLate = await Promise.race([
-      driver.prepareExit().then(() => false),
-      sleep(withinMs, true),
-    ])
-    const { archive } = driver.core.inspect()
-    const isUnsaved = isLate && archive !== null && archive.savedUpTo < lastApplied
-    const value = isUnsaved
-      ? (archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`)
-      : undefined
+    const whyLate = (): string | undefined => {
+      const { archive } = driver.core.inspect()
+      if (archive === null || archive.savedUpTo >= lastApplied) return undefined
+      return archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
+    }
+    const value = await Promise.race([driver.prepareExit(), sleep(withinMs).then(whyLate)])
     this.#answerNow(number, { value })
   }
 

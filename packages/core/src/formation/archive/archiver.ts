@@ -86,7 +86,7 @@ export class Archiver {
   #warnedMs = -Infinity
 
   constructor(given: ArchiverParts) {
-    const watch = new HeadWatch(given.state, given.options.watched)
+    const watch = new HeadWatch(given.state, given.options.watched, () => this.#wallMs)
     const parts = {
       ...given,
       watch,
@@ -214,6 +214,7 @@ export class Archiver {
     if (message.type === 'relief-offer') return this.#relief.onOffer(from)
     if (from !== this.#parts.zab.followed) return
     if (message.type === 'save-reply') this.saves.onReply(message)
+    else if (message.type === 'save-refusal') this.saves.onRefusal()
     else this.#relief.onRequest()
   }
 
@@ -283,6 +284,7 @@ export class Archiver {
         if (this.#contact === 'none') this.#contact = 'made'
         const awaitsAnswer = access.isBusy && (this.saves.readsHead || this.#relief.isProbing)
         if (!awaitsAnswer && !this.#cautions.isReading) access.forget()
+        access.clearFailure()
         watch.clear()
         claim.forget()
       }

@@ -48,6 +48,12 @@ export class HeadAccess {
     if (this.#request !== null) this.#request.isStale = true
   }
 
+  /** For a follower, so that it does not report an old failure when it leads. */
+  clearFailure(): void {
+    this.failure = undefined
+    this.#hasWriteFailed = false
+  }
+
   /** Reads the head, unless a request is in flight, or one was answered within `intervalMs`. */
   read(kind: ReadKind, intervalMs: number): void {
     const { nowMs, outbox } = this.#state

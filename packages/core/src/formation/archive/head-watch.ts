@@ -28,19 +28,20 @@ export class HeadWatch {
   /** When a read has last shown that another peer has written the head. */
   changedMs = -Infinity
   readonly #state: ZabState
+  readonly #wallMs: () => number
   #record: WatchRecord
   /** The end of the time that is counted; `null` unless the last request was a read that counts. */
   #countedUpToMs: number | null = null
   #failingSinceMs = Infinity
-  #outageMs: number
+  #outageMs = 0
   /** True if the disk may have a hold. Records are not synced, so a later one without a hold proves nothing. */
   #mayBeStored: boolean
   #pendingDeleteCount = 0
 
-  constructor(state: ZabState, stored: WatchRecord | undefined) {
+  constructor(state: ZabState, stored: WatchRecord | undefined, wallMs: () => number) {
     this.#state = state
     this.#record = stored ?? blank
-    this.#outageMs = stored?.outageMs ?? 0
+    this.#wallMs = wallMs
     this.#mayBeStored = stored !== undefined
     this.#tellZab()
   }
@@ -162,7 +163,11 @@ export class HeadWatch {
   }
 
   #persist(): void {
-    const record = { ...this.#record, outageMs: Math.floor(this.#outageMs) }
+    const record = {
+      ...this.#record,
+      outageMs: Math.floor(this.#outageMs),
+      writtenAtMs: Math.floor(this.#wallMs()),
+    }
     this.#state.outbox.add({ type: 'persist-watch', record })
     this.#mayBeStored ||= record.unchangedMs > 0
     this.#tellZab()

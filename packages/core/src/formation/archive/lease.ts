@@ -22,7 +22,15 @@ import { persistLeaderTimeMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { ownerOf } from './own-data.ts'
-import { lapseMs, leaseMs, maxClockJumpMs, maxPollGapMs, usualSessionMs } from './timing.ts'
+import {
+  lapseMs,
+  leaseMs,
+  maxClockJumpMs,
+  maxPollGapMs,
+  maxRestartGapMs,
+  retryMs,
+  usualSessionMs,
+} from './timing.ts'
 
 export interface LeaseParts {
   readonly state: ZabState
@@ -95,10 +103,7 @@ export class Lease {
   tick(wallMs: number): void {
     const { state, zab, access, watch } = this.#parts
     const { nowMs } = state
-    if (this.#tickMs === undefined) {
-      const ageMs = wallMs - (state.options.formation?.ledAtMs ?? -Infinity)
-      if (ageMs >= 0) this.#renewedMs = nowMs - ageMs
-    }
+    if (this.#tickMs === undefined) this.#recall(wallMs)
     const [gapMs, sleptMs] = [nowMs - (this.#tickMs ?? nowMs), wallMs - nowMs - this.#wallAheadMs]
     if (sleptMs > maxClockJumpMs) {
       this.#untilMs = -Infinity
@@ -142,6 +147,16 @@ export class Lease {
     if (state.hasStoredHold) return
     this.#extend(round.startMs, leaseMs, round.sessionMs, false)
     this.#beginRound()
+  }
+
+  /** Continues from the peer's last run. Each run tries the archive for some seconds itself, and an old outage does not count. */
+  #recall(wallMs: number): void {
+    const { state, options, watch } = this.#parts
+    const ageMs = wallMs - (state.options.formation?.ledAtMs ?? -Infinity)
+    if (ageMs >= 0) this.#renewedMs = state.nowMs - ageMs
+    const { outageMs = 0, writtenAtMs = -Infinity } = options.watched ?? {}
+    if (Math.abs(wallMs - writtenAtMs) < maxRestartGapMs)
+      watch.outageMs = Math.min(outageMs, leaseMs - retryMs)
   }
 
   get #needsHead(): boolean {

@@ -6,7 +6,7 @@
  * head, so no clock is involved.
  */
 import type { PeerId } from '../../ids.ts'
-import type { HeadReading, SaveEvent } from '../../step/archive.ts'
+import type { Head, SaveEvent } from '../../step/archive.ts'
 import { saveProtocolVersion } from '../../step/messages.ts'
 import { samePageEnd, type Zxid } from '../../zxid.ts'
 import { leaderlessMs } from '../support/timing.ts'
@@ -14,12 +14,14 @@ import { ownerOf, savedUpToIn } from './own-data.ts'
 import { describeBlocker } from './reasons.ts'
 import type { SaveReply, SaveRequest } from './save-requests.ts'
 import type { TenureParts } from './tenure.ts'
-import { headGapMs } from './timing.ts'
+import { headGapMs, rewarnMs } from './timing.ts'
 
 export class Saves {
   savedUpTo = 0 as Zxid
   /** What this peer asks of its leader, which may be itself. Each change makes a new object. */
   request: SaveRequest = { upTo: 0 as Zxid, isExiting: false }
+  /** With discovery: the leader, if it has announced that it has no archive. */
+  leaderWithoutArchive: PeerId | undefined
   readonly #parts: TenureParts
   /** The peers that know no `save-request`. */
   readonly #older = new Set<PeerId>()
@@ -28,6 +30,9 @@ export class Saves {
   #failure: string | undefined
   /** While the process waits for `finish-exit`: the last zxid that it had applied. */
   #exitUpTo: Zxid | null = null
+  /** Other processes write through a shared peer during its upload, and may be crashing too. They get one more. */
+  #repeatsSave = false
+  #warnedMs = -Infinity
   #syncedMs = -Infinity
   #nextReadMs = -Infinity
 
@@ -57,6 +62,7 @@ export class Saves {
         return
       case 'exit-requested':
         this.#exitUpTo = this.#parts.replica().lastApplied
+        this.#repeatsSave = event.stays
         this.request = { upTo: this.#exitUpTo, isExiting: !event.stays }
         return
       case 'exit-cancelled':
@@ -73,15 +79,32 @@ export class Saves {
   onReply({ upTo, failure, mayExit }: SaveReply): void {
     this.#failure = failure ?? undefined
     this.#confirm(upTo)
-    if (mayExit) this.#finishExit()
+    if (mayExit) this.#finishExit(this.#failure)
+  }
+
+  /** The leader has no archive. A rollout that adds one must finish, so nothing waits. */
+  onRefusal(): void {
+    const { state, options } = this.#parts
+    this.#confirm(this.request.upTo)
+    this.#finishExit()
+    if (state.nowMs < this.#warnedMs + rewarnMs) return
+    this.#warnedMs = state.nowMs
+    const message = `the leader lacks the option backup, so nothing is uploaded to ${options.label}, and durable work does not wait. That is normal during a rollout that adds the option. Otherwise give it to every replica`
+    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
   /** Call this only while `readsHead` is true. */
   onHeadRead(): void {
-    const { access, options } = this.#parts
+    const { access, marker, options } = this.#parts
     const { reading, failure } = access
-    this.#failure = failure && describeBlocker({ type: 'failing', failure }, options.label)
-    if (reading !== undefined) this.#confirm(this.#savedUpToBy(reading))
+    this.#failure =
+      failure === undefined
+        ? `the leader runs an older version, which uploads to ${options.label} every 10 s if it has the option backup`
+        : describeBlocker({ type: 'failing', failure }, options.label)
+    if (reading === undefined) return
+    if (reading.head !== null) this.#confirm(this.#savedUpToBy(reading.head))
+    // Listed members announce nothing, but this service has never used an archive.
+    else if (!reading.hasChains && marker.applied === null) this.onRefusal()
   }
 
   step(): void {
@@ -91,10 +114,21 @@ export class Saves {
     if (leader === 0) this.#sent = null
     else if (this.#older.has(leader)) this.#maybeReadHead()
     else this.#maybeAsk(leader)
-    if (this.#exitUpTo === null) return
-    const isSaved = !this.request.isExiting && this.savedUpTo >= this.#exitUpTo
-    const isFutile = this.#older.has(leader) || state.nowMs - this.#syncedMs > leaderlessMs
-    if (isSaved || isFutile) this.#finishExit()
+    if (this.#exitUpTo !== null) this.#stepExit(this.#exitUpTo, leader)
+  }
+
+  /** Ends an exit for which no leader's release will come. */
+  #stepExit(upTo: Zxid, leader: PeerId): void {
+    const { state, replica } = this.#parts
+    if (this.#older.has(leader) || this.#syncedMs === -Infinity) return this.#finishExit()
+    if (state.nowMs - this.#syncedMs > leaderlessMs)
+      return this.#finishExit('the ensemble has no leader')
+    if (this.request.isExiting || this.savedUpTo < upTo) return
+    if (!this.#repeatsSave) return this.#finishExit()
+    this.#repeatsSave = false
+    this.#exitUpTo = replica().lastApplied
+    this.request = { upTo: this.#exitUpTo, isExiting: false }
+    state.outbox.stepAgain()
   }
 
   #maybeAsk(leader: PeerId): void {
@@ -106,19 +140,16 @@ export class Saves {
   }
 
   #maybeReadHead(): void {
-    const { state, access } = this.#parts
-    if (!this.isWaiting || state.nowMs < this.#nextReadMs) return
+    const { state, zab, access } = this.#parts
+    if (!this.isWaiting) return
+    if (this.leaderWithoutArchive === zab.followed) return this.onRefusal()
+    if (state.nowMs < this.#nextReadMs) return
     this.#nextReadMs = state.nowMs + headGapMs
     access.read('read', 0)
   }
 
-  #savedUpToBy(reading: HeadReading): number {
-    const { state, marker } = this.#parts
-    const { ensembleId, currentEpoch, history } = state
-    // The service has never had an archive, so a rollout is adding the option, and this leader uploads nothing.
-    if (reading.head === null)
-      return marker.applied === null && !reading.hasChains ? this.request.upTo : 0
-    const { head } = reading
+  #savedUpToBy(head: Head): number {
+    const { ensembleId, currentEpoch, history } = this.#parts.state
     if (head.chain === null || ownerOf(head) !== ensembleId || head.epoch !== currentEpoch) return 0
     // An older copy of the disks can reach the same zxids with other writes.
     const { end } = head.chain
@@ -133,8 +164,10 @@ export class Saves {
     this.#parts.state.outbox.add({ type: 'saved', upTo: this.savedUpTo })
   }
 
-  #finishExit(): void {
-    if (this.#exitUpTo !== null) this.#parts.state.outbox.add({ type: 'finish-exit' })
+  #finishExit(whyUnsaved?: string): void {
+    if (this.#exitUpTo === null) return
+    const failure = this.savedUpTo < this.#exitUpTo ? whyUnsaved : undefined
+    this.#parts.state.outbox.add({ type: 'finish-exit', failure })
     this.#exitUpTo = null
   }
 }

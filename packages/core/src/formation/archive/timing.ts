@@ -8,6 +8,8 @@ export const headHoldMs = 30_000
 export const leaseMs = 18_000
 /** An ensemble whose lease was last renewed this long ago may have been replaced. */
 export const lapseMs = headHoldMs
+/** Failed requests add up over runs that are less than this apart. Kubernetes delays a restart by up to five minutes. */
+export const maxRestartGapMs = 360_000
 /** A claimant then waits this long, and for the longest session, which counts as at least `usualSessionMs`. */
 export const claimAfterMs = 20_000
 export const usualSessionMs = 10_000

@@ -88,6 +88,8 @@ export class OnceRun<T> {
   #hasReturnedEarly = false
   /** The write time of a record that looks expired by the local clock, but is still valid by the leader's. */
   #unexpiredWriteMs: number | undefined
+  /** The record before this call's last claim. A rollback restores it, so that an interruption stays known. */
+  #replaced = idle
 
   constructor(
     fn: (owner: Owner) => T | PromiseLike<T>,
@@ -193,7 +195,7 @@ export class OnceRun<T> {
       ownership.ending.throwIfAborted()
       return true
     } catch (error) {
-      const stored = { ...idle, keepMs: run.stored.keepMs }
+      const stored = { ...this.#replaced, keepMs: run.stored.keepMs }
       if (ownership.hasEnded && this.#interruption(run) === undefined) {
         this.#unstored = { run, stored, outcome: undefined, storing: link() }
         return false
@@ -221,6 +223,7 @@ export class OnceRun<T> {
       const found = await this.#wait(session, znode, either)
       if (found !== undefined && !('version' in found)) return found
       const certain = await certainty(session, either)
+      this.#replaced = found === undefined || this.#looksExpired(found) ? idle : found.stored
       if (found === undefined) return await this.#beginFirst(znode, certain, either)
       const { keepMs } = found.stored
       const begin: Begin = (also) => znode.begin({ keepMs }, found.version, certain, also)
