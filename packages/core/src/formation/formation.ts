@@ -257,6 +257,7 @@ export class Formation {
   /** Runs one round of decisions: every `decideMs`, and after each event or change of the configuration. */
   step(): void {
     const { nowMs, configurations } = this.#state
+    if (this.#isNewLeavingLeader) this.#nextDecisionMs = 0
     if (nowMs < this.#nextDecisionMs && configurations.committed === this.#chosen.lastCommitted)
       return
     this.#nextDecisionMs = nowMs + decideMs
@@ -280,6 +281,13 @@ export class Formation {
     if (phase.type === 'leaving') this.#depart(phase.departure)
     this.#neighbours.connect()
     this.#probe(leaderMember)
+  }
+
+  /** Such a leader must tell its archiver before the head is read. Otherwise that would open a closed head again (B9). */
+  get #isNewLeavingLeader(): boolean {
+    const { zab, archiver } = this.#parts
+    if (this.#phase.type !== 'leaving' || archiver === undefined) return false
+    return zab.servedLearners !== null && this.#reconciler?.epoch !== this.#state.currentEpoch
   }
 
   get #hasJoined(): boolean {

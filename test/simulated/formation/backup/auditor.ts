@@ -15,6 +15,8 @@ const endOf = (head: Head | null): number => head?.chain?.end.last ?? 0
 export class Auditor {
   /** The acknowledged writes that a head has named, and that no ensemble may lose any more. */
   readonly saved: Write[] = []
+  /** Further writes that the failure at hand must not lose. */
+  required: readonly Write[] = []
   readonly #service: Service
   readonly #bucket: Bucket
   #unsaved: Write[] = []
@@ -43,16 +45,16 @@ export class Auditor {
     this.#unsaved = []
   }
 
-  /** Counts the owner's writes so far as saved, because the failure at hand must not lose them. */
+  /** Makes the owner's writes so far the `required` ones. */
   require(isKept: (write: Write) => boolean = () => true): void {
     const owner = ownerOf(this.#bucket.head)
-    this.saved.push(...this.#unsaved.filter((one) => one.ensembleId === owner && isKept(one)))
+    this.required = this.#unsaved.filter((one) => one.ensembleId === owner && isKept(one))
   }
 
   /** Throws unless the pod has all saved writes. */
   check({ replica }: Pick<Pod, 'replica'>): void {
     const { tree } = replica.inside.started.core.replica
-    const lost = this.saved.find(({ path }) => tree.get(path) === undefined)
+    const lost = [...this.saved, ...this.required].find(({ path }) => tree.get(path) === undefined)
     if (lost === undefined) return
     this.#fail(
       `B2: ${this.#service.world.nameOf(replica)} serves without ${lost.path}, which was safe`,

@@ -41,6 +41,7 @@ export async function keepPromise(deployment: Deployment): Promise<void> {
     await test(deployment)
     deployment.calmDown()
     await deployment.settle()
+    deployment.auditor.required = []
   } catch (cause) {
     throw new Error(`"${row}": ${(cause as Error).message}`, { cause })
   }

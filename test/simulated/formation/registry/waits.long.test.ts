@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { create, epochIn, has } from '../healing/steps.ts'
 import { runSeed } from '../random-runs.ts'
+import { newWorld } from '../steps.ts'
+import { Deployment } from './deployment.ts'
 import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
 
 describe('the hold of a survivor', () => {
@@ -108,6 +110,19 @@ describe('a worker behind a firewall', () => {
 
     await replaced(deployment, 40_000)
   })
+})
+
+test('a full stop leaves the head closed, although the last voters elect one more leader', async () => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const deployment = new Deployment(newWorld(seed))
+    deployment.bucket.maxDelayMs = 2
+    deployment.world.delays.maxLagMs = 100
+    await deployment.service.addMany(3)
+    await deployment.settle()
+    await deployment.retire(deployment.pods)
+
+    expect(deployment.bucket.head?.isClosed).toBe(true)
+  }
 })
 
 test('a leader that the head cannot name introduces itself to a replica with a good key', async () => {

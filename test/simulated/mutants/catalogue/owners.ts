@@ -290,6 +290,15 @@ const rows: readonly Row[] = [
     'owners',
     'forgets an outage',
   ],
+  [
+    'B9',
+    'a leader that is elected while it leaves opens the head',
+    'core/src/formation/formation',
+    'if (this.#isNewLeavingLeader)',
+    'if (false)',
+    'waits',
+    'one more leader',
+  ],
 ]
 
 export const ownerMutants = mutantsOf(rows, 1650)
