@@ -90,6 +90,8 @@ export class PeerCore {
         mayRestore: options.members.length === 1 || archive.replacesData,
       })
     if (archiver !== undefined) this.#router.isPaused = () => archiver.pause !== null
+    // Other processes may share an exiting peer, and keep their locks when they take it over.
+    this.#router.keepsSessions = () => archiver?.pause === 'exiting'
     this.#router.pausesReads = archive?.isRegistry === true
     this.#archiver = archiver ?? null
     this.#formation =

@@ -57,6 +57,8 @@ export class RequestRouter implements StateMachine {
   memory = unlimitedMemory
   /** Returns true while the archive forbids serving. Requests wait, and no session's lease is extended. */
   isPaused: () => boolean = () => false
+  /** Returns true during a pause in which no other owner is possible, so that leases are extended after all. */
+  keepsSessions: () => boolean = () => false
   /** With a registry, followers do not know of every pause, so the leader also holds back their linearizable reads. */
   pausesReads = false
   #replica: Replica
@@ -294,7 +296,9 @@ export class RequestRouter implements StateMachine {
 
   /** Leader: returns the number of the last list of session heartbeats (*proofs*) to acknowledge to `peer`. */
   proofsAcknowledged(peer: PeerId): number {
-    return this.isPaused() ? 0 : (this.#processor?.proofsAcknowledged(peer) ?? 0)
+    return this.isPaused() && !this.keepsSessions()
+      ? 0
+      : (this.#processor?.proofsAcknowledged(peer) ?? 0)
   }
 
   onHeartbeatsAcknowledged(number: number, proposed: Zxid): void {

@@ -140,8 +140,8 @@ export type ArchiveEvent =
 export type SaveEvent =
   /** Save the writes up to this applied zxid now. Answered by `saved`, unless the archive's view shows that already. */
   | { readonly type: 'save-requested'; readonly upTo: Zxid }
-  /** The process ends without `close()`. With `stays`, another process will reopen the peer. Answered by `finish-exit`. */
-  | { readonly type: 'exit-requested'; readonly stays: boolean }
+  /** The process ends without `close()`. Answered by `finish-exit`. */
+  | { readonly type: 'exit-requested' }
   /** The process has lived on after all. */
   | { readonly type: 'exit-cancelled' }
 

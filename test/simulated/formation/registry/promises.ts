@@ -1,6 +1,6 @@
 /**
  * The rows of the table of failures in docs/deploy.md. Each causes its event in a healthy service, and throws if writes
- * stop for longer than the row says. It tells the auditor what must not be lost.
+ * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9 and U10.
  */
 import { viewOf } from '../oracle.ts'
 import type { Deployment } from './deployment.ts'

@@ -248,17 +248,18 @@ describe('an exit', () => {
     expect(rolesIn(pods[0]!)).toEqual(['voter', 'voter', 'voter'])
   })
 
-  test('of a shared peer also saves what others write meanwhile', async () => {
-    const { service, world, bucket, pods } = await deployed(1)
-    const session = await sessionOn(pods[0]!)
-    pods[0]!.replica.inside.started.driver.clients.hasStandbys = () => true
-    bucket.uploadMs = 200
-    const exiting = service.exit(pods[0]!)
-    await world.sleep(100)
-    const { stat } = await session.create('/meanwhile')
-    await exiting
+  test('of the only replica holds back writes, but suspends no session of another process', async () => {
+    const deployment = await deployed(1)
+    const { world, pods } = deployment
+    const session = await pods[0]!.replica.peer.session({ sessionTimeoutMs: 3_000 })
+    deployment.denyBucket(pods)
+    void pods[0]!.replica.inside.started.driver.prepareExit()
+    await world.advance(100)
 
-    expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
+    await expect(session.create('/late', '', { timeoutMs: 3_500 })).rejects.toMatchObject({
+      code: 'TIMEOUT',
+    })
+    expect(session.state).toBe('connected')
   })
 
   test('without a quorum says that its writes are not saved', async () => {

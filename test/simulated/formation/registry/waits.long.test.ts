@@ -19,11 +19,10 @@ describe('the hold of a survivor', () => {
     expect(has(pods[1]!, '/last')).toBe(true)
   })
 
-  test('outlasts slow requests, but ends only after 10 s without one', async () => {
+  test('outlasts a brief failure, but ends only after 10 s without one', async () => {
     const deployment = await deployed(2)
     const { service, world, bucket, pods } = deployment
     service.lose(pods[0]!)
-    deployment.slowDownOneRequest(22_000)
     await world.advance(30_000)
     deployment.denyBucket(pods, 'refuses')
     await world.advance(3_000)
@@ -201,6 +200,9 @@ test('a replica that waits for long makes fewer requests, and takes over as quic
 })
 
 // Seeds above 1,000 have failed once.
-test.each([2, 3, 1_047, 1_075])('the random run of seed %i keeps the promises', async (seed) => {
-  expect((await runSeed(seed, 'registry')).failure).toBeUndefined()
-})
+test.each([2, 3, 1_030, 1_047, 1_075])(
+  'the random run of seed %i keeps the promises',
+  async (seed) => {
+    expect((await runSeed(seed, 'registry')).failure).toBeUndefined()
+  },
+)

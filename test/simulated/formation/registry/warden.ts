@@ -7,7 +7,7 @@ import type { Write } from '../oracle.ts'
 import { Excuses } from './excuses.ts'
 
 export class Warden {
-  /** Excuses no overlap. */
+  /** Excuses no overlap (U8). */
   isStrict = false
   readonly #service: Service
   readonly #bucket: Bucket

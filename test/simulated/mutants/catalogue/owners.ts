@@ -108,7 +108,7 @@ const rows: readonly Row[] = [
     'outageMs = 10_000',
     'outageMs = 0',
     'waits',
-    'outlasts slow requests',
+    'outlasts a brief failure',
   ],
   [
     'B3',
@@ -117,7 +117,7 @@ const rows: readonly Row[] = [
     'afterFailureMs = renewMs',
     'afterFailureMs = 0',
     'waits',
-    'outlasts slow requests',
+    'outlasts a brief failure',
   ],
   [
     'B3',

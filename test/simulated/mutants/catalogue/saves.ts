@@ -164,6 +164,15 @@ const rows: readonly Row[] = [
     'saves',
     'with volumes',
   ],
+  [
+    'B13',
+    'an exit suspends the sessions',
+    'core/src/peer/peer-core',
+    "archiver?.pause === 'exiting'",
+    'false',
+    'saves',
+    'suspends no session',
+  ],
 ]
 
 export const saveMutants = mutantsOf(rows, 1600)

@@ -2,6 +2,7 @@
  * Gives every request to a place a time limit, and ends all of them at `close()`. Within that limit, it repeats a request
  * after a transient failure, and a download after any failure, which would otherwise begin a whole restore again.
  */
+import { messageOf } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
 import { entriesFolder, TransientError, type Place, type StoredObject } from '@conclave/storage'
 
@@ -93,8 +94,9 @@ export class TimedPlace implements Place {
         reject(error)
         cancelling.abort(error)
       }
+      let advice = 'check the network'
       const cancelTimer = this.#clock.after(ms, () =>
-        fail(new Unanswered(`it has not answered within ${ms / 1_000} s: check the network`)),
+        fail(new Unanswered(`it has not answered within ${ms / 1_000} s: ${advice}`)),
       )
       let cancelRetry: CancelTimer | undefined
       const release = (): void => {
@@ -109,6 +111,7 @@ export class TimedPlace implements Place {
             resolve(result)
           },
           (error: unknown) => {
+            advice = `an earlier attempt has failed with: ${messageOf(error)}`
             if (count === maxAttempts || cancelling.signal.aborted || !isTransient(error))
               fail(error as Error)
             else cancelRetry = this.#clock.after(retryMs, () => attempt(count + 1))

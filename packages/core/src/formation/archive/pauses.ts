@@ -31,7 +31,7 @@ export type Pause =
   | 'from-operator'
   | 'closed-marker'
   | 'no-lease'
-  /** The processes of all replicas are exiting, so a further write would miss the last upload (B13). */
+  /** The processes of all replicas are exiting, so a further write would miss the last upload. Sessions stay confirmed (B13). */
   | 'exiting'
 
 /** Returns the first reason why this peer does not serve, or `null` if it serves. */

@@ -30,8 +30,6 @@ export class Saves {
   #failure: string | undefined
   /** While the process waits for `finish-exit`: the last zxid that it had applied. */
   #exitUpTo: Zxid | null = null
-  /** Other processes write through a shared peer during its upload, and may be crashing too. They get one more. */
-  #repeatsSave = false
   #warnedMs = -Infinity
   #syncedMs = -Infinity
   #nextReadMs = -Infinity
@@ -62,8 +60,7 @@ export class Saves {
         return
       case 'exit-requested':
         this.#exitUpTo = this.#parts.replica().lastApplied
-        this.#repeatsSave = event.stays
-        this.request = { upTo: this.#exitUpTo, isExiting: !event.stays }
+        this.request = { upTo: this.#exitUpTo, isExiting: true }
         return
       case 'exit-cancelled':
         this.#exitUpTo = null
@@ -114,21 +111,14 @@ export class Saves {
     if (leader === 0) this.#sent = null
     else if (this.#older.has(leader)) this.#maybeReadHead()
     else this.#maybeAsk(leader)
-    if (this.#exitUpTo !== null) this.#stepExit(this.#exitUpTo, leader)
+    if (this.#exitUpTo !== null) this.#maybeGiveUpExit(leader)
   }
 
   /** Ends an exit for which no leader's release will come. */
-  #stepExit(upTo: Zxid, leader: PeerId): void {
-    const { state, replica } = this.#parts
-    if (this.#older.has(leader) || this.#syncedMs === -Infinity) return this.#finishExit()
-    if (state.nowMs - this.#syncedMs > leaderlessMs)
-      return this.#finishExit('the ensemble has no leader')
-    if (this.request.isExiting || this.savedUpTo < upTo) return
-    if (!this.#repeatsSave) return this.#finishExit()
-    this.#repeatsSave = false
-    this.#exitUpTo = replica().lastApplied
-    this.request = { upTo: this.#exitUpTo, isExiting: false }
-    state.outbox.stepAgain()
+  #maybeGiveUpExit(leader: PeerId): void {
+    if (this.#older.has(leader) || this.#syncedMs === -Infinity) this.#finishExit()
+    else if (this.#parts.state.nowMs - this.#syncedMs > leaderlessMs)
+      this.#finishExit('the ensemble has no leader')
   }
 
   #maybeAsk(leader: PeerId): void {

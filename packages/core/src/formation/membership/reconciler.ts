@@ -128,7 +128,7 @@ export class Reconciler {
     this.#commits = { older: this.#commits.newer, newer: lastCommitted, atMs: nowMs }
   }
 
-  /** Decides which observers the next head omits, and which it marks as unreached. */
+  /** Decides which observers the next head omits, and which it marks as unreached (U10). */
   #updateRoster(roster: ArchiveOwner['roster'], observers: readonly Member[]): void {
     const { state, discovered, neighbours, replaceAfterMs } = this.#parts
     const { nowMs } = state
