@@ -23,6 +23,7 @@ export class Bucket {
   requestCount = 0
   /** The requests that have met an outage or a loss. */
   faultCount = 0
+  lastFaultMs = -Infinity
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
@@ -86,7 +87,10 @@ export class Bucket {
     const outage = this.outageOf(pod, key)
     const isLost = random.integer(0, 999) < 1_000 * this.lossRate
     const fate = isLost ? random.integer(1, 3) : 0
-    if (isLost || outage !== undefined) this.faultCount += 1
+    if (isLost || outage !== undefined) {
+      this.faultCount += 1
+      this.lastFaultMs = world.nowMs
+    }
     await travel()
     await whilePaused()
     if (outage === 'hangs') return never

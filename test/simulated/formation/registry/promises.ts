@@ -31,7 +31,9 @@ export async function keepPromise(deployment: Deployment): Promise<void> {
     'a backup without a failure',
     () => {
       const { failure, ageMs = Infinity } = world.leader?.peer.status().backup ?? {}
-      return failure === undefined && ageMs < 11_000
+      // A request from before may still hang.
+      const isOver = world.nowMs - deployment.bucket.lastFaultMs > 6_000
+      return isOver && failure === undefined && ageMs < 11_000
     },
     130_000,
   )
