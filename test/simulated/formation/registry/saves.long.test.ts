@@ -223,6 +223,7 @@ describe('an exit', () => {
     const { service, bucket, pods } = await deployed(3)
     const { configuration } = factsOf(pods[0]!)
     const { stat } = await (await sessionOn(pods[2]!)).create('/last')
+    bucket.uploadMs = 500
     await service.exit(pods[2]!)
 
     expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
