@@ -34,11 +34,11 @@ export async function checkJobs(
   const { page, errors } = await openPage(browser, address)
   page.on('dialog', () => assert.fail('markup has run as a script'))
   // Its name is the last of more than a page.
-  await page.getByRole('link', { name }).waitFor()
+  await page.locator('#jobs').getByRole('link', { name }).waitFor()
   await page.locator('#jobs').getByRole('link', { name: 'Next →' }).click()
   await page.getByRole('link', { name: 'job-49' }).waitFor()
   await page.locator('#jobs').getByRole('link', { name: '← Previous' }).click()
-  await page.getByRole('link', { name }).click()
+  await page.locator('#jobs').getByRole('link', { name }).click()
   await page.getByText('failed, 2 of 2').waitFor()
   assert.equal(await page.locator('td', { hasText: `Error: </title></svg>${markup}` }).count(), 2)
   assert.equal(await page.locator('.timeline rect.bad').count(), 2)

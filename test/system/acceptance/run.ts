@@ -61,8 +61,11 @@ const longOnly = [
   'large-value-apache',
   'pm2',
   'reconfiguration',
+  'rollback',
+  'schedule',
   'shared-monitoring',
   'socket-io',
+  'stateful-set',
   'topic-flood',
 ]
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
