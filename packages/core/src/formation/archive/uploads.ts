@@ -84,9 +84,9 @@ export class Uploads {
     return chain !== null && chain.id === this.#incompleteId
   }
 
-  /** True while a check is in flight, and still worth the wait of a leader that stops. */
+  /** True while a check is requested, or is in flight and still worth the wait of a leader that stops. */
   get isChecking(): boolean {
-    return this.#parts.state.nowMs < this.#awaitsCheckUntilMs
+    return this.#nextCheckMs === -Infinity || this.#parts.state.nowMs < this.#awaitsCheckUntilMs
   }
 
   /** Makes the next step check that the chain has all its objects. */
