@@ -12,6 +12,7 @@ import { readText, root } from '../../support/source-files.ts'
 import { checkBundles, checkWebpack } from './bundles.ts'
 import { checkTestRunners } from './test-runners.ts'
 import { checkEntries } from './entries.ts'
+import { checkFreshClone } from './fresh-clone.ts'
 import { checkGuide } from './guide.ts'
 import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
@@ -48,7 +49,8 @@ async function pack(): Promise<string> {
   const paths = packed.files.map((file) => file.path)
   const expected =
     /^(package\.json|LICENSE|[A-Z]+\.md|(docs|examples|dist\/sources)\/.+|dist\/[\w-]+\.([cm]js|[cm]js\.map|d\.[cm]ts))$/
-  const strange = paths.filter((path) => !expected.test(path))
+  const ofSite = /^docs\/(\.|node_modules\/|dist\/|package)/
+  const strange = paths.filter((path) => !expected.test(path) || ofSite.test(path))
   assert.deepEqual(strange, [], 'tests or leftovers of the build in the package')
   for (const path of [
     'README.md',
@@ -157,6 +159,11 @@ async function checkKeyv(tarball: string): Promise<void> {
   say(`tarball: passes the ${count} tests of Keyv's suite`)
 }
 
+async function checkFreshPack(): Promise<void> {
+  await checkFreshClone(new Project(join(scratch, 'fresh')))
+  say('a fresh clone: packs the same build with the build tools alone')
+}
+
 async function checkInstalled(name: string, what: string, nodes: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, name))
   await project.install([what])
@@ -177,7 +184,7 @@ try {
       ? [installed, guide]
       : [
           installed.then(() => checkKeyv(tarball)),
-          guide,
+          guide.then(checkFreshPack),
           checkWithTools(tarball, nodes),
           // One after the other: the git URL needs as much of the machine as all else.
           checkInstalled('git', `git+file://${root}`, nodes).then(() =>
