@@ -62,3 +62,17 @@ test('docs/performance.md has a place for the table of a comparison', () => {
     /<!-- Written by bench:compare -->\n\n\|[^]*\n\n<!-- Until here -->\n/,
   )
 })
+
+test("each row of the README's speed table repeats a row of docs/performance.md", () => {
+  const rowsOf = (text: string): string[][] =>
+    (text.match(/^\|.*\d.*\|$/gm) ?? []).map((row) => row.split(/ ?\| ?/).slice(2, -1))
+  const measured = rowsOf(readText('docs/performance.md'))
+  const quoted = rowsOf(/^## Speed$[^#]*/m.exec(readText('README.md'))?.[0] ?? '')
+  const unmeasured = quoted.filter(
+    ([ours, rival = '']) =>
+      !measured.some((row) => row[0] === ours && row.includes(rival.replace(/.*: /, ''))),
+  )
+
+  expect(quoted.length).toBeGreaterThan(5)
+  expect(unmeasured).toEqual([])
+})

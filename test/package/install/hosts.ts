@@ -1,5 +1,5 @@
 /**
- * The examples of docs/adapters.md with the installed package: two processes of each service, and the third peer here.
+ * The examples of docs/frameworks with the installed package: two processes of each service, and the third peer here.
  * Checks that no fire runs twice, and that the processes leave in order. And the adapters for metrics.
  */
 import assert from 'node:assert/strict'

@@ -10,11 +10,12 @@ test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
   // readme.long.test.ts runs these files.
-  const tested = [...tests, 'examples/first-steps.ts', 'examples/report-job.ts']
-    .map((path) => flat(readText(path)))
-    .join('\n')
+  const programs = ['examples/first-steps.ts', 'examples/report-job.ts']
+  // test/package/install/hosts.ts runs these.
+  const adapters = files.filter((path) => path.startsWith('examples/adapters/'))
+  const tested = [...tests, ...programs, ...adapters].map((path) => flat(readText(path))).join('\n')
   const pages = files.filter((path) =>
-    /^README|^docs\/(recipes\/|sessions|security|coming-from)/.test(path),
+    /^README|^docs\/(recipes\/|frameworks\/|sessions|security|coming-from)/.test(path),
   )
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),

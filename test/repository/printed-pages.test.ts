@@ -1,0 +1,28 @@
+/** Messages send their readers to the manual. What a released version prints must still lead somewhere. */
+import { execFileSync } from 'node:child_process'
+import { expect, test } from 'vitest'
+import { releases } from '../support/releases.ts'
+import { readText, root } from '../support/source-files.ts'
+
+/** `docs/page.md`, `docs/page.md#anchor`, or `"Heading" in docs/page.md`. */
+const reference = /(?:"([^"]+)" in )?(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g
+
+const anchorOf = (heading: string): string =>
+  heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, '')
+    .replaceAll(' ', '-')
+
+test('each page and section that a released version prints exists', () => {
+  const search = ['grep', '-h', 'docs/', ...releases, '--', 'packages/*/src/*']
+  const lines = execFileSync('git', search, { cwd: root, encoding: 'utf8' })
+  const printed = [...lines.replace(/^\s*(\/\/|\/?\*).*/gm, '').matchAll(reference)]
+
+  expect(printed.map(([text]) => text)).toContain('"Losing a quorum" in docs/discovery.md')
+  for (const [text, heading, path = '', anchor = heading] of printed) {
+    const anchors = readText(path)
+      .match(/(?<=^#+ ).+/gm)
+      ?.map(anchorOf)
+    if (anchor !== undefined) expect(anchors, text).toContain(anchorOf(anchor))
+  }
+})
