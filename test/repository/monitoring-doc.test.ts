@@ -1,4 +1,4 @@
-/** docs/monitoring.md and the dashboard name only metrics that a peer or an app has, and the code for Fastify works. */
+/** The manual, the alert rules and the dashboard name only metrics that a peer or an app has, and the code for Fastify works. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +14,8 @@ import { Registry } from 'prom-client'
 import { expect, onTestFinished, test } from 'vitest'
 import { readText } from '../support/source-files.ts'
 
-const guide = readText('docs/monitoring.md')
+const guide = readText('docs/monitoring.md') + readText('docs/production/metrics.md')
+const rules = readText('examples/deploy/alerts.yaml')
 
 /** Returns the code after this text. */
 function codeAfter(start: string): string {
@@ -48,7 +49,7 @@ test('the guide and the dashboard name metrics that /metrics or an app has', asy
     Array.from(body.matchAll(/^(?:# TYPE )?(conclave_\w+)/gm), ([, name]) => name),
   )
 
-  for (const text of [guide, readText('docs/grafana-dashboard.json')]) {
+  for (const text of [guide, rules, readText('docs/grafana-dashboard.json')]) {
     const named = new Set(text.match(/conclave_\w+/g))
     expect(named.size).toBeGreaterThan(10)
     expect([...named].filter((name) => !known.has(name))).toEqual([])
@@ -56,6 +57,12 @@ test('the guide and the dashboard name metrics that /metrics or an app has', asy
   // The guide lists every metric.
   const listed = Array.from(body.matchAll(/^# TYPE (\w+)/gm), ([, name = '']) => name)
   expect(listed.filter((name) => !guide.includes(`| \`${name}\` |`))).toEqual([])
+})
+
+test('the guide says what to do about every alert', () => {
+  expect(new Set(guide.match(/(?<=`)Conclave[A-Z]\w+/g))).toEqual(
+    new Set(rules.match(/(?<=alert: )\w+/g)),
+  )
 })
 
 test('the code for Fastify leaves the body to the handler', async () => {

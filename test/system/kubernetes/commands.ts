@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs'
 import { checkout, log, shell } from './shell.ts'
 
 const sources = [
-  'docs/deploy.md',
-  'docs/dns-and-volumes.md',
+  'docs/production/kubernetes.md',
+  'docs/deployments/dns-platforms.md',
+  'docs/deployments/listed-members.md',
   'examples/deploy/deployment.yaml',
   'examples/deploy/single.yaml',
   'examples/deploy/stateful-set.yaml',

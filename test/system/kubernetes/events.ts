@@ -1,4 +1,4 @@
-/** What happens to the Deployment, and how dns-and-volumes.md says that it ends. Each event begins and ends with three ready pods. */
+/** What happens to the Deployment, and how the manual says that it ends. Each event begins and ends with three ready pods. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { documented, kubectl } from './commands.ts'

@@ -135,6 +135,13 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ status }) => status.silentVoters.length,
   ),
   gauge(
+    'conclave.missing_voters',
+    '{voter}',
+    'Voters that this peer has no link to, except those that have left in order.',
+    ({ status: { members, silentVoters } }) =>
+      members.filter(({ id, hasLeft }) => hasLeft !== true && silentVoters.includes(id)).length,
+  ),
+  gauge(
     'conclave.zxid.applied',
     '',
     'Position of the last applied txn. In one epoch, the difference between peers is the number of txns.',
