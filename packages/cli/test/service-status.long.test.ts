@@ -2,7 +2,8 @@
 import { hostname } from 'node:os'
 import { pathToFileURL } from 'node:url'
 import { open } from 'conclave'
-import { expect, test } from 'vitest'
+import { join } from 'conclave/recipes'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { run } from './captured-screen.ts'
 import { folderWith } from './temporary-folder.ts'
@@ -28,6 +29,43 @@ test('status and doctor need only the URL, and recover takes it too', async () =
   await peer.close()
   expect(await state()).toMatchObject({ ok: false, state: 'stopped', replicas: [] })
   expect((await run(['recover', '--dir', dir, '--ensemble', ensemble])).code).toBe(0)
+})
+
+test('the commands of a client port take the URL and the secret', async () => {
+  const [ensemble, secret, [port]] = [await newUrl(), 'the secret of this test', await freePorts(1)]
+  const listen = { host: '127.0.0.1', port }
+  await using app = await join({ dir: await folderWith({}), ensemble, secret, listen }, '/shop')
+  await app.schedule('billing', '0 3 * * *', () => undefined).runNow()
+  await app.map('carts').set('ada', 1)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('SECRET', '')
+  expect((await run(['jobs', '--to', ensemble])).notes).toContain(
+    'set SECRET, or pass --secret-file',
+  )
+  const file = `${await folderWith({ secret: `${secret}\r\n` })}/secret`
+  expect((await run(['ls', '/', '--to', ensemble, '--secret-file', file])).out).toContain('shop')
+  vi.stubEnv('SECRET', `the former secret of this test,${secret}`).stubEnv('CONCLAVE_TO', ensemble)
+
+  await app.lock('held', async () => {
+    const expected = {
+      jobs: 'billing',
+      maps: 'carts',
+      locks: 'held',
+      sessions: 'held',
+      dump: '/shop',
+      members: `127.0.0.1:${port}`,
+      status: `127.0.0.1:${port}`,
+      health: 'ok',
+      'create /new': '/new',
+    }
+    for (const [line, text] of Object.entries(expected)) {
+      expect(await run(line.split(' ')), line).toMatchObject({
+        code: 0,
+        out: expect.stringContaining(text) as string,
+      })
+    }
+  })
+  expect((await run(['doctor'])).out).toContain(`127.0.0.1:${port}`)
 })
 
 test('doctor names a setting that contradicts the bucket', async () => {

@@ -89,6 +89,7 @@ test('completes commands, flags and paths', async () => {
   const commands = commandGroups.flatMap((group) => group.commands)
   const ensemble: Ensemble = {
     servers: '',
+    bucket: undefined,
     directory: undefined,
     session: async () => session,
     reader: async () => session,

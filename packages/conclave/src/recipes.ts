@@ -4,6 +4,7 @@
  * @module conclave/recipes
  */
 export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
+export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'
 export {
   App,

@@ -1,4 +1,5 @@
 /** Exports for the packages that use this one. */
+export { decodeAnnouncement, encodeAnnouncement } from './codec/announcement-codec.ts'
 export { Codec, type CodecOptions, type DataCount } from './codec/codec.ts'
 export { systemEntropy, type RandomBytes } from './entropy.ts'
 export { FrameSplitter, frameHeaderBytes, type Frame, type FrameLimits } from './frame.ts'
@@ -10,7 +11,7 @@ export type { Schedule } from './tcp/notices.ts'
 export { PeerTls, type PeerTlsOptions } from './tcp/peer-tls.ts'
 export { ProtocolError, type ProtocolErrorCode } from './protocol-error.ts'
 export { refusalCodes, type RefusalCode, type VersionRange } from './refusal.ts'
-export { Prober } from './tcp/probe.ts'
+export { Prober, type ClientEntry } from './tcp/probe.ts'
 export {
   openTcpTransport,
   type ListeningTransport,

@@ -28,6 +28,8 @@ export interface TransportLimits {
    * to TLS handshakes in progress.
    */
   readonly maxUnauthenticated: number
+  /** Maximum number of connections of processes that are no replica. Further ones are refused, and try another peer. */
+  readonly maxClients: number
   /** The TCP connect timeout. A new attempt resends the SYN sooner than the kernel would. */
   readonly connectDeadlineMs: number
   /**
@@ -62,6 +64,7 @@ export const defaultTransportLimits: TransportLimits = {
   maxDataQueueBytes: 64 * mib,
   maxLivenessQueueBytes: 4 * mib,
   maxUnauthenticated: 64,
+  maxClients: 2_048,
   connectDeadlineMs: 2_000,
   helloDeadlineMs: 5_000,
   frameStallMs: 10_000,

@@ -40,6 +40,8 @@ export const refusalCodes = {
   REPLACED: 16,
   /** A probe has reached a peer that uses a static member list. */
   NO_DISCOVERY: 17,
+  /** The peer has `maxClients` clients. */
+  TOO_MANY_CLIENTS: 18,
   /** A reason that only a later version knows. */
   UNKNOWN_REASON: 255,
 } as const
@@ -96,6 +98,7 @@ const sameAuthority =
 const nameHost =
   'have it issued for the host that `ensemble` lists for this peer (with discovery: for that name, or `tls.servername`), or turn `tls.hostnameVerification` off'
 const learnsMembers = 'this ends once both know the current members'
+const moreReplicas = 'run more replicas, or call join() only once in each process'
 const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {
@@ -143,6 +146,8 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
       return [`${them} uses a number that is bound to another directory`, learnsMembers]
     case 'NO_DISCOVERY':
       return [`${them} uses discovery, we have a list of members`, sameForm]
+    case 'TOO_MANY_CLIENTS':
+      return [`${them} was refused: this peer has reached its limit of clients`, moreReplicas]
     case 'UNKNOWN_REASON':
       return [`${them} was refused`, 'run the same version on all peers']
   }
@@ -203,6 +208,8 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
       return [`${them} refused us: it has our number for another directory`, learnsMembers]
     case 'NO_DISCOVERY':
       return [`${them} has a list of members, we use discovery`, sameForm]
+    case 'TOO_MANY_CLIENTS':
+      return [`${them} refused us: it has reached its limit of clients`, moreReplicas]
     case 'UNREACHABLE':
     case 'UNKNOWN_REASON':
       return [

@@ -213,7 +213,9 @@ export {
   syncRequest,
 } from './client/requests.ts'
 export {
+  type FoundServer,
   type LocalServer,
+  type ServerFinder,
   type Server,
   ServerList,
   type ServerAddress,

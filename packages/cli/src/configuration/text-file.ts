@@ -134,7 +134,7 @@ export function pathOf(value: unknown, folder: string, what: string): string {
   throw new UsageError(`${what} must be the name of a file`)
 }
 
-const minSecretLength = 16
+export const minSecretLength = 16
 
 /** Reads the secrets in these files. Two files are given during a rotation. */
 export async function secretsIn(

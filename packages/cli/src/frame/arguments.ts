@@ -6,8 +6,9 @@ import type { Command, Flag, Flags, FlagValues } from './command.ts'
 /** The flags of every command that connects to an ensemble. They may also precede the command name. */
 export const commonFlags = {
   to: {
-    value: 'HOST:PORT,…/PATH',
-    about: 'the servers, and the path that becomes /; default: CONCLAVE_TO, or 127.0.0.1:2181',
+    value: 'URL|HOST:PORT,…/PATH',
+    about:
+      'the bucket of a service, or servers and the path that becomes /; default: CONCLAVE_TO, or 127.0.0.1:2181',
   },
   dir: {
     value: 'DIRECTORY',
@@ -15,6 +16,10 @@ export const commonFlags = {
   },
   json: { about: 'print JSON: one document, or one line for each of several' },
   timeout: { value: 'SECONDS', about: 'abort if nobody answers for so long; default: 10' },
+  'secret-file': {
+    value: 'FILE',
+    about: 'with a bucket: the secret of the replicas; default: the variable SECRET',
+  },
   'jaas-file': { value: 'FILE', about: 'authenticate by SASL: a JAAS file with a section Client' },
   'auth-file': { value: 'FILE', about: 'a file with user:password, for access control lists' },
   'tls-ca': {
@@ -23,6 +28,10 @@ export const commonFlags = {
   },
   'tls-cert': { value: 'FILE', about: 'the certificate of this client, in PEM' },
   'tls-key': { value: 'FILE', about: 'the key of that certificate' },
+  'tls-servername': {
+    value: 'NAME',
+    about: 'with a bucket: the name in the certificates of the replicas',
+  },
   help: { about: 'show the help of the command' },
 } as const satisfies Flags
 

@@ -28,6 +28,8 @@ export type FlagValues<F extends Flags> = {
 export interface Ensemble {
   /** The servers from `--to`, or the peer from `--dir`, as `connect` takes them. */
   readonly servers: string
+  /** The URL from `--to`, if it is that of a bucket. Its replicas answer no four-letter words. */
+  readonly bucket: string | undefined
   /** The directory from `--dir`; `undefined` without it. */
   readonly directory: PeerDirectory | undefined
   /** Opens the session, or returns the one that is open. */

@@ -1,8 +1,8 @@
 /** Connects commands to the ensemble given by `--to` or `--dir`. Sessions are opened lazily and reused. */
-import type { Session } from 'conclave'
+import type { ServiceOptions, Session } from 'conclave'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
-import { pemIn, readAnyText } from '../configuration/text-file.ts'
+import { minSecretLength, pemIn, readAnyText, secretsIn } from '../configuration/text-file.ts'
 import { UsageError } from '../configuration/usage.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
@@ -19,6 +19,7 @@ export const graceMs = 2_000
 
 export class Connection implements Ensemble {
   readonly servers: string
+  readonly bucket: string | undefined
   readonly directory: PeerDirectory | undefined
   readonly #flags: CommonValues
   readonly #limits: Limits
@@ -29,9 +30,15 @@ export class Connection implements Ensemble {
     if (to !== undefined && dir !== undefined) throw new UsageError('pass --to or --dir, not both')
     this.directory = shared?.directory ?? (dir === undefined ? undefined : new PeerDirectory(dir))
     this.servers = this.directory === undefined ? serversFrom(to) : `unix:${this.directory.dir}`
+    this.bucket = /^\s*(s3|gs|az|file):\//i.test(this.servers) ? this.servers : undefined
     this.#flags = flags
     this.#limits = limits
     this.#sessions = shared === undefined ? new Map<string, Promise<Session>>() : shared.#sessions
+  }
+
+  /** True if nothing says where the ensemble is. */
+  get usesDefault(): boolean {
+    return this.directory === undefined && !(this.#flags.to ?? process.env['CONCLAVE_TO'])
   }
 
   within(limits: Limits): Ensemble {
@@ -54,7 +61,7 @@ export class Connection implements Ensemble {
   }
 
   rootSession(): Promise<Session> {
-    if (this.directory !== undefined) return this.session()
+    if (this.directory !== undefined || this.bucket !== undefined) return this.session()
     // Strip the chroot, such as `/app` in `zk://host:2181/app`.
     return this.#sessionOn(this.servers.replace(/([^:/])\/[^,]*$/, '$1'))
   }
@@ -98,11 +105,28 @@ export class Connection implements Ensemble {
     const auth =
       authFile === undefined ? [] : [{ scheme: 'digest', proof: await proofIn(authFile) }]
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
-    const options = { ...this.#limits, auth, sasl, tls: await this.tls() }
-    const { connect } = await import('conclave')
     // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
-    return connect(servers, { ...options, graceMs, onWait: () => undefined })
+    const options = { ...this.#limits, auth, sasl, graceMs, onWait: () => undefined }
+    const { connect } = await import('conclave')
+    if (this.bucket !== undefined) return connect(await this.#serviceAt(this.bucket), options)
+    return connect(servers, { ...options, tls: await this.tls() })
   }
+
+  async #serviceAt(ensemble: string): Promise<ServiceOptions> {
+    const { 'secret-file': file, 'tls-servername': servername } = this.#flags
+    const secret =
+      file === undefined ? secretsInEnvironment() : await secretsIn([file], '--secret-file')
+    const tls = await this.tls()
+    // `connect` names what is missing.
+    return { ensemble, secret, tls: (tls && { ...tls, servername }) as ServiceOptions['tls'] }
+  }
+}
+
+/** During a rotation, the variable has several secrets with commas between them. But a secret may also contain a comma. */
+function secretsInEnvironment(): readonly string[] | undefined {
+  const { SECRET = '' } = process.env
+  const parts = SECRET.split(',').filter((one) => one.length >= minSecretLength)
+  return SECRET === '' ? undefined : [...new Set([SECRET, ...parts])]
 }
 
 function serversFrom(to = process.env['CONCLAVE_TO']): string {

@@ -20,6 +20,8 @@ export interface Dependencies {
   readonly timeoutMs?: number | undefined
 }
 
+const targetAdvice =
+  'to reach a service, pass its bucket as --to s3://bucket/shop and set SECRET, or pass the data directory of a peer on this machine as --dir'
 const defaultTimeoutMs = 10_000
 /** A short limit for closing the session after a timeout, so that the user does not wait the full timeout twice. */
 const lastAttemptMs = 250
@@ -32,6 +34,10 @@ export async function runCommand(
 ): Promise<number> {
   let connection: Connection | undefined
   let closingMs = defaultTimeoutMs
+  const withAdvice = (code: number): number => {
+    if (code === exitCodes.unreached && connection?.usesDefault === true) screen.note(targetAdvice)
+    return code
+  }
   try {
     const { common, ...given } = parseArguments(command, args)
     if (common.help) {
@@ -67,7 +73,7 @@ export async function runCommand(
       ensemble: target,
       isInShell: ensemble !== undefined,
     })
-    return code ?? interruptedCode(signals) ?? exitCodes.done
+    return withAdvice(code ?? interruptedCode(signals) ?? exitCodes.done)
   } catch (error) {
     const errorCode = (error as { readonly code?: unknown } | null)?.code
     // The reader, such as `head`, closed the pipe. That is not a failure.
@@ -76,7 +82,7 @@ export async function runCommand(
     const code = interruptedCode(signals)
     if (code !== undefined) return code
     screen.note(`conclave: ${onLines(explanationOf(error, command.name))}`)
-    return exitCodeOf(error, command.isWriting === true)
+    return withAdvice(exitCodeOf(error, command.isWriting === true))
   } finally {
     await connection?.close(closingMs)
   }

@@ -5,7 +5,7 @@ import { systemClock, type App, type MapOptions, type SharedMap } from '@conclav
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
 import { checkHostVersion } from './host-versions.ts'
 import { PendingWrites } from './pending-writes.ts'
-import { requireApp } from './require-app.ts'
+import { requireApp } from '../options/require-app.ts'
 import { RunningClear } from './running-clear.ts'
 
 const optionKeys = ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']

@@ -15,9 +15,10 @@ import {
   type MetricDefinition,
   type Metrics,
 } from '../peer/monitoring/metrics.ts'
+import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
-import { isApp } from './require-app.ts'
+import { isApp } from '../options/require-app.ts'
 import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** Options of `instrument`. */
@@ -56,7 +57,20 @@ export async function instrument(
   if (isApp(known)) {
     instrumentJobs(known, meter)
     instrumentStores(known, meter)
+    if (known.peer === undefined) instrumentSession(known, meter)
   } else instrumentPeer(known, meter)
+}
+
+function instrumentSession(app: App, meter: Meter): void {
+  const gauge = meter.createObservableGauge(sessionMetric.name, {
+    description: sessionMetric.description,
+  })
+  const report: BatchObservableCallback = (result) => {
+    const value = sessionValues([app]).get(app.path)
+    if (value === undefined) meter.removeBatchObservableCallback(report, [gauge])
+    else result.observe(gauge, value, { 'conclave.group': app.path })
+  }
+  meter.addBatchObservableCallback(report, [gauge])
 }
 
 function instrumentStores(app: App, meter: Meter): void {

@@ -15,9 +15,10 @@ import {
   type Metrics,
 } from '../peer/monitoring/metrics.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
+import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
-import { isApp } from './require-app.ts'
+import { isApp } from '../options/require-app.ts'
 import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
@@ -64,8 +65,16 @@ const registeredApps = new WeakMap<Registry, Set<App>>()
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
   checkHostVersion('prom-client')
-  if (isApp(source)) appsOf(registry).add(source)
+  if (isApp(source)) addApp(source, registry)
   else peersOf(registry).add(source)
+}
+
+function addApp(app: App, registry: Registry): void {
+  const apps = appsOf(registry).add(app)
+  if (app.peer !== undefined || !lacks(registry, [sessionMetric])) return
+  const values = (): object[] =>
+    Array.from(sessionValues(apps), ([group, value]) => ({ value, labels: { group } }))
+  registry.registerMetric(metricOf(sessionMetric, ['group'], values))
 }
 
 function peersOf(registry: Registry): RegisteredPeers {

@@ -23,6 +23,8 @@ import {
   onAbort,
   systemClock,
 } from '@conclave/runtime'
+import { isClient, loadService, type ClientOptions } from '../client/client-options.ts'
+import type { Service } from '../client/service.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
@@ -31,6 +33,7 @@ import { connect } from '../session/remote/connect.ts'
 import {
   authOption,
   resolveConnect,
+  resolveFound,
   type ConnectOptions,
 } from '../session/remote/connect-options.ts'
 import {
@@ -49,7 +52,7 @@ export interface JoinOptions extends AppOptions {
   readonly acl?: readonly AclLine[] | undefined
   /** Identities of each session, as for `connect`. They work with every source, also with a peer. Default: none. */
   readonly auth?: ConnectOptions['auth']
-  /** The SASL user, as for `connect`. Only if the source is an address. Default: no SASL. */
+  /** The SASL user, as for `connect`. Only with an address, or `replica: false`. Default: no SASL. */
   readonly sasl?: ConnectOptions['sasl']
   /** Connects with TLS, as for `connect`. Only if the source is an address. Default: no TLS. */
   readonly tls?: ConnectOptions['tls']
@@ -61,10 +64,11 @@ export interface JoinOptions extends AppOptions {
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }
 
-/** The options of `share()`, a peer, the address of servers, or a function that opens a session. */
-export type JoinSource = OpenOptions | ReplicaOptions | SessionSource | string
+/** The options of `share()` or of a client, a peer, the address of servers, or a function that opens a session. */
+export type JoinSource = OpenOptions | ReplicaOptions | ClientOptions | SessionSource | string
 
 type Opener = (options: OpeningOptions) => Promise<Session>
+type Host = NonNullable<Parameters<typeof joinSource>[3]>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
 
 /** How long a shutdown waits for a peer that is still opening, so that the peer can leave its ensemble cleanly. */
@@ -76,6 +80,15 @@ export function join(
   path: string,
   options?: JoinOptions,
 ): Promise<App>
+/**
+ * With `replica: false`, joins the processes that coordinate at `path` through their replicas, and opens no peer. Waits
+ * while no replica runs. Rejects with `AUTH_FAILED` if they refuse the secret or the certificate.
+ */
+export function join(
+  source: ClientOptions,
+  path: string,
+  options?: JoinOptions,
+): Promise<App<SharedPeer | undefined>>
 /**
  * Opens a peer as `share()` does, and joins the processes that coordinate at `path`, such as `/billing`. The app owns
  * that peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.
@@ -103,8 +116,8 @@ export async function join(
   const { closeOnSignals, clock } = options
   const onSignals = closeOnSignalsOption(closeOnSignals)
   if (onSignals === undefined) return start(source, path, options)
-  const ownsPeer = isPeerOptions(source)
-  if (typeof source === 'object' && !ownsPeer) {
+  const ownsPeer = isPeerOptions(source) && !isClient(source)
+  if (typeof source === 'object' && !isPeerOptions(source)) {
     const advice =
       'the process would end with this peer still open; pass join() the options of share() in place of the peer'
     throw badOption('closeOnSignals', closeOnSignals, advice)
@@ -125,6 +138,15 @@ async function start(
   const signal = anyOf(options.signal, stopping)
   if (!isPeerOptions(source)) return joinWith(source, path, options, { signal, timeoutMs })
   validatePath(path)
+  if (isClient(source)) {
+    // These limit only the wait for the first session.
+    const call = { signal: anyOf(source.signal, signal), timeoutMs: timeoutMs ?? source.timeoutMs }
+    const service = await loadService({ ...source, signal: undefined, timeoutMs: undefined })
+    return joinThrough(connectingTo(service, options), path, options, call, {
+      peer: undefined,
+      source: service.identity,
+    })
+  }
   const begunMs = systemClock.nowMs()
   const openingTimeout = new AbortController()
   let cancel: (() => void) | undefined
@@ -133,6 +155,8 @@ async function start(
     onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => openingTimeout.abort())))
   const host = await sharePeer({
     ...source,
+    // A client of a standalone peer shares it like any other process.
+    ...('replica' in source && { replica: true }),
     onWait: source.onWait ?? onWait,
     timeoutMs: source.timeoutMs ?? timeoutMs,
     signal: anyOf(source.signal, options.signal, openingTimeout.signal),
@@ -158,23 +182,34 @@ function joinWith(
   call: Call,
   owned?: OwnedPeer,
 ): Promise<App> {
-  const { acl, auth, sasl, tls } = options
-  // Copy by name: a rest pattern would drop inherited options, such as the getters of a class.
-  const others: AppOptions = {
-    ...Object.fromEntries(joinKeys.map((key) => [key, options[key as keyof AppOptions]])),
-    ...call,
-  }
+  const { auth, sasl, tls, clock } = options
   const access = { auth, sasl, tls }
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
   const peer = typeof source === 'object' ? source : undefined
-  if (others.clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
+  if (clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
     emitWarning(
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
       'ConclaveTestWarning',
     )
   }
+  return joinThrough(open, path, options, call, { peer, owned, source: identityOf(source) })
+}
+
+function joinThrough(
+  open: Opener,
+  path: string,
+  options: JoinOptions,
+  call: Call,
+  origin: Host,
+): Promise<App> {
+  const { acl } = options
+  // Copy by name: a rest pattern would drop inherited options, such as the getters of a class.
+  const others: AppOptions = {
+    ...Object.fromEntries(joinKeys.map((key) => [key, options[key as keyof AppOptions]])),
+    ...call,
+  }
   // Apps with a clock of their own are the replicas of a test, not a reloaded program.
-  const host = { peer, owned, source: others.clock === undefined ? identityOf(source) : undefined }
+  const host = others.clock === undefined ? origin : { ...origin, source: undefined }
   if (acl === undefined) return joinSource(open, path, others, host)
   const lines = defaultAclOf(acl)
   const protectedOpen: Opener = async (given) => withDefaultAcl(await open(given), lines)
@@ -202,6 +237,12 @@ function connecting(servers: string, access: Access): Opener {
       ? prepared(session, options, (call) => session.sync(call))
       : session
   }
+}
+
+/** Returns a function that opens a session on the replicas of a service. */
+function connectingTo(service: Service, { auth, sasl, tls }: Access): Opener {
+  resolveFound({ auth, sasl, tls })
+  return (options) => service.connect({ ...options, auth, sasl })
 }
 
 /** Returns a function that opens a session from a peer or a callback, and authenticates it. */

@@ -169,6 +169,7 @@ const openKeys = [
   'id',
   'dir',
   'ensemble',
+  'replica',
   'secret',
   'tls',
   'insecure',
@@ -189,6 +190,12 @@ const openKeys = [
 /** Checks the options of `open`. Throws `BAD_OPTION` for the first invalid one. */
 export function resolveOptions(given: unknown): PeerOptions {
   const bag = requireBag(given, 'the argument of open()')
+  const { replica = true } = bag
+  if (replica !== true) {
+    const hint =
+      'a peer is always a replica; pass these options to join(), or as the source of an adapter'
+    throw badOption('replica', replica, hint)
+  }
   refuseUnknownKeys(bag, openKeys)
   checkCall(bag)
   const options = bag as { readonly [K in keyof OpenOptions]: unknown }

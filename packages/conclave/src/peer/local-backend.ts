@@ -397,9 +397,12 @@ export class LocalBackend implements PeerBackend, DriverListener {
       const closing = (isSynced ? driver.sessions : []).map((session) =>
         session.life.closeWithPeer(() => session.close(), budget.stepMs),
       )
+      // Even during an election, since these clients can continue on another replica.
+      const dismissing = driver.clients.dismissPeerPort?.()
       const handOver = async (): Promise<void> => {
         const stays = hasDeparture(this.#options) && (await this.#hasStandbyProcess())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
+        if (dismissing !== undefined) await dismissing
         // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
         await driver.handOver(stays, withinMs, overtimeMs)

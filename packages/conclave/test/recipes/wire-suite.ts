@@ -1,9 +1,9 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
-import { join, type App, type Owner } from 'conclave/recipes'
+import { join, type App, type JoinSource, type Owner } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
 /** Runs the suite on the servers that `servers` returns, as `join` takes them. */
-export function wireSuite(name: string, servers: () => string | Promise<string>): void {
+export function wireSuite(name: string, servers: () => JoinSource | Promise<JoinSource>): void {
   describe(`recipes ${name}`, () => {
     test('members share partitions, a value and a counter', async () => {
       const address = await servers()

@@ -24,6 +24,7 @@ import {
   decodeRefusal,
   encodeHello,
   encodeRefusal,
+  isAnonymous,
   nonceBytes,
   type Hello,
   type Purpose,
@@ -35,7 +36,7 @@ import type { Identity } from '../transport.ts'
  * The versions of the peers' protocol that this code supports. Since version 2, a leader can name its successor in
  * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
  * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
- * sender's capacity. Since version 7, there are the messages of `SaveMessage`.
+ * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients.
  */
 export const protocolVersions: VersionRange = { min: 1, max: 7 }
 
@@ -85,7 +86,7 @@ export function sameEnsemble(a: EnsembleId, b: EnsembleId): boolean {
   return a === b || a === 0 || b === 0
 }
 
-/** The side that opens a connection: to a listed peer, or as a probe to whichever peer is at an address. */
+/** The side that opens a connection: to a listed peer, or as a probe or client to whichever peer is at an address. */
 export class DiallerHandshake {
   readonly #self: HandshakeSelf
   readonly #peer: PeerId
@@ -99,6 +100,11 @@ export class DiallerHandshake {
     this.#peer = peer
     this.#hello = introduce(self, { to: peer, purpose, counter })
     this.#helloBytes = encodeHello(this.#hello)
+  }
+
+  /** What the other side has claimed in its challenge. Nothing proves it before the handshake is done. */
+  get claimed(): Hello | undefined {
+    return this.#challenge?.remote.hello
   }
 
   /** Returns the first frame. */
@@ -124,7 +130,7 @@ export class DiallerHandshake {
     if (tlsFault !== null) return this.#refuse(tlsFault, hello)
     const version = agreeOnVersion(this.#self.versions, hello.versions)
     if (version === null) return this.#refuse('VERSION_MISMATCH', hello)
-    const refusal = this.#hello.purpose === 'probe' ? null : this.#refuseLink(hello)
+    const refusal = isAnonymous(this.#hello.purpose) ? null : this.#refuseLink(hello)
     if (refusal !== null) return refusal
     if (hello.to !== this.#self.identity.id || !sameConnection(hello, this.#hello)) {
       return this.#refuse('NOT_A_PEER', hello)
@@ -195,8 +201,8 @@ export class AcceptorHandshake {
   }
 
   /**
-   * Checks the dialler's certificate, version and identity, and answers with a challenge. A probe only asks for our
-   * state, for discovery, so its identity is not checked.
+   * Checks the dialler's certificate, version and identity, and answers with a challenge. A probe or a client
+   * has no identity to check.
    */
   #onHello(body: Uint8Array): HandshakeStep {
     const hello = decodeHello(body)
@@ -206,7 +212,7 @@ export class AcceptorHandshake {
     const { identity, versions } = this.#self
     const version = agreeOnVersion(versions, hello.versions)
     if (version === null) return this.#refuse('VERSION_MISMATCH', hello)
-    if (hello.purpose !== 'probe') {
+    if (!isAnonymous(hello.purpose)) {
       const refusal = this.#refuseLink(hello)
       if (refusal !== null) return refusal
     } else if (identity.directoryId === undefined) return this.#refuse('NO_DISCOVERY', hello)
@@ -274,8 +280,10 @@ function introduce(
   }
 }
 
-function sameConnection(a: Hello, b: Hello): boolean {
-  return a.purpose === b.purpose && a.incarnation.counter === b.incarnation.counter
+function sameConnection(challenge: Hello, hello: Hello): boolean {
+  const isOlderPeer = hello.purpose === 'client' && challenge.purpose === 'probe'
+  const hasPurpose = challenge.purpose === hello.purpose || isOlderPeer
+  return hasPurpose && challenge.incarnation.counter === hello.incarnation.counter
 }
 
 interface Proofs {

@@ -2,12 +2,15 @@
  * The first message of each side on a connection: its identity, the peer that it wants to reach, and its
  * versions. The layout is fixed, not msgpack, because it is read before anything is proved:
  *
- *   8 magic | u16 lowest version, u16 highest | u8 lane | u8 from | u8 to | u8 0
+ *   8 magic | u16 lowest version, u16 highest | u8 lane | u8 from | u8 to | u8 client
  *   | u64 ensemble id | u64 configuration version | 8 boot | u32 counter | 32 nonce
  *
  * Big-endian. These fields are the same in every version. A later version may add bytes after them:
  * earlier versions ignore those bytes, and the proof covers them too. A peer with discovery adds its
  * directory id, 16 bytes.
+ *
+ * A client has the lane of a probe, and a 1 in `client`. Peers up to 0.7.0 would drop an unknown lane without a word. They
+ * ignore that byte and answer as to a probe, so the client learns that they are too old.
  */
 import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
@@ -15,8 +18,14 @@ import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from
 /**
  * The purpose of a connection. A link between two peers has two connections: `liveness` for heartbeats and votes, and
  * `data`. A `knock` asks the other side to dial back. A `probe` asks for the other side's state, for discovery.
+ * A `client` is a process without a peer, which then speaks ZooKeeper's protocol on the connection.
  */
-export type Purpose = 'liveness' | 'data' | 'knock' | 'probe'
+export type Purpose = 'liveness' | 'data' | 'knock' | 'probe' | 'client'
+
+/** Returns true if the dialler has no server id, and accepts whichever peer is at the address. */
+export function isAnonymous(purpose: Purpose): boolean {
+  return purpose === 'probe' || purpose === 'client'
+}
 
 /** Identifies a link: by the process that it belongs to, and by its number there. */
 export interface Incarnation {
@@ -51,9 +60,11 @@ export function encodeHello(hello: Hello): Uint8Array {
   magic.copy(bytes)
   bytes.writeUInt16BE(hello.versions.min, 8)
   bytes.writeUInt16BE(hello.versions.max, 10)
-  bytes.writeUInt8(purposes.indexOf(hello.purpose), 12)
+  const isClient = hello.purpose === 'client'
+  bytes.writeUInt8(purposes.indexOf(isClient ? 'probe' : hello.purpose), 12)
   bytes.writeUInt8(hello.from, 13)
   bytes.writeUInt8(hello.to, 14)
+  bytes.writeUInt8(Number(isClient), 15)
   bytes.writeBigUInt64BE(BigInt(hello.ensembleId), 16)
   bytes.writeBigUInt64BE(BigInt(hello.configurationVersion), 24)
   bytes.write(hello.incarnation.boot, 32, bootBytes, 'hex')
@@ -67,13 +78,13 @@ export function decodeHello(body: Uint8Array): Hello | null {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
   if (bytes.length < helloBytes || !bytes.subarray(0, magic.length).equals(magic)) return null
   const versions = { min: bytes.readUInt16BE(8), max: bytes.readUInt16BE(10) }
-  const purpose = purposes[bytes.readUInt8(12)]
+  const lane = purposes[bytes.readUInt8(12)]
+  const purpose = lane === 'probe' && bytes.readUInt8(15) === 1 ? 'client' : lane
   const from = bytes.readUInt8(13)
   const ensembleId = Number(bytes.readBigUInt64BE(16))
   const configurationVersion = Number(bytes.readBigUInt64BE(24))
   if (purpose === undefined || versions.min > versions.max) return null
-  // Only a probe may come without a server id.
-  if (from === 0 && purpose !== 'probe') return null
+  if (from === 0 && !isAnonymous(purpose)) return null
   const end = helloBytes + directoryIdBytes
   if (!Number.isSafeInteger(ensembleId) || !Number.isSafeInteger(configurationVersion)) return null
   return {

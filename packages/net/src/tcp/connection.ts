@@ -154,6 +154,20 @@ export class Connection {
     this.#socket.end()
   }
 
+  /**
+   * Gives up the paused socket, for another protocol. If the other side has sent more than the frames that were taken,
+   * closes it instead, and returns `null`. `gone` and `destroy` keep working.
+   */
+  detach(): Socket | null {
+    if (this.partial) {
+      this.destroy()
+      return null
+    }
+    this.#owner = null
+    this.#flush()
+    return this.#socket.pause().removeAllListeners('data')
+  }
+
   /** Continues reading, but discards everything. The owner gets no more events. */
   ignore(): void {
     this.#closing = true

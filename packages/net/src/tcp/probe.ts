@@ -1,6 +1,8 @@
 /**
  * Discovery *probes*: short connections on which two peers authenticate as for a link, and exchange *announcements*
  * that describe their state. A prober does not listen, so `recover` can use one without a running peer.
+ *
+ * A client, which is no peer, connects in the same way. It announces nothing, and keeps the connection.
  */
 import type { AddressInfo, Socket } from 'node:net'
 import {
@@ -15,7 +17,7 @@ import { decodeAnnouncement, encodeAnnouncement } from '../codec/announcement-co
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import { encodeFrame } from '../frame.ts'
 import { DiallerHandshake, protocolVersions } from '../handshake/handshake.ts'
-import { bootBytes } from '../handshake/hello.ts'
+import { bootBytes, type Hello, type Purpose } from '../handshake/hello.ts'
 import { secretsInTurn, secretsOf, type SecretOption } from '../handshake/secrets.ts'
 import { defaultTransportLimits, maxAnnouncementBytes, type TransportLimits } from '../limits.ts'
 import { describeRefusal, type RefusalCode, type RefusalFacts } from '../refusal.ts'
@@ -36,7 +38,24 @@ export interface ProberOptions {
 interface Reached {
   readonly connection: Connection
   readonly localHost: string | undefined
+  readonly hello: Hello
 }
+
+interface Refused extends RefusalFacts {
+  readonly claimed: Hello | undefined
+}
+
+/** How the attempt of a client to connect has ended. */
+export type ClientEntry =
+  /** `socket` is `null` if the peer is too old for clients. */
+  | { readonly announcement: Announcement; readonly socket: Socket | null }
+  /** `claimed` is who the other side says it is, without proof. */
+  | {
+      readonly code: RefusalCode
+      readonly failure: string
+      readonly systemError?: string | undefined
+      readonly claimed?: Pick<Hello, 'directoryId' | 'ensembleId'> | undefined
+    }
 
 export class Prober {
   readonly #tls: PeerTls | null
@@ -63,10 +82,7 @@ export class Prober {
     own: Announcement,
     listening?: AddressInfo,
   ): Promise<ProbeResult> {
-    let reached = await this.#reach(address, 0)
-    for (let turn = 1; turn < this.#secrets.length && isWrongSecret(reached); turn += 1) {
-      reached = await this.#reach(address, turn)
-    }
+    const reached = await this.#authenticate(address, 'probe')
     const at = formatAddress(address)
     if ('code' in reached) {
       const isRefused = reached.code !== 'UNREACHABLE'
@@ -89,15 +105,44 @@ export class Prober {
     }
   }
 
+  /** Connects as a client, trying each secret in turn. Never rejects, and never settles after `close`. */
+  async enter(address: MemberAddress): Promise<ClientEntry> {
+    const at = formatAddress(address)
+    const reached = await this.#authenticate(address, 'client')
+    if ('code' in reached) return { ...reached, failure: describeRefusal(reached, at) }
+    const { connection, hello } = reached
+    const announcement = await this.#run<Announcement | string>((resolve) => {
+      receiveAnnouncement(connection, this.#time, resolve)
+      return () => connection.destroy()
+    })
+    const hasFailed = typeof announcement === 'string'
+    const socket = !hasFailed && hello.purpose === 'client' ? connection.detach() : null
+    if (socket === null) connection.destroy()
+    if (hasFailed) return { code: 'NOT_A_PEER', failure: `${at}: ${announcement}` }
+    return { announcement, socket }
+  }
+
   close(): void {
     for (const end of this.#running) end()
     this.#running.clear()
   }
 
+  async #authenticate(address: MemberAddress, purpose: Purpose): Promise<Reached | Refused> {
+    let reached = await this.#reach(address, purpose, 0)
+    for (let turn = 1; turn < this.#secrets.length && isWrongSecret(reached); turn += 1) {
+      reached = await this.#reach(address, purpose, turn)
+    }
+    return reached
+  }
+
   /** Connects, and runs the handshake with the secret at index `turn`. */
-  #reach(address: MemberAddress, turn: number): Promise<Reached | RefusalFacts> {
+  #reach(address: MemberAddress, purpose: Purpose, turn: number): Promise<Reached | Refused> {
     let localHost: string | undefined
-    const options = this.#attemptOptions((socket) => (localHost = socket.localAddress))
+    let handshake: DiallerHandshake | undefined
+    const options = this.#attemptOptions(purpose, (socket, begun) => {
+      localHost = socket.localAddress
+      handshake = begun
+    })
     return this.#run((resolve) => {
       let facts = factsOf('UNREACHABLE')
       const attempt = new Attempt({ id: 0, ...address }, options, turn, {
@@ -106,9 +151,10 @@ export class Prober {
           if (systemError !== undefined) facts = { ...facts, systemError }
         },
         onRefused: (refusal) => (facts = refusal),
-        onFailed: () => resolve(facts),
+        onFailed: () => resolve({ ...facts, claimed: handshake?.claimed }),
         onProved: (proved) => {
-          for (const { connection } of proved.values()) resolve({ connection, localHost })
+          for (const { connection, remote } of proved.values())
+            resolve({ connection, localHost, hello: remote.hello })
         },
       })
       attempt.begin()
@@ -116,18 +162,20 @@ export class Prober {
     })
   }
 
-  #attemptOptions(onSocket: (socket: Socket) => void): AttemptOptions {
+  #attemptOptions(
+    purpose: Purpose,
+    onBegun: (socket: Socket, handshake: DiallerHandshake) => void,
+  ): AttemptOptions {
     const tls = this.#tls
     return {
       ...this.#time,
       tls,
       lookups: hostLookups,
-      purposes: () => ['probe'],
+      purposes: () => [purpose],
       nextCounter: () => 0,
       factsOf,
       onConnection: () => undefined,
-      handshake: (socket, purpose, { counter, failures }) => {
-        onSocket(socket)
+      handshake: (socket, _purpose, { counter, failures }) => {
         const self = {
           identity: { id: 0, ensembleId: 0, configuration: null },
           versions: protocolVersions,
@@ -136,7 +184,9 @@ export class Prober {
           random: this.#random,
           tlsFaultOf: () => tls?.faultOf(socket, []) ?? null,
         }
-        return new DiallerHandshake(self, 0, purpose, counter)
+        const handshake = new DiallerHandshake(self, 0, purpose, counter)
+        onBegun(socket, handshake)
+        return handshake
       },
     }
   }
@@ -167,12 +217,27 @@ interface Time {
 export function exchange(
   connection: Connection,
   own: Announcement,
+  time: Time,
+  onEnd: (theirs: Announcement | string) => void,
+): void {
+  sendAnnouncement(connection, own)
+  receiveAnnouncement(connection, time, (theirs) => {
+    connection.end(time.clock, time.limits.farewellMs)
+    onEnd(theirs)
+  })
+}
+
+export function sendAnnouncement(connection: Connection, own: Announcement): void {
+  connection.write([encodeFrame('announcement', encodeAnnouncement(own))])
+}
+
+function receiveAnnouncement(
+  connection: Connection,
   { clock, limits }: Time,
   onEnd: (theirs: Announcement | string) => void,
 ): void {
   const end = (theirs: Announcement | string): void => {
     cancel()
-    connection.end(clock, limits.farewellMs)
     onEnd(theirs)
   }
   const cancel = clock.after(limits.helloDeadlineMs, () => end('no announcement in time'))
@@ -183,7 +248,6 @@ export function exchange(
   }
   const owner = { onReadable, onFault: ({ message }: Error) => end(message), onEnded: end }
   connection.assign(owner, { announcement: maxAnnouncementBytes })
-  connection.write([encodeFrame('announcement', encodeAnnouncement(own))])
   connection.release()
 }
 

@@ -4,7 +4,8 @@
  * an existing link.
  *
  * A link joins two peers, with one connection for heartbeats and one for data. Two kinds of short connections also
- * arrive here: a *knock* asks this peer to dial back, and a *probe* asks for its state, for discovery.
+ * arrive here: a *knock* asks this peer to dial back, and a *probe* asks for its state, for discovery. So do
+ * *clients*: processes that are no replica.
  */
 import type { PeerId } from '@conclave/core/internal'
 import type { Socket } from 'node:net'
@@ -13,7 +14,7 @@ import { remoteAddressOf, type Connection } from './connection.ts'
 import type { ProvedConnection } from './attempt.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
 import type { AcceptorHandshake, RemoteHello } from '../handshake/handshake.ts'
-import type { Purpose } from '../handshake/hello.ts'
+import { isAnonymous, type Purpose } from '../handshake/hello.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'
 import type { RefusalCode, RefusalFacts } from '../refusal.ts'
@@ -35,6 +36,8 @@ export interface ReceptionOptions {
   readonly onKnock: (remote: RemoteHello) => void
   /** The connection of a probe is authenticated. */
   readonly onProbe: (connection: Connection) => void
+  /** The connection of a client is authenticated. */
+  readonly onClient: (connection: Connection) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
 }
 
@@ -54,6 +57,7 @@ export class Reception {
   readonly #unauthenticated = new Map<Greeting, AcceptorHandshake>()
   /** At most one per peer. */
   readonly #halves = new Map<PeerId, Half>()
+  #clientCount = 0
   #closed = false
 
   constructor(options: ReceptionOptions) {
@@ -133,9 +137,10 @@ export class Reception {
     if (end.type !== 'proved') return
 
     const { remote } = end
-    const isProbe = remote.hello.purpose === 'probe'
-    if (!isProbe && (this.#options.isObsolete(remote) || !this.#supersedesHalf(remote))) {
-      const step = handshake.refuse('DUPLICATE')
+    const { purpose } = remote.hello
+    const refusal = this.#refusalOf(remote)
+    if (refusal !== null) {
+      const step = handshake.refuse(refusal)
       greeting.refuse(step)
       if (step.type === 'refused') {
         this.#options.onRefused(step.facts, greeting.connection.address)
@@ -144,14 +149,26 @@ export class Reception {
     }
     this.#unauthenticated.delete(greeting)
     greeting.welcome()
-    if (isProbe) {
+    if (purpose === 'probe') {
       this.#options.onProbe(greeting.connection)
-    } else if (remote.hello.purpose === 'knock') {
+    } else if (purpose === 'client') {
+      this.#clientCount += 1
+      void greeting.connection.gone.then(() => (this.#clientCount -= 1))
+      this.#options.onClient(greeting.connection)
+    } else if (purpose === 'knock') {
       greeting.connection.end(this.#options.clock, this.#options.limits.farewellMs)
       this.#options.onKnock(remote)
     } else {
       this.#join({ connection: greeting.connection, remote })
     }
+  }
+
+  /** Returns why an authenticated connection is not wanted, or `null`. */
+  #refusalOf(remote: RemoteHello): RefusalCode | null {
+    const { purpose } = remote.hello
+    const isFull = this.#clientCount >= this.#options.limits.maxClients
+    if (isAnonymous(purpose)) return purpose === 'client' && isFull ? 'TOO_MANY_CLIENTS' : null
+    return this.#options.isObsolete(remote) || !this.#supersedesHalf(remote) ? 'DUPLICATE' : null
   }
 
   /**

@@ -40,7 +40,7 @@ import { defaultTransportLimits, type TransportLimits } from '../limits.ts'
 import { Link } from './link.ts'
 import { listen } from './listening.ts'
 import { Notices } from './notices.ts'
-import { exchange, Prober } from './probe.ts'
+import { exchange, Prober, sendAnnouncement } from './probe.ts'
 import { Reception } from './reception.ts'
 import type { PeerTls } from './peer-tls.ts'
 import {
@@ -60,6 +60,8 @@ export interface TcpTransportOptions {
   readonly listen: MemberAddress | null
   /** With discovery: returns what this peer says in a probe. */
   readonly announce?: (() => Announcement) | undefined
+  /** With discovery: takes the paused socket of a client, which has authenticated and was sent the announcement. */
+  readonly onClient?: ((socket: Socket) => void) | undefined
   /** The other peers. Our own address among them is ignored. */
   readonly peers: readonly PeerAddress[]
   /** Uses TLS for every link, with certificates on both sides. Default: `null`, no TLS. */
@@ -155,6 +157,7 @@ class TcpTransport implements ListeningTransport {
       onPair: (pair) => this.#onPair(pair),
       onKnock: (remote) => this.#onKnock(remote),
       onProbe: (connection) => this.#onProbe(connection),
+      onClient: (connection) => this.#onClient(connection),
       onRefused: (facts, address) => this.#onRefused(facts, address),
     })
     this.#prober = new Prober({ ...options, clock: this.#clock, random: this.#random })
@@ -370,6 +373,14 @@ class TcpTransport implements ListeningTransport {
     exchange(connection, own, { clock: this.#clock, limits: this.#limits }, (theirs) => {
       if (typeof theirs !== 'string') this.#notices.add((one) => one.onAnnounced?.(theirs))
     })
+  }
+
+  #onClient(connection: Connection): void {
+    const { announce, onClient } = this.#options
+    if (announce === undefined || onClient === undefined) return connection.destroy()
+    sendAnnouncement(connection, announce())
+    const socket = connection.detach()
+    if (socket !== null) onClient(socket)
   }
 
   /**

@@ -1,3 +1,5 @@
+import { randomBytes } from 'node:crypto'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { encodeFrame, type Frame } from '../../src/frame.ts'
 import {
@@ -52,6 +54,8 @@ interface Meeting {
   readonly wanted?: number
   readonly purpose?: Purpose
   readonly listed?: readonly number[]
+  /** Returns what arrives in place of a frame. */
+  readonly inTransit?: (frame: Frame, turn: number) => Frame
 }
 
 interface Outcome {
@@ -72,7 +76,7 @@ function meet(meeting: Meeting = {}): Outcome {
   let atDialler: HandshakeStep = { type: 'continue', frame: dialler.open() }
   let atAcceptor: HandshakeStep = atDialler
   for (let turn = 0; ; turn += 1) {
-    const last = frames.at(-1)!
+    const last = meeting.inTransit?.(frames.at(-1)!, turn) ?? frames.at(-1)!
     const step = turn % 2 === 0 ? acceptor.onFrame(last) : dialler.onFrame(last)
     if (turn % 2 === 0) atAcceptor = step
     else atDialler = step
@@ -351,6 +355,75 @@ describe('an attacker without the secret', () => {
     body[at] = value
     return body
   }
+})
+
+describe.each<[Purpose, Meeting]>([
+  ['data', {}],
+  ['probe', { diallerId: 0, wanted: 0 }],
+  ['client', { diallerId: 0, wanted: 0 }],
+])('with the purpose %s', (purpose, ids) => {
+  const acceptor = { directoryId: 'ab'.repeat(16) }
+  const meeting = { ...ids, purpose, acceptor }
+
+  test('a dialler gets in if, and only if, it has one of the secrets', () => {
+    const secrets = fc.constantFrom('', 'a', 'b', 'ab', 'shared')
+    fc.assert(
+      fc.property(
+        secrets,
+        secrets,
+        fc.array(secrets, { maxLength: 2 }),
+        (given, secret, otherSecrets) => {
+          const outcome = meet({
+            ...meeting,
+            dialler: { secret: given },
+            acceptor: { ...acceptor, secret, otherSecrets },
+          })
+          const isKnown = [secret, ...otherSecrets].includes(given)
+
+          expect(endOf(outcome)).toEqual(
+            isKnown ? ['done', 'done'] : ['WRONG_SECRET by them', 'WRONG_SECRET by us'],
+          )
+          if (isKnown) expect(outcome.acceptor).toMatchObject({ remote: { hello: { purpose } } })
+        },
+      ),
+    )
+  })
+
+  test('no bit of any frame can change in transit, so a probe cannot be turned into a client', () => {
+    for (const [changedTurn, { body }] of meet(meeting).frames.entries()) {
+      for (let bit = 0; bit < 8 * body.length; bit += 1) {
+        const inTransit = (frame: Frame, turn: number): Frame => {
+          const bytes = Buffer.from(frame.body)
+          if (turn === changedTurn) bytes[bit >> 3]! ^= 1 << (bit & 7)
+          return { ...frame, body: bytes }
+        }
+        expect(
+          endOf(meet({ ...meeting, inTransit })),
+          `frame ${changedTurn}, bit ${bit}`,
+        ).not.toContain('done')
+      }
+    }
+  })
+
+  test('recorded frames, in any order, let nobody in', () => {
+    const recorded = fc.array(fc.constantFrom(...meet(meeting).frames), { maxLength: 6 })
+    fc.assert(
+      fc.property(recorded, (frames) => {
+        const later = new AcceptorHandshake(
+          { ...selfOf(1, acceptor), random: randomBytes },
+          () => true,
+        )
+        expect(frames.map((frame) => later.onFrame(frame).type)).not.toContain('done')
+      }),
+    )
+  })
+})
+
+test('a listed member refuses a client', () => {
+  expect(endOf(meet({ diallerId: 0, wanted: 0, purpose: 'client' }))).toEqual([
+    'NO_DISCOVERY by them',
+    'NO_DISCOVERY by us',
+  ])
 })
 
 describe('a hello', () => {

@@ -3,11 +3,13 @@ import type { Clock } from '@conclave/runtime'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { Credentials } from './authentications.ts'
 import type { ClientLimits } from './client-limits.ts'
-import type { Server } from './server-list.ts'
+import type { Server, ServerFinder } from './server-list.ts'
 import type { Dial } from './wire.ts'
 
 export interface ClientOptions {
+  /** Empty with a `finder`. */
   readonly servers: readonly Server[]
+  readonly finder?: ServerFinder | undefined
   /** The timeout to ask for. The server may grant another one. */
   readonly sessionTimeoutMs: number
   readonly proofs: readonly Credentials[]

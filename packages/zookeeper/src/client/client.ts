@@ -29,7 +29,7 @@ import type {
 } from './client-options.ts'
 import { syncRequest } from './requests.ts'
 import { ServerConnection, type ConnectionListener, type SaveAnswer } from './server-connection.ts'
-import { nameOf, ServerList } from './server-list.ts'
+import { nameOf, ServerList, type Server } from './server-list.ts'
 import { SessionLease } from './session-lease.ts'
 import { UnsentCalls } from './unsent-calls.ts'
 
@@ -395,11 +395,23 @@ export class Client implements ConnectionListener {
   }
 
   #dial(): void {
+    const { finder } = this.#options
+    if (finder === undefined) return this.#connectTo(this.#servers.next())
+    this.#cancelDial = finder.find(
+      (server) => this.#connectTo(server),
+      (cause) => {
+        // An open session keeps trying: it may still find a server that accepts it before it expires.
+        if (!this.#isOpen) this.end({ reason: 'refused', cause })
+      },
+    )
+  }
+
+  #connectTo(server: Server): void {
     this.#cancelDial = undefined
     const { clock, dial } = this.#dependencies
     const { limits } = this.#options
     const maxAnswerBytes = Math.max(limits.maxAnswerBytes, limits.maxFrameBytes + answerSlackBytes)
-    this.#connection = new ServerConnection(this.#servers.next(), dial, clock, maxAnswerBytes, this)
+    this.#connection = new ServerConnection(server, dial, clock, maxAnswerBytes, this)
   }
 
   #tickLater(): void {

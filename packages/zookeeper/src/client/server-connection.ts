@@ -333,6 +333,9 @@ export class ServerConnection implements WireListener {
         this.#listener.onRestored(header.error)
         this.#listener.sendNext()
         break
+      case xids.announcement:
+        if ('socket' in this.server) this.server.onAnnouncement(reader.buffer() ?? new Uint8Array())
+        return
       case xids.dismissal:
         // The peer is shutting down, and guarantees that it has not processed these calls.
         for (const { call } of this.#sent) call.markUnsent()

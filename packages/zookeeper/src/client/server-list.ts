@@ -18,7 +18,23 @@ export interface LocalServer {
   readonly connect: () => Socket
 }
 
-export type Server = ServerAddress | LocalServer
+/** A replica, with an authenticated connection to the peers' port. */
+export interface FoundServer extends ServerAddress {
+  readonly socket: Socket
+  /** Receives what the replica later says about the others. The bytes are valid only during the call. */
+  readonly onAnnouncement: (bytes: Uint8Array) => void
+}
+
+export type Server = ServerAddress | LocalServer | FoundServer
+
+/** Finds servers whose addresses change. */
+export interface ServerFinder {
+  /**
+   * Searches until it calls `onFound`, or until the returned function is called. It continues after `onRefused`, which
+   * says that no server accepts the client's credentials. Neither is called within this call.
+   */
+  find(onFound: (server: FoundServer) => void, onRefused: (cause: Error) => void): () => void
+}
 
 /** Returns the name of a server, for messages. */
 export function nameOf(server: Server): string {
@@ -27,6 +43,8 @@ export function nameOf(server: Server): string {
 
 /** Maximum backoff before an attempt in the first round. It doubles with each round. */
 const firstBackoffMs = 100
+/** With a `ServerFinder` the list is empty, and this many attempts count as a round. */
+const assumedSize = 3
 
 export class ServerList {
   readonly #servers: readonly Server[]
@@ -41,7 +59,7 @@ export class ServerList {
   }
 
   get size(): number {
-    return this.#servers.length
+    return this.#servers.length || assumedSize
   }
 
   /** Returns the server to try next. */
@@ -63,7 +81,7 @@ export class ServerList {
 
   /** Returns how long to wait before the next attempt. */
   backoffMs(maxMs: number): number {
-    const rounds = Math.floor(this.#failureCount / this.#servers.length)
+    const rounds = Math.floor(this.#failureCount / this.size)
     const most = Math.min(maxMs, firstBackoffMs * 2 ** Math.min(rounds, 16))
     // From the second round on, wait at least half the maximum, to avoid hammering an ensemble that is down.
     const least = rounds === 0 ? 0 : most / 2

@@ -18,6 +18,8 @@ export function socketDial(
   const turnsOf = new WeakMap<ServerAddress, AddressTurns>()
   return (server, listener) => {
     if ('name' in server) return new SocketWire(server.connect(), 'connect', listener, afterReading)
+    if ('socket' in server)
+      return new SocketWire(server.socket.resume(), null, listener, afterReading)
     const turns = turnsOf.get(server) ?? new AddressTurns(lookup)
     turnsOf.set(server, turns)
     const target = { ...turns.next(), ...server }
@@ -60,10 +62,10 @@ class SocketWire implements Wire {
   /** The frames of this tick. */
   #frames: Buffer[] = []
 
-  /** `soon` schedules the flush of the batched frames. */
+  /** `openEvent` is `null` for a socket that is open. `soon` schedules the flush of the batched frames. */
   constructor(
     socket: Socket,
-    openEvent: 'connect' | 'secureConnect',
+    openEvent: 'connect' | 'secureConnect' | null,
     listener: WireListener,
     soon: (act: () => void) => void = nextTick,
   ) {
@@ -71,9 +73,9 @@ class SocketWire implements Wire {
     this.#soon = soon
     let why = 'the connection was closed'
     socket.setNoDelay(true)
-    socket.once(openEvent, () => {
-      listener.onOpen()
-    })
+    const onOpen = (): void => listener.onOpen()
+    if (openEvent === null) nextTick(onOpen)
+    else socket.once(openEvent, onOpen)
     socket.on('data', (chunk) => {
       listener.onData(chunk)
     })

@@ -62,6 +62,8 @@ export class ClientConnection implements OutputOwner {
   frameBytes = 0
   /** True if the client numbers its writes, and resends unanswered ones after a reconnect: see messages/connect.ts. */
   hasNumberedWrites = false
+  /** Set if the client has come through the peers' port. Sends it the current replicas, if they have changed. */
+  tellReplicas: (() => void) | undefined
   /** The nonce of the SASL challenge that the client has not answered yet. */
   saslNonce: string | null = null
   readonly #socket: Socket
@@ -144,6 +146,11 @@ export class ClientConnection implements OutputOwner {
   /** Number of bytes that the kernel has not taken yet. */
   get unwrittenBytes(): number {
     return this.#socket.writableLength + this.#piecesBytes + this.#output.pendingOf(this)
+  }
+
+  /** True if the client has authenticated as a peer does. */
+  get isOnPeerPort(): boolean {
+    return this.tellReplicas !== undefined
   }
 
   get isSecure(): boolean {

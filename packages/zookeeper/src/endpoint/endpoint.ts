@@ -11,6 +11,7 @@ import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import {
   epochOf,
+  zeroZxid,
   type Identity,
   type SessionId,
   type SessionRecord,
@@ -25,11 +26,12 @@ import {
   writeConnectResponse,
   type ConnectRequest,
 } from '../messages/connect.ts'
+import { wireErrors, xids } from '../messages/headers.ts'
 import { Admission } from './admission.ts'
 import { ClientConnection, localAddress, type ConnectionListener } from './client-connection.ts'
 import { ClientListener, type ListenerOwner, type ListenPlace } from './client-listener.ts'
 import { ClientSession, type SessionListener, type SharedBySessions } from './client-session.ts'
-import { dismissLocal } from './dismissal.ts'
+import { dismissAll } from './dismissal.ts'
 import type { EndpointHost } from './host/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import { Gate, type AuthCallbacks } from './gate.ts'
@@ -140,7 +142,31 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
 
   /** Drains the clients on the local socket before shutdown: see dismissal.ts. */
   dismissLocal(): Promise<void> {
-    return dismissLocal(this.#connections, this.#host.clock)
+    const local = [...this.#connections].filter(([{ address }]) => address === localAddress)
+    return dismissAll(local, this.#host.clock)
+  }
+
+  /** The same for the clients on the peers' port. */
+  dismissPeerPort(): Promise<void> {
+    const clients = [...this.#connections].filter(([{ isOnPeerPort }]) => isOnPeerPort)
+    return dismissAll(clients, this.#host.clock)
+  }
+
+  /**
+   * Serves a client that has authenticated on the peers' port, which also limits their number. The client has just got
+   * the result of `announce`, and gets it again when the members have changed.
+   */
+  onPeerPortSocket(socket: Socket, announce: () => Uint8Array): void {
+    // A socket that was already reset has no address, and must not be mistaken for a local client.
+    if (this.#isClosed || socket.remoteAddress === undefined) return void socket.destroy()
+    const connection = this.onSocket(socket, null)
+    let told = this.#host.replica.configuration
+    connection.tellReplicas = () => {
+      if (told === this.#host.replica.configuration) return
+      told = this.#host.replica.configuration
+      connection.beginReply(xids.announcement, zeroZxid, wireErrors.ok).buffer(announce())
+      connection.end()
+    }
   }
 
   /** Disconnects all clients. Their sessions live on, and may continue on another peer. */
@@ -180,7 +206,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     return isAdmitted
   }
 
-  onSocket(socket: Socket, identity: Identity | null): void {
+  onSocket(socket: Socket, identity: Identity | null): ClientConnection {
     const { clock } = this.#host
     const { limits } = this.#options
     const connection = new ClientConnection(socket, this.#shared, limits, clock, this, identity)
@@ -188,6 +214,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     const cancel = clock.after(limits.handshakeMs, () => connection.destroy())
     this.#handshakeTimers.set(connection, cancel)
     socket.resume()
+    return connection
   }
 
   onHeard(connection: ClientConnection): void {
@@ -213,7 +240,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       this.#connections.get(connection) === null && connection.statistics.receivedCount === 0
     const word =
       isFirst && error.reason === 'FRAME_LENGTH' ? fourLetterWordOf(error.prefix) : undefined
-    if (word === undefined) connection.destroy()
+    if (word === undefined || connection.isOnPeerPort) connection.destroy()
     else this.#answerWord(connection, word)
   }
 

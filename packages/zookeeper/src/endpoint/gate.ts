@@ -7,7 +7,8 @@
  * session, which is closed as soon as the client fails or disconnects. Each such session takes one of a limited number
  * of slots.
  *
- * Clients on the local socket are exempt, because they can read the peer's directory anyway.
+ * Clients on the local socket are exempt, because they can read the peer's directory anyway. So are those on the
+ * peers' port, which could join as a replica.
  */
 import { zeroZxid, type Identity } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
@@ -62,9 +63,10 @@ export class Gate {
   }
 
   /** Returns true if this new connection still has to authenticate. */
-  needsAuth({ address, identity }: ClientConnection): boolean {
+  needsAuth({ address, identity, isOnPeerPort }: ClientConnection): boolean {
     const { required } = this.#host.access
     if (required.length === 0 || address === localAddress) return false
+    if (isOnPeerPort) return false
     return identity === null || !required.includes('x509')
   }
 

@@ -60,6 +60,7 @@ export function handleRequest(
   const xid = reader.int()
   const opcode = reader.int()
   if (opcode === opcodes.ping) {
+    connection.tellReplicas?.()
     if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
     else answerPing(session, connection, xid)
     return

@@ -19,8 +19,8 @@ export const xids = {
   /** `setWatches` of the C client. The Java client gives it an ordinary xid. */
   setWatches: -8,
   /**
-   * A Conclave extension, sent last to clients on the local socket: the peer is shutting down, and has not processed
-   * any unanswered request.
+   * A Conclave extension, sent last to clients on the local socket or the peers' port: the peer is shutting down, and
+   * has not processed any unanswered request.
    */
   dismissal: -100,
   /**
@@ -30,6 +30,8 @@ export const xids = {
   leasePing: -101,
   /** A ping with a record of saves.ts. Peers up to 0.7.0 reply without a record, and ZooKeeper as to any ping. */
   savePing: -102,
+  /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
+  announcement: -103,
 } as const
 
 export interface RequestHeader {

@@ -73,7 +73,9 @@ The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use 
 
 async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   const { ensemble, limits } = invocation
-  const { directory } = ensemble
+  const { directory, bucket } = ensemble
+  if (bucket !== undefined)
+    return [...(await serviceFindings(bucket, limits)), ...(await writesOf(invocation))]
   if (directory === undefined) return serverFindings(invocation)
   await stat(directory.dir).catch(() => {
     throw new UsageError(

@@ -127,11 +127,14 @@ function parseEnsmReply(answer: string): EnsmReply {
 class ZooKeeperSource implements EnsembleSource {
   readonly #ensemble: Ensemble
   readonly #limits: Limits
+  /** The servers that answer four-letter words. */
+  readonly #places: readonly Address[]
   readonly #replies = new Map<string, Promise<EnsmReply>>()
 
   constructor(ensemble: Ensemble, limits: Limits) {
     this.#ensemble = ensemble
     this.#limits = limits
+    this.#places = ensemble.bucket === undefined ? addressesIn(ensemble.servers) : []
   }
 
   async members(): Promise<KnownMembers> {
@@ -145,7 +148,7 @@ class ZooKeeperSource implements EnsembleSource {
 
   /** Prefers the first server that is ready. */
   async facts(): Promise<EnsembleFacts | undefined> {
-    const asked = addressesIn(this.#ensemble.servers).map((place) => this.#factsOf(place))
+    const asked = this.#places.map((place) => this.#factsOf(place))
     const ready = asked.map(async (answer) => {
       const facts = await answer
       if (facts?.ready === true) return facts
@@ -161,8 +164,7 @@ class ZooKeeperSource implements EnsembleSource {
    * partial DNS results only some may have seen a second ensemble. If none could be asked, returns why (`unseen`).
    */
   async alarms(): Promise<Alarms | undefined> {
-    const places = addressesIn(this.#ensemble.servers)
-    const all = (await Promise.all(places.map((one) => this.#cachedEnsm(one)))).map(
+    const all = (await Promise.all(this.#places.map((one) => this.#cachedEnsm(one)))).map(
       (one) => one.alarms,
     )
     const seen = all.filter((one) => one?.unseen === undefined)
@@ -220,7 +222,7 @@ class ZooKeeperSource implements EnsembleSource {
       clients === undefined ? [] : [{ id, ...clients }],
     )
     const known = new Set(listed.map(addressText))
-    const given = addressesIn(this.#ensemble.servers).filter((one) => !known.has(addressText(one)))
+    const given = this.#places.filter((one) => !known.has(addressText(one)))
     const places = [...listed, ...given.map((one) => ({ id: undefined, ...one }))]
     const reports = places.map(async (place) => {
       const report = await this.#querySrvr(place)

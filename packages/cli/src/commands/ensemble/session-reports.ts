@@ -42,7 +42,7 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
     reports.set(id, report)
     return report
   }
-  if (directory === undefined) {
+  if (directory === undefined && ensemble.bucket === undefined) {
     const { missing, needsAuth } = await askServers(invocation, reports, reportOf)
     if (missing.includes('dump')) await readTree(await ensemble.rootSession(), invocation, reportOf)
     if (missing.length > 0) {
@@ -56,7 +56,8 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
     }
   } else {
     await readTree(await ensemble.reader(), invocation, reportOf)
-    screen.note('the peer is stopped: only sessions that hold something are known')
+    const why = directory === undefined ? 'without --dir,' : 'the peer is stopped:'
+    screen.note(`${why} only sessions that hold something are known`)
   }
   return [...reports.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
 }

@@ -48,7 +48,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
   ],
   async run(invocation) {
     const { screen, isJson, ensemble, limits } = invocation
-    const url = invocation.values[0] ?? invocation.flags.ensemble
+    const url = invocation.values[0] ?? invocation.flags.ensemble ?? ensemble.bucket
     if (url !== undefined) return showService(url, invocation)
     const source = sourceOf(ensemble, limits)
     const given = await source.peers([])

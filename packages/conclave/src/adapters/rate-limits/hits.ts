@@ -10,7 +10,7 @@
 import { createHash } from 'node:crypto'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { requireApp } from '../require-app.ts'
+import { requireApp } from '../../options/require-app.ts'
 import { FirstRequests } from './first-requests.ts'
 
 const maxRefusedKeys = 10_000

@@ -9,7 +9,7 @@ import { CoordinationError } from '@conclave/core/internal'
 import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
 import { checkCallOptions, checkOptions, flagOption } from '@conclave/runtime'
 import { PendingWrites } from '../pending-writes.ts'
-import { requireApp } from '../require-app.ts'
+import { requireApp } from '../../options/require-app.ts'
 import {
   digestOf,
   haveSameSettings,

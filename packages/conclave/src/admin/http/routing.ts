@@ -3,10 +3,12 @@
  * and the access checks; routes.ts implements the routes.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { App } from '@conclave/recipes'
 import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { inspected, readingsOf } from '../../peer/monitoring/inspection.ts'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
+import { isApp } from '../../options/require-app.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import type { Recover } from '../../peer/opening/store-replacement.ts'
 import {
@@ -35,6 +37,7 @@ import {
   showSessions,
   showStatus,
 } from './routes.ts'
+import { sessionRoutes } from './session-routes.ts'
 
 /** Options of `httpHandler`. */
 export interface HttpHandlerOptions {
@@ -97,27 +100,37 @@ export function adminHandler(peer: Peer, recover: Recover | undefined): HttpHand
 /**
  * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
  * `http.createServer()`. It has no login: let only operators reach it.
+ *
+ * An app stands for its peer. If it has none, `/livez`, `/readyz` and `/metrics` report its session.
  */
 export function httpHandler(
-  peer: Peer | SharedPeer,
+  source: Peer | SharedPeer | App,
+  options?: HttpHandlerOptions,
+): HttpHandler
+/** Returns a handler with the probes, metrics and commands of a peer. */
+// `Parameters<typeof httpHandler>` takes the last overload, and programs rely on its type.
+// oxlint-disable-next-line typescript/unified-signatures
+export function httpHandler(peer: Peer | SharedPeer, options?: HttpHandlerOptions): HttpHandler
+export function httpHandler(
+  source: Peer | SharedPeer | App,
   options: HttpHandlerOptions = {},
 ): HttpHandler {
   const bag = requireBag(options, 'the second argument of httpHandler()')
   refuseUnknownKeys(bag, ['basePath', 'writable', 'routes'])
   const basePath = basePathOption(bag['basePath'])
   const isWritable = flagOption(bag['writable'], 'writable')
-  const served = routesOption(bag['routes'])
-  const known = inspected(peer)
+  const { served, answerTo } = responderOf(source, routesOption(bag['routes']))
   return (request, response, next) => {
     const path = pathOf(request.url)
-    const route = routeAt(routePath(path, basePath), served)
+    const name = routePath(path, basePath)
+    const route = routeAt(name, served)
     if (route === undefined) {
       if (next !== undefined) return next()
       return send(request, response, text(404, 'there is no such route'))
     }
     const refusal = refusalOf(route, request, isWritable)
     if (refusal !== undefined) return send(request, response, refusal)
-    answerTo(route, { peer: known, isWritable, request, response, path })
+    answerTo(name, route, { isWritable, request, response, path })
       .catch(errorAnswer)
       .then((answer) => answer && send(request, response, answer))
       // Earlier middleware has left the response in a state in which it cannot be sent.
@@ -140,9 +153,26 @@ function routeAt(path: string, served: readonly string[]): Route | undefined {
   return { method: 'GET', answer: (asked) => runCommand(asked, command) }
 }
 
-/** Runs the route, and turns a synchronous throw into a rejection. */
-async function answerTo(route: Route, asked: RouteRequest): Promise<Answer | undefined> {
-  return route.answer(asked)
+interface Responder {
+  readonly served: readonly string[]
+  /** Runs the route, and turns a synchronous throw into a rejection. */
+  readonly answerTo: (
+    name: string,
+    route: Route,
+    asked: Omit<RouteRequest, 'peer'>,
+  ) => Promise<Answer | undefined>
+}
+
+function responderOf(source: Peer | SharedPeer | App, wanted: readonly string[]): Responder {
+  if (isApp(source) && source.peer === undefined) {
+    const own = sessionRoutes(source)
+    return {
+      served: wanted.filter((name) => own.has(name)),
+      answerTo: async (name) => own.get(name)?.(),
+    }
+  }
+  const peer = inspected(isApp(source) ? (source.peer as Peer | SharedPeer) : source)
+  return { served: wanted, answerTo: async (_, route, asked) => route.answer({ ...asked, peer }) }
 }
 
 /** Returns an error response if the request is not allowed, or `undefined`. */

@@ -24,6 +24,8 @@ export class ClientSessions {
   socketFailure: string | undefined
   /** Drains the clients that are connected through the socket file, before the peer closes. */
   dismissLocal: (() => Promise<void>) | undefined
+  /** The same for the clients on the peers' port. */
+  dismissPeerPort: (() => Promise<void>) | undefined
   /** Returns true if there are standbys: other processes that use `share()`, and would take the peer over. */
   hasStandbys: () => boolean = () => false
   /** Called when a standby closes its shared peer or exits. */

@@ -20,6 +20,7 @@ import { lookUp } from '../discovery/look-up.ts'
 import type { Peer } from '../api/peer.ts'
 import { DiskWatch, segmentBytesFor } from '../resources/disk-watch.ts'
 import { MemoryWatch } from '../resources/memory-watch.ts'
+import { PeerPortClients } from '../ports/peer-port-clients.ts'
 import { withSettings } from '../ports/service-settings.ts'
 import { watchSharers } from '../ports/sharer-sessions.ts'
 import { openSocketFiles } from '../ports/socket-files.ts'
@@ -68,6 +69,7 @@ export async function openHere(
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
   const archive = options.archive && openArchive(options.archive)
+  const clients = new PeerPortClients()
   const started = await startPeer(options, {
     onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
     clock: systemClock,
@@ -86,7 +88,7 @@ export async function openHere(
         clock: systemClock,
         readerThreads: readerThreadsOf(id, memory, application !== undefined),
       }),
-    ...networkOf(options, find),
+    ...networkOf(options, find, clients),
     // These run only after `replacement` is assigned below: the peer's first step is in a later turn.
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
@@ -107,6 +109,7 @@ export async function openHere(
   started.driver.afterStep(systemClock.nowMs())
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
+    clients.open(endpoint, started)
     const answerAdmin = adminHandler(started.peer, options.discovery === null ? undefined : recover)
     await openSocketFiles(dir, started.driver.clients, endpoint, withSettings(answerAdmin, options))
     return started
@@ -120,6 +123,7 @@ export async function openHere(
 function networkOf(
   { network, discovery, timing, limits }: PeerOptions,
   find: () => Promise<readonly MemberAddress[]>,
+  clients: PeerPortClients,
 ): Pick<Dependencies, 'openTransport' | 'discover' | 'locate'> {
   let transport: ListeningTransport | undefined
   const listen = async (discovered: readonly MemberAddress[]): Promise<void> =>
@@ -130,6 +134,7 @@ function networkOf(
       const links = {
         identity,
         announce,
+        onClient: clients.accept.bind(clients),
         listen: null,
         peers: [],
         parsePage: (bytes: Uint8Array) => pageCodec.parse(bytes),

@@ -1,7 +1,7 @@
 /** Checks the options of `connect`, and fills in the defaults. */
 import { defaultLimits } from '@conclave/core/internal'
 import type { Bytes } from '@conclave/core'
-import { defaultClientLimits, type Credentials, type SaslLogin } from '@conclave/zookeeper'
+import { Chroot, defaultClientLimits, type Credentials, type SaslLogin } from '@conclave/zookeeper'
 import type { ConnectionOptions } from 'node:tls'
 import {
   badOption,
@@ -70,6 +70,8 @@ export interface ResolvedConnect extends Ensemble {
 
 /** The maximum backoff for a local socket: a retry is cheap, and the peer can be back at any moment. */
 const maxLocalBackoffMs = 50
+/** The same after a replica has let the client in, and then closed the connection. */
+const maxFoundBackoffMs = 1_000
 const defaultSessionTimeoutMs = 10_000
 const maxSessionTimeoutMs = 2 ** 31 - 1
 const leastFrameBytes = 1_024
@@ -80,6 +82,18 @@ const mostFrameBytes = 2 ** 30
  * credentials.
  */
 export function resolveConnect(servers: unknown, options: unknown): ResolvedConnect {
+  return resolve(options, () => parseConnectString(servers))
+}
+
+/** The same for a client that finds the replicas of a service by itself. */
+export function resolveFound(options: unknown): ResolvedConnect {
+  const resolved = resolve(options, () => ({ servers: [], chroot: new Chroot('/') }))
+  if (resolved.tls === undefined) return { ...resolved, maxBackoffMs: maxFoundBackoffMs }
+  const advice = "it is for a port for ZooKeeper clients; pass the replicas' tls beside ensemble"
+  throw badSecretOption('tls', resolved.tls, advice)
+}
+
+function resolve(options: unknown, ensembleOf: () => Ensemble): ResolvedConnect {
   const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
   const known = [
     'sessionTimeoutMs',
@@ -95,7 +109,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   refuseUnknownKeys(bag, known)
   checkCall(bag)
   const { sessionTimeoutMs, graceMs = 0, maxFrameBytes } = bag
-  const ensemble = parseConnectString(servers)
+  const ensemble = ensembleOf()
   const isLocal = ensemble.servers.some((server) => 'name' in server)
   if (isLocal && bag['tls'] !== undefined) {
     throw badSecretOption('tls', bag['tls'], 'leave it out: the bytes do not leave this machine')

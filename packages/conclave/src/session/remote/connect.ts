@@ -1,32 +1,34 @@
 /** `connect`: opens a session over ZooKeeper's client protocol, using real sockets and the system clock. */
 import { defaultLimits } from '@conclave/core/internal'
 import { CoordinationError, type Session } from '@conclave/core'
-import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@conclave/zookeeper'
+import {
+  Client,
+  defaultClientLimits,
+  socketDial,
+  type ServerFinder,
+  type SessionEnding,
+} from '@conclave/zookeeper'
 import { realClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
-import { resolveConnect, type ConnectOptions } from './connect-options.ts'
+import { resolveConnect, resolveFound, type ConnectOptions } from './connect-options.ts'
 import { ApplicationSession } from '../application-session.ts'
 import { RemoteSession } from './remote-session.ts'
 
-/**
- * Opens a session on an ensemble outside of this process: Apache ZooKeeper from 3.5, or Conclave peers.
- *
- * `servers` is `zk://host:2181,host2:2181`. A path can follow, which becomes the root of the session:
- * `zk://host:2181/app`. The default port is 2181, and an IPv6 address is in brackets. If a host name has several
- * addresses, all of them are tried.
- *
- * `unix:/data/peer-1` connects to the local peer with that data directory, even if the peer has no client port. The
- * peer must run as the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when
- * a process opens the peer again.
- *
- * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what went
- * wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject
- * `auth` or `sasl`. The process keeps running until the session is closed.
- */
-export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
-  const resolved = resolveConnect(servers, options)
+/** The replicas of a service, which a client finds by itself. */
+export interface FoundService extends ServerFinder {
+  /** Why the last search has found no replica so far. Empty if it has found one. */
+  readonly reasons: readonly WaitReason[]
+}
+
+/** The public `connect` in client/connect.ts describes this. With a `finder`, `servers` only names the service. */
+export async function connect(
+  servers: string,
+  options?: ConnectOptions,
+  finder?: FoundService,
+): Promise<Session> {
+  const resolved = finder === undefined ? resolveConnect(servers, options) : resolveFound(options)
   const early = cancelledBefore(options)
   if (early !== undefined) {
     const so = 'no server was tried'
@@ -39,7 +41,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
     let session: RemoteSession | undefined
     const client = new Client(
-      { servers: resolved.servers, sessionTimeoutMs, proofs, sasl: resolved.sasl, limits },
+      { servers: resolved.servers, finder, sessionTimeoutMs, proofs, sasl: resolved.sasl, limits },
       { clock, random: () => systemEntropy.seed() / seedSpan, dial: socketDial(tls) },
       {
         onOpened: () => {
@@ -61,7 +63,9 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
         },
       },
     )
-    troubleOf = () => client.trouble ?? 'no server has answered yet'
+    troubleOf = () =>
+      finder?.reasons.map(({ text }) => text).join('; ') ||
+      (client.trouble ?? 'no server has answered yet')
     const release = onCancelled(options, clock, (cancellation) => {
       reject(
         cancellationError(cancellation, `connect ${servers}`, {
@@ -73,7 +77,9 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
     })
     client.start()
   })
-  const reports = new WaitReports(clock, () => reasonsOf(troubleOf()))
+  const reports = new WaitReports(clock, () =>
+    finder?.reasons.length ? finder.reasons : reasonsOf(troubleOf()),
+  )
   return reports.during(`connect ${servers}`, opening, resolved.onWait)
 }
 

@@ -1,0 +1,82 @@
+/**
+ * Where a client believes the replicas to be. An address can pass to another service with the same secret, so the client
+ * also remembers whom it expects there.
+ */
+import {
+  formatAddress,
+  type Announcement,
+  type DirectoryId,
+  type EnsembleId,
+  type MemberAddress,
+} from '@conclave/core/internal'
+
+/** An address to try. DNS and a function do not say who is there. */
+export interface Candidate extends MemberAddress {
+  readonly expected?: {
+    readonly directoryId: DirectoryId | undefined
+    readonly ensembleId: EnsembleId | undefined
+  }
+}
+
+/** Who has answered at an address. */
+type Answerer = Pick<Announcement, 'ensembleId'> & {
+  readonly directoryId?: DirectoryId | undefined
+  readonly name?: string | undefined
+}
+
+export class KnownReplicas {
+  /** The result of the last lookup, until the client connects. */
+  listed: readonly Candidate[] = []
+  /** The time before which no lookup begins. */
+  nextLookupMs = -Infinity
+  readonly #name: string | undefined
+  /** The members in the newest configuration that a replica has announced. */
+  #members: readonly Candidate[] = []
+  #newest = { ensembleId: 0, version: 0 }
+  #lastUsed: Candidate | undefined
+
+  constructor(name: string | undefined) {
+    this.#name = name
+  }
+
+  /** All candidates by their address. A lookup is newer than the last connection, so it decides who is expected. */
+  get candidates(): ReadonlyMap<string, Candidate> {
+    const all = [this.#lastUsed ?? [], this.#members, this.listed].flat()
+    return new Map(all.map((one) => [formatAddress(one), one]))
+  }
+
+  /** The address of the last connection. If the client searches again, that connection has failed. */
+  get lastAddress(): string | undefined {
+    return this.#lastUsed && formatAddress(this.#lastUsed)
+  }
+
+  /** A replacement has a new directory, and a recovery begins a new ensemble, so either of the two may match. */
+  isForeign({ expected }: Candidate, { directoryId, ensembleId, name }: Answerer): boolean {
+    if (name !== undefined && this.#name !== undefined && name !== this.#name) return true
+    return (
+      expected !== undefined &&
+      expected.directoryId !== directoryId &&
+      expected.ensembleId !== ensembleId
+    )
+  }
+
+  /** Takes the members from a replica of this service, unless newer ones are known. */
+  learn({ ensembleId, configuration, leader }: Announcement): void {
+    if (configuration === null) return
+    const { version, members } = configuration
+    const isNewer =
+      ensembleId === this.#newest.ensembleId
+        ? version >= this.#newest.version
+        : leader !== 0 || this.#members.length === 0
+    if (!isNewer) return
+    this.#newest = { ensembleId, version }
+    this.#members = members.flatMap(({ address, directoryId }) =>
+      address === undefined ? [] : { ...address, expected: { directoryId, ensembleId } },
+    )
+  }
+
+  onConnected({ host, port }: Candidate, { directoryId, ensembleId }: Announcement): void {
+    this.#lastUsed = { host, port, expected: { directoryId, ensembleId } }
+    this.listed = []
+  }
+}

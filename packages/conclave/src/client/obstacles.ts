@@ -1,0 +1,67 @@
+/** Says why a client cannot use the replica at an address. */
+import { formatAddress, type MemberAddress } from '@conclave/core/internal'
+import type { ClientEntry } from '@conclave/net'
+
+export interface Obstacle {
+  /** `absent`: nobody of this service has answered. `busy`: a replica has accepted the client's credentials. */
+  readonly kind: 'absent' | 'refused' | 'busy'
+  readonly text: string
+}
+
+export interface Circumstances {
+  readonly address: MemberAddress
+  /** True if somebody else than expected has answered. */
+  readonly isForeign: boolean
+  readonly hasSecret: boolean
+}
+
+/** Returns `undefined` if the client can open its session there. */
+export function obstacleOf(
+  entry: ClientEntry,
+  { address, isForeign, hasSecret }: Circumstances,
+): Obstacle | undefined {
+  const at = formatAddress(address)
+  const answerer = 'code' in entry ? entry.claimed : entry.announcement
+  if (isForeign && answerer?.ensembleId === 0)
+    return { kind: 'absent', text: `the replica at ${at} is still starting` }
+  if (isForeign) {
+    const name = 'code' in entry ? undefined : entry.announcement.name
+    const named = name === undefined ? '' : `, named ${JSON.stringify(name)},`
+    return { kind: 'absent', text: `another service${named} answers at ${at}` }
+  }
+  if ('code' in entry) return failureOf(entry, at, hasSecret)
+  const busy = (why: string): Obstacle => ({ kind: 'busy', text: `the replica at ${at} ${why}` })
+  if (entry.socket === null)
+    return busy(
+      'runs Conclave 0.7.0 or older, which serves no clients (upgrade the replicas first)',
+    )
+  if (entry.announcement.isLeaving) return busy('is stopping')
+  if (entry.announcement.leader === 0)
+    return busy('has no leader (its log and `conclave status` say why)')
+  return undefined
+}
+
+function failureOf(
+  { code, failure, systemError = 'no answer' }: Extract<ClientEntry, { readonly code: unknown }>,
+  at: string,
+  hasSecret: boolean,
+): Obstacle {
+  if (code === 'WRONG_SECRET') {
+    const flaw = hasSecret ? 'has another secret' : 'needs a secret, and this process has none'
+    return {
+      kind: 'refused',
+      text: `the replica at ${at} ${flaw} (pass the secret of the replicas)`,
+    }
+  }
+  if (code === 'TLS_MISMATCH' || code.startsWith('CERTIFICATE_'))
+    return { kind: 'refused', text: failure }
+  if (code === 'TOO_MANY_CLIENTS') return { kind: 'busy', text: failure }
+  if (code === 'NOT_A_PEER')
+    return { kind: 'absent', text: `another program answers at ${at}, or the connection broke` }
+  if (code !== 'UNREACHABLE') return { kind: 'absent', text: failure }
+  const text =
+    systemError === 'ECONNREFUSED'
+      ? `no replica runs at ${at}: the connection is refused`
+      : `${at} cannot be reached: ${systemError} (its replica is gone, or the network or a firewall keeps this process out)`
+  return { kind: 'absent', text }
+}

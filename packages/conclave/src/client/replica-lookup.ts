@@ -1,0 +1,64 @@
+/** Looks up the replicas for a client. Of a bucket, it only reads the head. */
+import { messageOf } from '@conclave/core/internal'
+import type { Archive } from '@conclave/storage'
+import type { ArchiveLocation } from '../options/archive-options.ts'
+import type { Discovery } from '../options/discovery-options.ts'
+import { openArchive } from '../peer/archive/open-archive.ts'
+import { lookUp } from '../peer/discovery/look-up.ts'
+import type { Candidate } from './known-replicas.ts'
+
+export interface LookupResult {
+  /** `undefined` if the lookup has failed. */
+  readonly candidates?: readonly Candidate[]
+  /** Why there are none. */
+  readonly reason?: string
+}
+
+export class ReplicaLookup {
+  readonly #discovery: Discovery
+  readonly #closed = new AbortController()
+  #archive: Archive | undefined
+
+  constructor(discovery: Discovery) {
+    this.#discovery = discovery
+  }
+
+  /** Never rejects. */
+  async read(): Promise<LookupResult> {
+    const discovery = this.#discovery
+    const { source } = discovery
+    try {
+      if (source.type === 'registry') return await this.#readHead(source.location)
+      const candidates = await lookUp({ discovery, network: null }, this.#closed.signal)
+      return candidates.length > 0 ? { candidates } : noneRuns('discovery lists no address')
+    } catch (error) {
+      const subject = source.type === 'registry' ? `cannot read ${source.location.label}: ` : ''
+      return { reason: subject + messageOf(error) }
+    }
+  }
+
+  /** Cancels a lookup in flight, and closes the connections to the bucket. */
+  close(): void {
+    this.#closed.abort()
+    this.#archive?.place.close()
+  }
+
+  async #readHead(location: ArchiveLocation): Promise<LookupResult> {
+    const { label } = location
+    this.#archive ??= openArchive(location)
+    const { head } = await this.#archive.readHead()
+    if (head === null) return noneRuns(`no service has begun at ${label} (check the URL)`)
+    if (head.isClosed) return noneRuns(`the service at ${label} is stopped`)
+    const ensembleId = head.lineage.at(-1)
+    const candidates = (head.profile?.members ?? []).flatMap(({ addresses, directoryId }) =>
+      addresses.map((address) => ({ ...address, expected: { directoryId, ensembleId } })),
+    )
+    if (candidates.length > 0) return { candidates }
+    const reason = `${label} names no replica: the service is being restored, or its peers use no discovery`
+    return { candidates, reason }
+  }
+}
+
+function noneRuns(why: string): LookupResult {
+  return { candidates: [], reason: `no replica runs: ${why}, and a client never starts one` }
+}

@@ -1,0 +1,165 @@
+/**
+ * One search of a client for a replica that serves it. It tries the known addresses in random order, which spreads the
+ * clients. Attempts overlap, because the address of a deleted container often does not answer at all. Only when all known
+ * addresses have been tried does it ask the bucket or DNS, and a slow lookup delays no attempt.
+ */
+import { CoordinationError, formatAddress } from '@conclave/core/internal'
+import { decodeAnnouncement, Prober, type ClientEntry } from '@conclave/net'
+import { realClock as clock } from '@conclave/runtime'
+import type { FoundServer } from '@conclave/zookeeper'
+import type { Discovery } from '../options/discovery-options.ts'
+import type { Protection } from '../options/network-options.ts'
+import { systemEntropy } from '../platform/entropy.ts'
+import type { WaitReason } from '../platform/wait-reports.ts'
+import type { Candidate, KnownReplicas } from './known-replicas.ts'
+import { obstacleOf, type Obstacle } from './obstacles.ts'
+import { ReplicaLookup, type LookupResult } from './replica-lookup.ts'
+
+export interface SearchOptions {
+  readonly discovery: Discovery
+  readonly network: Protection
+}
+
+export interface SearchListener {
+  onFound(server: FoundServer): void
+  onRefused(cause: Error): void
+}
+
+/** What the attempts at one address have shown. */
+interface Trial {
+  /** `Infinity` during an attempt. */
+  retryAtMs: number
+  backoffMs: number
+  obstacle?: Obstacle
+}
+
+/** How long an attempt may go unanswered before the next one begins beside it. */
+const staggerMs = 250
+const backoff = { firstMs: 100, maxMs: 1_000 }
+const lookupIntervalMs = 2_000
+
+export class ReplicaSearch {
+  readonly #known: KnownReplicas
+  readonly #listener: SearchListener
+  readonly #prober: Prober
+  readonly #lookup: ReplicaLookup
+  readonly #hasSecret: boolean
+  /** By address, only for the current candidates. */
+  readonly #trials = new Map<string, Trial>()
+  #lastLookup: LookupResult | undefined
+  #isLookingUp = false
+  #cancelStep: (() => void) | undefined
+  #isOver = false
+
+  constructor(
+    { discovery, network }: SearchOptions,
+    known: KnownReplicas,
+    listener: SearchListener,
+  ) {
+    const { tls, secret } = network
+    this.#known = known
+    this.#listener = listener
+    this.#prober = new Prober({ tls, clock, ...(secret && { secret }) })
+    this.#lookup = new ReplicaLookup(discovery)
+    this.#hasSecret = secret !== null
+    this.#step()
+  }
+
+  get reasons(): readonly WaitReason[] {
+    if (this.#isOver) return []
+    const isUnanswered = this.#isLookingUp && this.#lastLookup === undefined
+    const texts = [
+      isUnanswered ? 'the lookup of the replicas has no answer yet' : this.#lastLookup?.reason,
+      ...Array.from(
+        this.#trials,
+        ([at, { obstacle }]) => obstacle?.text ?? `${at} has not answered yet`,
+      ),
+    ]
+    return texts.flatMap((text) =>
+      text === undefined ? [] : { key: text.replace(/\d+/g, ''), text },
+    )
+  }
+
+  end(): void {
+    this.#isOver = true
+    this.#cancelStep?.()
+    this.#prober.close()
+    this.#lookup.close()
+  }
+
+  /** Begins the next attempt, and a lookup if one is due. Runs after each result, and at the latest after `staggerMs`. */
+  #step(): void {
+    if (this.#isOver) return
+    this.#cancelStep?.()
+    this.#cancelStep = clock.after(staggerMs, () => this.#step())
+    const { candidates, lastAddress } = this.#known
+    for (const at of this.#trials.keys()) if (!candidates.has(at)) this.#trials.delete(at)
+    const untried = [...candidates].filter(([at]) => !this.#trials.has(at))
+    const due = [...candidates].filter(
+      ([at]) => (this.#trials.get(at)?.retryAtMs ?? Infinity) <= clock.nowMs(),
+    )
+    const next = anyOf(untried.filter(([at]) => at !== lastAddress)) ?? untried[0] ?? anyOf(due)
+    if (next !== undefined) void this.#attempt(next[1])
+    if (untried.length > 0) return
+    void this.#maybeLookUp()
+    this.#maybeReportRefusal()
+  }
+
+  async #attempt(candidate: Candidate): Promise<void> {
+    const at = formatAddress(candidate)
+    const trial = this.#trials.get(at) ?? { retryAtMs: 0, backoffMs: backoff.firstMs }
+    this.#trials.set(at, trial)
+    trial.retryAtMs = Infinity
+    const entry = await this.#prober.enter(candidate)
+    const obstacle = this.#examine(candidate, entry)
+    if ('socket' in entry && entry.socket !== null) {
+      const { socket, announcement } = entry
+      if (obstacle !== undefined || this.#isOver) socket.destroy()
+      else {
+        const known = this.#known
+        this.end()
+        known.onConnected(candidate, announcement)
+        const onAnnouncement = (bytes: Uint8Array): void => known.learn(decodeAnnouncement(bytes))
+        this.#listener.onFound({ ...candidate, socket, onAnnouncement })
+      }
+    }
+    if (obstacle === undefined) return
+    trial.obstacle = obstacle
+    trial.retryAtMs = clock.nowMs() + trial.backoffMs / 2 + (systemEntropy.seed() % trial.backoffMs)
+    trial.backoffMs = Math.min(2 * trial.backoffMs, backoff.maxMs)
+    this.#step()
+  }
+
+  /** Even a replica that cannot serve the client tells it where the others are. */
+  #examine(candidate: Candidate, entry: ClientEntry): Obstacle | undefined {
+    const answerer = 'code' in entry ? entry.claimed : entry.announcement
+    const isForeign = answerer !== undefined && this.#known.isForeign(candidate, answerer)
+    if ('announcement' in entry && !isForeign) this.#known.learn(entry.announcement)
+    return obstacleOf(entry, { address: candidate, isForeign, hasSecret: this.#hasSecret })
+  }
+
+  async #maybeLookUp(): Promise<void> {
+    const known = this.#known
+    if (this.#isLookingUp || clock.nowMs() < known.nextLookupMs) return
+    this.#isLookingUp = true
+    known.nextLookupMs = clock.nowMs() + lookupIntervalMs
+    this.#lastLookup = await this.#lookup.read()
+    this.#isLookingUp = false
+    if (!this.#isOver) known.listed = this.#lastLookup.candidates ?? known.listed
+    this.#step()
+  }
+
+  /** Waits for a lookup and for every address, because a new secret reaches one replica after the other. */
+  #maybeReportRefusal(): void {
+    if (this.#lastLookup === undefined) return
+    const obstacles = Array.from(this.#trials.values(), ({ obstacle }) => obstacle)
+    if (obstacles.some((one) => one === undefined || one.kind === 'busy')) return
+    const refusal = obstacles.find((one) => one?.kind === 'refused')
+    if (refusal !== undefined)
+      this.#listener.onRefused(new CoordinationError('AUTH_FAILED', refusal.text))
+  }
+}
+
+function anyOf<T>(items: readonly T[]): T | undefined {
+  return items[systemEntropy.seed() % items.length]
+}

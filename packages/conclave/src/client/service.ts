@@ -1,0 +1,69 @@
+/** A service as its client sees it. What one session has learnt about the replicas also serves the next. */
+import type { Session } from '@conclave/core'
+import { formatAddress } from '@conclave/core/internal'
+import { badOption } from '@conclave/runtime'
+import type { FoundServer } from '@conclave/zookeeper'
+import type { AddressSource } from '../options/discovery-options.ts'
+import { resolveOptions, type PeerOptions } from '../options/options.ts'
+import { clientLimitsOf } from '../options/raised-limits.ts'
+import { openArchive } from '../peer/archive/open-archive.ts'
+import type { WaitReason } from '../platform/wait-reports.ts'
+import type { ConnectOptions } from '../session/remote/connect-options.ts'
+import { connect, type FoundService } from '../session/remote/connect.ts'
+import { KnownReplicas } from './known-replicas.ts'
+import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
+
+export class Service implements FoundService {
+  /** Stays equal when a program is evaluated again. */
+  readonly identity: unknown
+  readonly #options: PeerOptions & SearchOptions
+  readonly #known: KnownReplicas
+  #search: ReplicaSearch | undefined
+
+  /** Throws `BAD_OPTION`, also if the SDK of the bucket is missing. */
+  constructor(given: { readonly ensemble: unknown }) {
+    // A client has no directory and no port to protect, and may lack the files that the option zookeeper names.
+    const unused = { replica: undefined, dir: '.', insecure: true, zookeeper: undefined }
+    const options =
+      given.ensemble === 'standalone' ? undefined : resolveOptions({ ...given, ...unused })
+    if (!options?.discovery || options.network === null) {
+      const advice =
+        "a client finds replicas by a bucket, DNS, their addresses or a function; reach other peers with 'zk://host:2181' or 'unix:DIR'"
+      throw badOption('ensemble', given.ensemble, advice)
+    }
+    const { discovery, network } = options
+    const { source, name } = discovery
+    if (source.type === 'registry') openArchive(source.location).place.close()
+    this.#options = { ...options, discovery, network }
+    this.#known = new KnownReplicas(name)
+    this.identity = source.type === 'function' ? source.call : JSON.stringify([source, name])
+  }
+
+  get reasons(): readonly WaitReason[] {
+    return this.#search?.reasons ?? []
+  }
+
+  connect(options: ConnectOptions = {}): Promise<Session> {
+    const { discovery, limits, onWait, call } = this.#options
+    const completed = {
+      ...options,
+      signal: options.signal ?? call.signal,
+      timeoutMs: options.timeoutMs ?? call.timeoutMs,
+      onWait: options.onWait ?? onWait ?? undefined,
+      maxFrameBytes: options.maxFrameBytes ?? clientLimitsOf(limits).maxFrameBytes,
+    }
+    return connect(labelOf(discovery.source), completed, this)
+  }
+
+  find(onFound: (server: FoundServer) => void, onRefused: (cause: Error) => void): () => void {
+    const search = new ReplicaSearch(this.#options, this.#known, { onFound, onRefused })
+    this.#search = search
+    return () => search.end()
+  }
+}
+
+function labelOf(source: AddressSource): string {
+  if (source.type === 'registry') return source.location.label
+  if (source.type === 'list') return source.addresses.map(formatAddress).join()
+  return source.type === 'function' ? 'ensemble.discover()' : `${source.type}://${source.name}`
+}
