@@ -4,12 +4,7 @@ import { resolve } from 'node:path'
 import { argv } from 'node:process'
 import { CoordinationError } from '@conclave/core/internal'
 import { tolerateSdkRejections } from './sdk-rejections.ts'
-
-type SdkName =
-  | '@aws-sdk/client-s3'
-  | '@azure/identity'
-  | '@azure/storage-blob'
-  | 'google-auth-library'
+import type { BundledSdks, SdkName } from './webpack-sdks.ts'
 
 declare const __webpack_require__: unknown
 
@@ -40,7 +35,7 @@ function findFrom(origin: string, name: SdkName): string | undefined {
 function loadBeside(name: SdkName): unknown {
   // oxlint-disable typescript/no-require-imports
   try {
-    // webpack would warn of each missing SDK, but skips this branch.
+    // webpack would warn of each missing SDK, but skips this branch. Only webpack can resolve the request after it.
     if (typeof __webpack_require__ !== 'function') {
       switch (name) {
         case '@aws-sdk/client-s3':
@@ -53,7 +48,7 @@ function loadBeside(name: SdkName): unknown {
           return require('google-auth-library')
       }
     }
-    return undefined
+    return (require('!!./webpack-sdks.cjs!./webpack-sdks.cjs') as BundledSdks)[name]?.()
   } catch {
     return undefined
   }
