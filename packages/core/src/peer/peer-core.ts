@@ -314,6 +314,7 @@ export class PeerCore {
   }
 
   #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {
+    this.#archiver?.limitLastCheck(withinMs)
     if (stays === true) this.#zab.close()
     else if (this.#formation !== null) this.#formation.leave(withinMs, overtimeMs)
     else if (this.#archiver !== null) this.#archiver.closeAfterEnding(withinMs, overtimeMs)

@@ -103,4 +103,12 @@ describe('B1: an orderly stop', () => {
     expect(bucket.head?.isClosed).toBe(true)
     expect(world.nowMs - nowMs).toBeLessThan(2_000)
   })
+
+  test('closes the head within a short timeout, although the listing is slow', async () => {
+    const { world, bucket, first } = await started(1)
+    bucket.place.list = () => new Promise<never>(() => undefined)
+    await world.close(first.replica, 900)
+
+    expect(bucket.head?.isClosed).toBe(true)
+  })
 })

@@ -276,7 +276,7 @@ const rows: readonly Row[] = [
     'B1',
     'a stop waits for a check that hangs',
     'core/src/formation/archive/uploads',
-    'nowMs + lastCheckMs',
+    'nowMs + this.checkWaitMs',
     'Infinity',
     'cautions',
     'check hangs',

@@ -45,7 +45,7 @@ import { Roster } from './roster.ts'
 import type { SaveRequest, SaveRequests } from './save-requests.ts'
 import { Saves } from './saves.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
-import { busyMs, calmMs, rewarnMs, warnAfterMs } from './timing.ts'
+import { busyMs, calmMs, lastCheckMs, rewarnMs, warnAfterMs } from './timing.ts'
 import { Uploads } from './uploads.ts'
 
 export type ArchiverParts = Omit<
@@ -223,6 +223,11 @@ export class Archiver {
     if (ending === this.#ending) return
     this.#ending = ending
     this.#stepTenure()
+  }
+
+  /** Keeps a slow listing from using up a short `close()`, which would leave the head open. */
+  limitLastCheck(withinMs = Infinity): void {
+    this.#parts.uploads.checkWaitMs = Math.min(lastCheckMs, withinMs / 4)
   }
 
   /** Closes a peer without discovery, after its ending. It gets overtime as long as nothing fails. */

@@ -51,6 +51,8 @@ const recordBytes = 64
 export class Uploads {
   /** Why the last upload has failed. */
   failure: string | undefined
+  /** How long a leader that stops waits for a check of the chain. */
+  checkWaitMs = lastCheckMs
   readonly #parts: UploadParts
   /** The result of the last upload, which the head may not name yet. */
   #uploaded: Chain | null = null
@@ -180,7 +182,7 @@ export class Uploads {
     this.#nextCheckMs ??= nowMs + checkChainMs
     if (nowMs < this.#nextCheckMs) return
     this.#nextCheckMs = nowMs + checkChainMs
-    this.#awaitsCheckUntilMs = nowMs + lastCheckMs
+    this.#awaitsCheckUntilMs = nowMs + this.checkWaitMs
     outbox.add({ type: 'check-chain', chain })
   }
 
