@@ -1,6 +1,8 @@
 /** What the record of a run keeps of its error. */
+import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 import { recordedError } from '../../src/jobs/runs/run-record.ts'
+import { memberOf } from '../members-of.ts'
 
 test('a plain error has only its name and message', () => {
   expect(recordedError(new TypeError('no'))).toStrictEqual({ name: 'TypeError', message: 'no' })
@@ -38,4 +40,15 @@ test('endless causes and values that cannot be read give a bounded record', () =
 
   for (const thrown of [endless(), proxy, null, { cause: proxy }])
     expect(JSON.stringify(recordedError(thrown)).length).toBeLessThan(4_000)
+})
+
+test('an error whose causes exceed a limit is recorded without them', async () => {
+  await using group = await ensemble({ peers: 1, limits: { maxDataBytes: 1_024 } })
+  const { app } = await memberOf(group)
+  const causes = Array.from({ length: 5 }, () => new Error('x'.repeat(200)))
+  const error = new AggregateError(causes, 'no mirror answers')
+  const call = () => app.once('a', () => Promise.reject(error), { failed: 'keep' })
+
+  await expect(call()).rejects.toBe(error)
+  await expect(call()).rejects.toThrow('no mirror answers')
 })

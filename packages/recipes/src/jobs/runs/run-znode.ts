@@ -164,6 +164,11 @@ export class RunZnode {
     try {
       return await this.#store(run, stored)
     } catch (error) {
+      // The error may fit without its causes. Over the wire, a limit has the code `BAD_ARGUMENT`.
+      if (stored.error?.causes && (isTooLarge(error) || codeOf(error) === 'BAD_ARGUMENT')) {
+        const { name, message } = stored.error
+        return this.end(run, { ...stored, error: { name, message } })
+      }
       if (!isTooLarge(error)) throw error
       // Fall back to a minimal record. Otherwise the run would block all processes until this session ends.
       const brief: StoredRun = { ...run.stored, state: stored.state }
