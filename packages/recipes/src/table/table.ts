@@ -29,6 +29,7 @@ const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
 /** A read as a member of a batch. An entry that the same batch writes has no expiry yet, so it gets the earliest one. */
 const peek: Mutation<Entry | undefined> = {
   isStrict: true,
+  isRead: true,
   apply: (entry, { earliestMs, provenMs }) => ({
     entry,
     result: entry && { ...entry, expiresMs: expiryOf(entry, Math.max(earliestMs, provenMs)) },

@@ -60,6 +60,8 @@ export interface Mutation<T> {
   readonly apply: (entry: Entry | undefined, time: Time) => Step<T>
   /** True if the result must be linearizable even when nothing is written. */
   readonly isStrict: boolean
+  /** True for a read that only keeps its place before a write. It does not count as a pending write. */
+  readonly isRead?: true
   /** Describes the entry to write; `undefined` if the mutation never stores one. */
   readonly adds?: Addition | undefined
 }

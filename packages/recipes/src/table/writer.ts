@@ -33,7 +33,7 @@ export function submit<T>(
   change: Mutation<T>,
   options?: Call,
 ): Promise<T> {
-  const bytes = path.length + (change.adds?.bytes ?? 0)
+  const bytes = change.isRead ? 'free' : path.length + (change.adds?.bytes ?? 0)
   const queued = { reader, path, change }
   return reader.context.queue.submit(reader.layout.root, what, queued, bytes, options) as Promise<T>
 }

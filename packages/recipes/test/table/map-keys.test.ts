@@ -162,6 +162,23 @@ test('a read between two writes without a quorum times out as not applied', asyn
   expect(read).toMatchObject({ reason: { code: 'TIMEOUT', outcome: 'not-applied' } })
 })
 
+test('reads between writes do not count as pending writes', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('files')
+  const value = 'x'.repeat(500_000)
+  const stop = new AbortController()
+  const { signal } = stop
+  const writes = Array.from({ length: 140 }, () => {
+    map.has('a', { ...linearizable, signal }).catch(() => undefined)
+    return map.set('a', value, { signal }).catch(String)
+  })
+  stop.abort()
+  const errors = await Promise.all(writes)
+  const acceptedCount = errors.findIndex((text) => text?.includes('was refused'))
+
+  expect(errors[acceptedCount]).toContain(`refused: ${acceptedCount} changes`)
+})
+
 test('clear refuses a pattern, and keys warns of it', async () => {
   await using group = await ensemble({ peers: 1 })
   const map = (await memberOf(group)).app.map('things')

@@ -87,26 +87,28 @@ export class WriteQueue<
   }
 
   /**
-   * Adds a call to the lane of `path`. `what` prefixes its error messages, and `bytes` is the memory that it needs.
-   * Throws `BUSY`.
+   * Adds a call to the lane of `path`. `what` prefixes its error messages, and `size` is the memory that it needs.
+   * Throws `BUSY`. With `'free'` the call uses up no room, so the caller must bound such calls.
    */
   submit(
     path: string,
     what: string,
     item: Item,
-    bytes: number,
+    size: number | 'free',
     options?: TimedCall,
   ): Promise<Result> {
+    const count = size === 'free' ? 0 : 1
+    const bytes = size === 'free' ? 0 : size
     const { name, maxCount = Infinity, maxBytes = Infinity } = this.#options
     if (this.#count >= maxCount || this.#bytes + bytes > maxBytes) {
       const limit = this.#count >= maxCount ? `${maxCount} ${name}` : `${maxBytes} bytes`
       throw this.#busyError(path, what, limit)
     }
     const lane = this.lane(path)
-    this.#count += 1
+    this.#count += count
     this.#bytes += bytes
     const call = this.timeouts.begin<Result>(what, options, path, () => {
-      this.#count -= 1
+      this.#count -= count
       this.#bytes -= bytes
       lane.onSettled()
     })
