@@ -140,7 +140,7 @@ class Reports {
       this.#onLine()
     })
     createInterface(stderr!).on('line', (line) => {
-      if (!/^\s+at |--trace-warnings/.test(line)) this.warnings.push(line)
+      if (!/^\s+at |--trace-warnings|^See \S+warnings\.md#/.test(line)) this.warnings.push(line)
     })
   }
 

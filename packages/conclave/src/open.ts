@@ -2,7 +2,7 @@
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
-import { declareMemoryLimit, systemClock, withCaller } from '@conclave/runtime'
+import { declareMemoryLimit, systemClock, withCaller, warn } from '@conclave/runtime'
 import {
   cancelledBefore,
   cancellationError,
@@ -10,7 +10,6 @@ import {
   type Cancellation,
 } from './platform/cancellation.ts'
 import { systemEntropy } from './platform/entropy.ts'
-import { warn } from './platform/warning.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoverIfOrdered } from './admin/backup/recover.ts'
 import { adminHandler } from './admin/http/routing.ts'

@@ -60,3 +60,4 @@ export {
   type ShutdownFacts,
 } from './shutdown-schedule.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'
+export { warn, warnAtExit, warnWithoutCode } from './warning.ts'

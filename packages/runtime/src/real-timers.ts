@@ -5,9 +5,9 @@
  * A callback is given to both the current function and the one found at load time, and runs for whichever fires first. So
  * a test can still advance its fake timers to reach a timeout, and fakes that were on only at load time do no harm.
  */
-import { emitWarning } from 'node:process'
 import timers from 'node:timers'
 import { scheduler } from 'node:timers/promises'
+import { warn } from './warning.ts'
 
 /** The globals, or `node:timers`. Jest and Vitest replace the first, and `node:test` both. */
 interface Timeouts {
@@ -87,9 +87,9 @@ async function warnIfFake(): Promise<void> {
   // Other runtimes than Node may lack it.
   await (scheduler as Partial<typeof scheduler> | undefined)?.yield?.().then(() => {
     if (probe.hasFired) return
-    emitWarning(
+    warn(
+      'CONCLAVE_FAKE_TIMERS',
       'Conclave was loaded while the timers were fake, so its calls wait until those are advanced or reset; import it before you enable fake timers',
-      { type: 'ConclaveWarning', code: 'CONCLAVE_FAKE_TIMERS' },
     )
   })
 }

@@ -17,7 +17,8 @@ const report = /^process \d+ writes the report of (.+)$/
  * On a busy machine, the first process can wait so long for the others that it says so. And a process can be stopped
  * within its run, which the others report, with a stack.
  */
-const expectedWarning = /\[CONCLAVE_WAITING\]|--trace-warnings|was interrupted in|^\s*at /
+const expectedWarning =
+  /\[CONCLAVE_WAITING\]|--trace-warnings|^See \S+warnings\.md#|was interrupted in|^\s*at /
 
 /** `runtime` is the command before the name of the file. */
 export async function checkReportJob(

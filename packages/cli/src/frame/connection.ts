@@ -146,7 +146,10 @@ async function proofIn(file: string): Promise<string> {
   // Keep the lossy decoding of earlier versions, because existing ACLs may contain the resulting identity.
   emitWarning(
     `--auth-file: ${file} is not text in UTF-8, so its letters beyond ASCII are lost, and other clients get another identity from this password`,
-    'ConclaveWarning',
+    {
+      type: 'ConclaveWarning',
+      detail: 'See node_modules/conclave/docs/warnings.md#password-files',
+    },
   )
   return Buffer.from(text, 'latin1').toString().trim()
 }

@@ -6,7 +6,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
-import { argv, emitWarning } from 'node:process'
+import { argv } from 'node:process'
+import { warn } from '@conclave/runtime'
 
 /** The first tested version of each major version. Fastify checks its own, by the plugin's metadata. */
 export const hostVersions = {
@@ -51,7 +52,7 @@ export function checkHostVersion(host: Host): void {
   checked.add(host)
   const message = untestedHost(host, ownImporters())
   if (message === undefined) return
-  emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_HOST_VERSION' })
+  warn('CONCLAVE_HOST_VERSION', message)
 }
 
 /**

@@ -2,7 +2,6 @@
  * The public `join`. It extends the `join` of the recipes, which only takes a function that opens sessions, with peer
  * options and server addresses as sources, and with credentials, TLS, a default ACL and `closeOnSignals`.
  */
-import { emitWarning } from 'node:process'
 import type { AclLine, Call, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import {
@@ -22,6 +21,7 @@ import {
   checkOptions,
   onAbort,
   systemClock,
+  warnWithoutCode,
 } from '@conclave/runtime'
 import { isClient, loadService, type ClientOptions } from '../client/client-options.ts'
 import type { Service } from '../client/service.ts'
@@ -187,9 +187,9 @@ function joinWith(
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
   const peer = typeof source === 'object' ? source : undefined
   if (clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
-    emitWarning(
+    warnWithoutCode(
+      'warnings-in-tests',
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
-      'ConclaveTestWarning',
     )
   }
   return joinThrough(open, path, options, call, { peer, owned, source: identityOf(source) })

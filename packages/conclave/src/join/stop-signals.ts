@@ -7,8 +7,7 @@ import process from 'node:process'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
-import { warn, warnAtExit } from '../platform/warning.ts'
+import { systemClock, warn, warnAtExit } from '@conclave/runtime'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 
@@ -112,7 +111,7 @@ async function exitLater(): Promise<void> {
   await sleep(Math.min(exitAfterMs, maxTimerMs), undefined, { ref: false })
   warn(
     'CONCLAVE_FORCED_EXIT',
-    `the process still runs ${String(exitAfterMs)} ms after its stop signal, which a listener has raised again, so it ends as soon as its apps have closed. If another listener needs longer, raise closeOnSignals.timeoutMs`,
+    `the process still runs ${String(exitAfterMs)} ms after its stop signal, so it ends as soon as its apps have closed. A listener has asked for that by raising the signal again. If another listener needs longer, raise closeOnSignals.timeoutMs`,
   )
   await nextTurn()
   if (hasClosed) exit(process.exitCode)

@@ -4,8 +4,8 @@
  */
 import { hash } from 'node:crypto'
 import { workerData } from 'node:worker_threads'
+import { warn } from '@conclave/runtime'
 import type { ThreadJob } from '../platform/program-thread.ts'
-import { warn } from '../platform/warning.ts'
 import { savedText } from './saved-text.ts'
 
 /** The same minimum as for the secret files of `conclave serve`. */

@@ -5,9 +5,8 @@
  * Startup passes through many short-lived reasons. So after its first warning, the default handler only gets reasons
  * that have persisted for 5 s.
  */
-import { emitWarning } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
-import { withCaller, type Clock } from '@conclave/runtime'
+import { withCaller, type Clock, warn } from '@conclave/runtime'
 
 /** Receives a sentence for people: which call waits, and why. */
 export type WaitHandler = (message: string) => void
@@ -26,7 +25,7 @@ const checkMs = 1_000
 
 /** The default handler. */
 export function warnOfWait(message: string): void {
-  emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_WAITING' })
+  warn('CONCLAVE_WAITING', message)
 }
 
 type Reasons = readonly WaitReason[]

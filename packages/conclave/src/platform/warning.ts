@@ -1,14 +1,5 @@
-/** Emits process warnings. Listeners of `process.on('warning')` only see the warnings of their own thread. */
-import { emitWarning } from 'node:process'
-
-export function warn(code: string, message: string): void {
-  emitWarning(message, { type: 'ConclaveWarning', code })
-}
-
-/** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
-export function warnAtExit(code: string, message: string): void {
-  process.emit('warning', Object.assign(new Error(message), { name: 'ConclaveWarning', code }))
-}
+/** What the warnings about memory and disk share. */
+import type { warn } from '@conclave/runtime'
 
 const repeatMs = 3_600_000
 

@@ -3,11 +3,10 @@
  * settings on purpose, so most differences only cause a warning.
  */
 import { CoordinationError } from '@conclave/core'
-import { systemClock } from '@conclave/runtime'
+import { systemClock, warn } from '@conclave/runtime'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { settingsOf, settingsPath, type ServiceSettings } from '../peer/ports/service-settings.ts'
-import { warn } from '../platform/warning.ts'
 
 const maxWaitMs = 5_000
 
@@ -36,7 +35,7 @@ export async function checkSameService(options: PeerOptions, begunMs: number): P
   }
   warn(
     'CONCLAVE_OTHER_SETTINGS',
-    `${difference}. This process uses the running peer and its data. That is right for a reload; otherwise give it its own dir`,
+    `this process uses a running peer that has other settings. That is right for a reload; otherwise give it its own dir. The difference: ${difference}`,
   )
 }
 

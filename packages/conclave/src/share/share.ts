@@ -7,7 +7,7 @@
 import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
-import { declareMemoryLimit, checkCall, onAbort, systemClock } from '@conclave/runtime'
+import { declareMemoryLimit, checkCall, onAbort, systemClock, warn } from '@conclave/runtime'
 import { warningIfAlone } from '../open.ts'
 import {
   hasDeparture,
@@ -33,7 +33,6 @@ import { noteSession } from '../peer/ports/sharer-sessions.ts'
 import { explainedTimeout, waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
-import { warn } from '../platform/warning.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
 import { connect } from '../session/remote/connect.ts'

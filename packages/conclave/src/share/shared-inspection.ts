@@ -5,6 +5,7 @@
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
+import { warn } from '@conclave/runtime'
 import {
   healthOfEnded,
   isOutOfService,
@@ -13,7 +14,6 @@ import {
 } from '../peer/monitoring/inspection.ts'
 import type { Status } from '../peer/api/peer.ts'
 import type { Metrics } from '../peer/monitoring/metrics.ts'
-import { warn } from '../platform/warning.ts'
 import type { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
 

@@ -1,11 +1,11 @@
 /** An ensemble under test: its members, the network between them, the time that they share, and faults. */
-import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
 import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import type { Clock } from '@conclave/recipes'
 import { Random, type HistoryEntry } from '@conclave/sim'
 import { MemoryPlace } from '@conclave/storage'
+import { warnWithoutCode } from '@conclave/runtime'
 import { zoneOption } from '../options/discovery-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import type { Peer } from '../peer/api/peer.ts'
@@ -396,11 +396,11 @@ export class TestEnsemble implements AsyncDisposable {
   #warn(calls: readonly string[]): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    emitWarning(
+    warnWithoutCode(
+      'warnings-in-tests',
       `nothing has happened for ${quietMs / 1_000} s of virtual time, and time stands still. ` +
         `These calls wait for an answer: ${calls.join('; ')}. ` +
         `heal(), restart() or resume() what keeps it from them, or pass a timeoutMs`,
-      'ConclaveTestWarning',
     )
   }
 }

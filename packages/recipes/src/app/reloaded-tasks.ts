@@ -3,7 +3,7 @@
  * runs the old callbacks. Two apps can also be deliberate, so this never reaches `onError`, which may end the process.
  * reconnecting-session.ts reports a task that one app starts twice.
  */
-import { emitWarning } from 'node:process'
+import { warn } from '@conclave/runtime'
 import type { RepeatedWork } from './work.ts'
 
 /** The arguments of one `join`, as far as they stay equal when a program is evaluated again. */
@@ -27,9 +27,9 @@ export function warnIfReloaded(task: RepeatedWork, origin: Origin): void {
   )
   // Compare only with a single other task, so that many apps cause one warning.
   if (first && !second && first[1] !== origin && first[0].differsFrom(task)) {
-    emitWarning(
+    warn(
+      'CONCLAVE_RELOADED',
       `${name} runs in two apps of this process at ${origin.path}, with different functions or schedules, so the old one still gets a part of the work. After a hot reload, close the old app or restart the process. If both are intended, give each join() its own id`,
-      { type: 'ConclaveWarning', code: 'CONCLAVE_RELOADED' },
     )
   }
   running.set(name, named.set(task, origin))

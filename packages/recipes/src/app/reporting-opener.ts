@@ -4,7 +4,7 @@
  */
 import type { Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { emitWarning } from 'node:process'
+import { warn } from '@conclave/runtime'
 import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import type { OpeningOptions } from './session-source.ts'
@@ -22,7 +22,7 @@ export function reportingOpener(
   { clock, onWait }: { readonly clock: Clock; readonly onWait: OpeningOptions['onWait'] },
 ): Opener {
   // Do not warn under a test clock: tests cause failures on purpose.
-  const report = safely('onWait', onWait ?? (clock === systemClock ? warn : () => undefined))
+  const report = safely('onWait', onWait ?? (clock === systemClock ? warnOfWait : () => undefined))
   const reported = new Set<string>()
   let failingSinceMs: number | undefined
   return async (options) => {
@@ -49,6 +49,6 @@ export function reportingOpener(
   }
 }
 
-function warn(message: string): void {
-  emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_WAITING' })
+function warnOfWait(message: string): void {
+  warn('CONCLAVE_WAITING', message)
 }

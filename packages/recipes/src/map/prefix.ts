@@ -2,10 +2,9 @@
  * Checks the option `prefix` of a map. `checkCallOptions` cannot: with that key among its known ones, it would refuse
  * an application's context object that has no signal.
  */
-import { emitWarning } from 'node:process'
 import { isRegExp } from 'node:util/types'
 import { CoordinationError } from '@conclave/core'
-import { badSecretOption, isMisspelling } from '@conclave/runtime'
+import { badSecretOption, isMisspelling, warnWithoutCode } from '@conclave/runtime'
 
 /** What clients of Redis call it. */
 const otherNames = ['match', 'MATCH', 'pattern', 'keyPrefix']
@@ -24,7 +23,7 @@ export function prefixOf(options: { readonly prefix?: unknown } | undefined, wha
   if (mistaken !== undefined && !warned.has(mistaken)) {
     warned.add(mistaken)
     const message = `${what} ignores ${mistaken}, so it takes all keys; ${remedy}`
-    emitWarning(message, 'ConclaveWarning')
+    warnWithoutCode('ignored-arguments', message)
   }
   return ''
 }

@@ -1,8 +1,7 @@
 /** Distributes partitions of work, such as the shards of a queue, among the live processes (members). */
-import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { badOption, checkOptions, integerOption } from '@conclave/runtime'
+import { badOption, checkOptions, integerOption, warnWithoutCode } from '@conclave/runtime'
 import { Group } from '../group/group.ts'
 import { checkWeight } from '../group/member.ts'
 import { safely } from '../support/application-callbacks.ts'
@@ -193,5 +192,5 @@ export function checkPartitions<Partition extends number | string>(
 }
 
 function warn(error: unknown, partition: number | string): void {
-  emitWarning(`partition ${String(partition)} failed: ${messageOf(error)}`, 'ConclaveWarning')
+  warnWithoutCode('failed-work', `partition ${String(partition)} failed: ${messageOf(error)}`)
 }

@@ -1,5 +1,4 @@
 /** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
-import { emitWarning } from 'node:process'
 import { CoordinationError, type Call } from '@conclave/core'
 import {
   callKeys,
@@ -7,6 +6,7 @@ import {
   checkOptions,
   integerOption,
   isRecord,
+  warnWithoutCode,
 } from '@conclave/runtime'
 import { encodeMessage } from './batch.ts'
 import { maxNameBytes, maxStoredBytes } from './limits.ts'
@@ -110,7 +110,7 @@ export class Topic<T = unknown> {
       const message = `subscribe to ${this.path} got a function, which it never calls: write for await (const event of await topic.subscribe()), or app.channels(name).subscribe(channel, listener)`
       if (!isRecord(options)) return Promise.reject(new CoordinationError('BAD_OPTION', message))
       // With valid options, the caller gets a subscription that works.
-      emitWarning(message, 'ConclaveWarning')
+      warnWithoutCode('ignored-arguments', message)
     }
     return this.subscriber(options)
   }

@@ -1,6 +1,5 @@
 /** `Value`: a shared setting. Any member can update it, and a watch keeps each member's local copy current. */
 import { TextDecoder } from 'node:util'
-import { emitWarning } from 'node:process'
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
 import {
@@ -9,6 +8,7 @@ import {
   checkOptions,
   flagOption,
   integerOption,
+  warnWithoutCode,
 } from '@conclave/runtime'
 import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
@@ -298,5 +298,5 @@ function invalidError(path: string, { stored, stat }: Reading, cause: unknown): 
 }
 
 function warn(error: CoordinationError): void {
-  emitWarning(error.message, 'ConclaveWarning')
+  warnWithoutCode('invalid-values', error.message)
 }

@@ -1,6 +1,6 @@
 /** A storage for `@nestjs/throttler`. That package accepts any object with the right methods, so it is not imported. */
 import type { App } from '@conclave/recipes'
-import { warn } from '../../platform/warning.ts'
+import { warn } from '@conclave/runtime'
 import { checkHostVersion, installedMajor } from '../host-versions.ts'
 import { Hits, unknownLimit, type Count, type RateLimitStoreOptions } from './hits.ts'
 

@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
-import { warn } from '../../platform/warning.ts'
+import { warn } from '@conclave/runtime'
 import type { DumpedParents } from './dumped-parents.ts'
 
 export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>

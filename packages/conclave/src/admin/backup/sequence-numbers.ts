@@ -5,7 +5,7 @@
  */
 import { CoordinationError, parentOf } from '@conclave/core/internal'
 import type { Stat } from '@conclave/core'
-import { warn } from '../../platform/warning.ts'
+import { warn } from '@conclave/runtime'
 
 /** The most numbers to skip for one parent. Each costs a create and a delete. */
 const maxSkipped = 10_000_000

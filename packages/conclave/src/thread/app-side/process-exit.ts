@@ -3,8 +3,7 @@
  * then, so those with a bucket upload their last writes, and hand over a vote that the quorum needs. Nothing is closed:
  * sessions, members and the directory stay as after any crash.
  */
-import { systemClock } from '@conclave/runtime'
-import { warnAtExit } from '../../platform/warning.ts'
+import { systemClock, warnAtExit } from '@conclave/runtime'
 import type { WorkerChannel } from './worker-channel.ts'
 
 const maxDelayMs = 3_000

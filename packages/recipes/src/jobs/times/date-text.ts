@@ -2,7 +2,7 @@
  * Validates the date strings and time zones of schedules. The cron parser accepts whatever `Date.parse` does, so
  * `01.02.2030` would silently mean 2 January. Only new schedules are validated: stored ones must stay readable.
  */
-import { emitWarning } from 'node:process'
+import { warn } from '@conclave/runtime'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 
@@ -48,7 +48,7 @@ export function timeOf(date: Date): number {
 export function checkTexts(when: unknown, timeZone: unknown): void {
   if (typeof when !== 'string') return
   if (timeZone === '') {
-    warn(
+    warnOnce(
       'CONCLAVE_EMPTY_TIME_ZONE',
       `the plan ${show(when)} has an empty timeZone, which means UTC: name a zone, such as 'Europe/Berlin', or leave it out`,
     )
@@ -62,7 +62,7 @@ export function checkTexts(when: unknown, timeZone: unknown): void {
     )
   }
   if (!iso.test(when))
-    warn('CONCLAVE_DATE_FORMAT', `the plan ${show(when)} is no standard date: ${advice}`)
+    warnOnce('CONCLAVE_DATE_FORMAT', `the plan ${show(when)} is no standard date: ${advice}`)
 }
 
 /** Returns the time of a date that names its zone, such as `GMT`. The parser would take it for a local time. */
@@ -84,8 +84,8 @@ function faultOf(date: string): string | undefined {
   return isRolledOver ? 'its month has no such day' : undefined
 }
 
-function warn(code: string, message: string): void {
+function warnOnce(code: string, message: string): void {
   if (warned.has(code)) return
   warned.add(code)
-  emitWarning(message, { type: 'ConclaveWarning', code })
+  warn(code, message)
 }

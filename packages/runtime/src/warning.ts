@@ -1,0 +1,28 @@
+/**
+ * Emits process warnings, each with a link to its entry in the manual. The link is the warning's `detail`, which Node
+ * prints on a line of its own, so that programs can match the message. Listeners see only their own thread's warnings.
+ */
+import { emitWarning } from 'node:process'
+
+/** The entries for warnings that were released without a code. A code would change the line that Node prints. */
+type UncodedEntry = 'failed-work' | 'invalid-values' | 'ignored-arguments' | 'warnings-in-tests'
+
+/** `code` must have a heading in docs/warnings.md. */
+export function warn(code: string, message: string): void {
+  emitWarning(message, { type: 'ConclaveWarning', code, detail: linkTo(code) })
+}
+
+export function warnWithoutCode(entry: UncodedEntry, message: string): void {
+  const type = entry === 'warnings-in-tests' ? 'ConclaveTestWarning' : 'ConclaveWarning'
+  emitWarning(message, { type, detail: linkTo(entry) })
+}
+
+/** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
+export function warnAtExit(code: string, message: string): void {
+  const fields = { name: 'ConclaveWarning', code, detail: linkTo(code) }
+  process.emit('warning', Object.assign(new Error(message), fields))
+}
+
+function linkTo(entry: string): string {
+  return `See node_modules/conclave/docs/warnings.md#${entry.toLowerCase()}`
+}

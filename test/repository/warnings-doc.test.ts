@@ -1,0 +1,55 @@
+/** Checks that every warning in the source links to an entry of docs/warnings.md. */
+import { once } from 'node:events'
+import { expect, test } from 'vitest'
+import { warn, warnAtExit, warnWithoutCode } from '@conclave/runtime'
+import { listFiles, readText } from '../support/source-files.ts'
+
+const sources = listFiles().filter((path) => /^packages\/[^/]+\/src\/.+\.ts$/.test(path))
+const library = sources.filter((path) => !path.startsWith('packages/cli/'))
+
+function namesIn(paths: readonly string[], pattern: RegExp): string[] {
+  return [...new Set(paths.flatMap((path) => readText(path).match(pattern) ?? []))]
+}
+
+const codes = namesIn(library, /(?<!Variable = ')(?<=')CONCLAVE_[A-Z_]+(?=')/g)
+const uncoded = namesIn(sources, /(?<=warnWithoutCode\(\s*'|warnings\.md#)[a-z-]+/g)
+const entries = readText('docs/warnings.md').split(/^### /m).slice(1)
+const anchors = entries.map((text) => text.split('\n')[0]!.toLowerCase().replaceAll(' ', '-'))
+const link = 'See node_modules/conclave/docs/warnings.md#'
+
+async function emitted(emit: () => void): Promise<unknown> {
+  const warned = once(process, 'warning')
+  emit()
+  return (await warned)[0]
+}
+
+test('docs/warnings.md has one entry for each warning, which says what to do', () => {
+  expect(anchors.toSorted()).toEqual([...codes.map((one) => one.toLowerCase()), ...uncoded].sort())
+  expect(entries.filter((text) => !/^What to do\b/m.test(text))).toEqual([])
+})
+
+test('no warning is emitted without its link', () => {
+  const emits = /import \{[^}]*emitWarning|process\.emit(Warning|\('warning')/
+
+  expect(sources.filter((path) => emits.test(readText(path)))).toEqual([
+    // The command may use only the public API, so it writes its one link itself.
+    'packages/cli/src/frame/connection.ts',
+    'packages/runtime/src/warning.ts',
+  ])
+})
+
+test.each([warn, warnAtExit])('%o adds the link, and leaves the message as it is', async (emit) => {
+  expect(await emitted(() => emit('CONCLAVE_DISK_LOW', 'a test'))).toMatchObject({
+    name: 'ConclaveWarning',
+    code: 'CONCLAVE_DISK_LOW',
+    message: 'a test',
+    detail: `${link}conclave_disk_low`,
+  })
+})
+
+test('a warning that was released without a code gets only the link', async () => {
+  const warning = await emitted(() => warnWithoutCode('failed-work', 'a test'))
+
+  expect(warning).toMatchObject({ name: 'ConclaveWarning', detail: `${link}failed-work` })
+  expect(warning).not.toHaveProperty('code')
+})
