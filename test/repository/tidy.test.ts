@@ -88,7 +88,7 @@ describe('versions', () => {
   test('every dependency has one exact version', () => {
     const seen = new Map<string, string>()
     const loose: string[] = []
-    for (const path of manifests) {
+    for (const path of [...manifests, 'docs/package.json']) {
       const { dependencies, devDependencies } = readManifest(path)
       for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
         const isExact = /^(npm:[\w-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)
@@ -102,7 +102,10 @@ describe('versions', () => {
     expect(loose).toEqual([])
   })
 
-  test('the lockfile contains no URL of a registry', () => {
-    expect(readText('package-lock.json')).not.toMatch(/"resolved": "\w+:/)
-  })
+  test.each(['package-lock.json', 'docs/package-lock.json'])(
+    '%s contains no URL of a registry',
+    (path) => {
+      expect(readText(path)).not.toMatch(/"resolved": "\w+:/)
+    },
+  )
 })
