@@ -20,7 +20,10 @@ export interface ArchiveMarker {
   readonly generation: number
   /** The ensemble that has written the marker. Another id means that an operator has recovered or restored the data. */
   readonly ensembleId: EnsembleId
-  /** The last zxid that may be a write of a session, if the marker is closed. Otherwise `null`. */
+  /**
+   * The last zxid that may be a write of a session, if the marker is closed. Otherwise `null`. For a restored `file`, it is
+   * at least the end of the chain that the file replaces.
+   */
   readonly closedAt: Zxid | null
   /**
    * Where an operator has taken the data from, until its ensemble owns the head. A `drill` is a backup `file` whose

@@ -118,6 +118,28 @@ describe('B11: data that an operator has put in place', () => {
     expect(has(pod, '/newer')).toBe(true)
   })
 
+  test('replaces the chain of an earlier restore of the same file, whose epoch is higher', async () => {
+    const service = await backedUp()
+    const { world, bucket } = service
+    const { epoch } = bucket.head!
+    const pods = service.running.slice(0, 2)
+    for (const pod of service.running) service.crash(pod)
+
+    for (const [index, pod] of pods.entries()) {
+      const seed = { ensembleId: 8 + index, epoch: epoch + 10_000 - 50 * index, isManual: true }
+      pod.disk.order = { type: 'recover', ...seed, fileEnsembleId: 7 }
+      service.auditor.forgive(seed.ensembleId)
+      service.dns.apart = [pod]
+      await service.start(pod)
+      await service.timeToWrite(60_000)
+      expect(has(pod, '/spoilt')).toBe(false)
+      await create(pod, '/spoilt')
+      await world.advance(11_000)
+      expect(bucket.head!.uploader).toBe(seed.ensembleId)
+      service.lose(pod)
+    }
+  })
+
   test.each(['file', 'survivor'] as const)(
     'replaces the newer chain of a stopped service, and warns: a %s',
     async (origin) => {

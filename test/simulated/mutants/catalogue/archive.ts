@@ -417,6 +417,30 @@ const rows: readonly Row[] = [
     '',
     'has set older files aside',
   ],
+  [
+    'B11',
+    'a chain with a higher epoch beats a restored file',
+    'own-data',
+    'Math.max(last, replaced)',
+    'last',
+    'an earlier restore of the same file',
+  ],
+  [
+    'B11',
+    'an earlier restore passes for the successor of a file',
+    'own-data',
+    "originOf(data, { lineage }) === 'file'",
+    'false',
+    'an earlier restore of the same file',
+  ],
+  [
+    'B11',
+    'a restored file passes for an older copy of the disks',
+    'tenure',
+    'Math.max(this.#inheritedLast, replaced)',
+    'this.#inheritedLast',
+    'an earlier restore of the same file',
+  ],
 ]
 
 export const archiveMutants: readonly Mutant[] = rows.map(

@@ -150,7 +150,7 @@ export class Applicant {
     if (intent.isClosing) {
       // The last copy cannot wait for a claim. Its ensemble will, with a closed marker.
       if (state.nowMs - watch.changedMs < headHoldMs) return null
-      const known = head ?? (data.marker && { ...data.marker, lineage: [] })
+      const known = head ?? (data.marker && { ...data.marker, lineage: [], chain: null })
       return known === null
         ? {}
         : { marker: { ...closedMarkerOf(data, known), ensembleId: intent.ensembleId } }

@@ -126,18 +126,21 @@ export function hasOwnMarker(head: Head, { marker, ensembleId }: OwnData): boole
 
 /**
  * Returns the closed marker that states how new the data is. The zxids after a closed marker do not count: a recovery
- * or an election raises them without adding a write.
+ * or an election raises them without adding a write. A restored file is at least as new as the first chain that it meets,
+ * whose zxids can be higher after an earlier restore.
  */
 export function closedMarkerOf(
   data: OwnData,
-  head: Pick<Head, 'service' | 'generation' | 'lineage'>,
+  head: Pick<Head, 'service' | 'generation' | 'lineage' | 'chain'>,
 ): ArchiveMarker & { readonly closedAt: Zxid } {
   const { ensembleId, marker, last } = data
   const isOwner = head.lineage.at(-1) === ensembleId && marker?.generation !== outdatedGeneration
   const isCurrent = isOwner || isFromOperator(data) || data.isPristine
   const generation = isCurrent ? head.generation : (marker?.generation ?? firstGeneration)
-  const closedAt = isCurrent ? last : (marker?.closedAt ?? last)
-  return { service: head.service, generation, ensembleId, closedAt, origin: originOf(data, head) }
+  const origin = originOf(data, head)
+  const replaced = origin === 'file' ? (head.chain?.end.last ?? 0) : 0
+  const closedAt = isCurrent ? (Math.max(last, replaced) as Zxid) : (marker?.closedAt ?? last)
+  return { service: head.service, generation, ensembleId, closedAt, origin }
 }
 
 /** Returns true if the head's chain must replace the data. */
@@ -154,6 +157,8 @@ export function isChainNewer(head: Head, data: OwnData): boolean {
  * while it ran may have reached any epoch.
  */
 function isOvertaken({ lineage, uploader }: Head, data: OwnData): boolean {
+  // All restores of one file have the same ancestor, but none is the successor of another.
+  if (originOf(data, { lineage }) === 'file') return false
   const lastOwner = data.lineage.findLast((id) => lineage.includes(id))
   return lastOwner !== undefined && lineage.indexOf(uploader) > lineage.indexOf(lastOwner)
 }

@@ -165,9 +165,11 @@ export class Tenure {
   }
 
   #isOlderCopy({ chain }: Head, { marker }: OwnData): boolean {
+    const replaced = marker?.origin === 'file' ? (marker.closedAt ?? 0) : 0
     return (
       chain !== null &&
-      (chain.end.last > this.#inheritedLast || marker?.generation === outdatedGeneration)
+      (chain.end.last > Math.max(this.#inheritedLast, replaced) ||
+        marker?.generation === outdatedGeneration)
     )
   }
 
