@@ -1,7 +1,7 @@
 /** The replicas of one service, from the built package, and their MinIO. Each replica gets a new machine and an empty directory. */
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -54,6 +54,7 @@ export class Fleet {
   readonly subnet: Subnet
   /** The variables of the next replicas, beside the secret and the credentials. */
   variables: { readonly ENSEMBLE: string; readonly BACKUP?: string } = { ENSEMBLE: '' }
+  secret = 'a'.repeat(64)
   program = currentReplica
   /** Whether they also do the work of invoices.ts, and how. */
   invoices: 'plain' | 'durable' | undefined
@@ -64,6 +65,7 @@ export class Fleet {
   /** The only time whose writes may be lost. */
   mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
   readonly #replicas = new Map<number, ServiceProcess<Request>>()
+  readonly #shells: ServiceProcess[] = []
   readonly #stopped = new Set<number>()
   #credentials: Server['credentials']
   #restartedServer: ChildProcess | undefined
@@ -88,7 +90,7 @@ export class Fleet {
     } catch (cause) {
       throw new Error(`${String(cause)}\n${await fleet.#describe()}`, { cause })
     } finally {
-      await Promise.all([...fleet.#replicas.values()].map((one) => one.kill()))
+      await Promise.all([...fleet.#replicas.values(), ...fleet.#shells].map((one) => one.kill()))
       fleet.server.stop()
       fleet.#restartedServer?.kill('SIGKILL')
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
@@ -201,6 +203,28 @@ export class Fleet {
     return this.#replicas.get(id)!.ask(request as Request, deadlineMs)
   }
 
+  /** Runs an operator's commands on a new machine, with the replicas' variables. `folder` is their project. */
+  shell(commands: string, env: NodeJS.ProcessEnv = {}): ServiceProcess {
+    const cwd = this.folder
+    if (this.#shells.length === 0)
+      symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'))
+    const conclave = `conclave() { node "${join(root, 'packages/cli/dist/main.js')}" "$@"; }`
+    const shell = new ServiceProcess({
+      command: [...this.subnet.add((this.#lastId += 1)), 'sh', '-ec', `${conclave}\n${commands}`],
+      channel: 'text',
+      cwd,
+      env: { ...this.#environment(cwd), ...env },
+      isGroup: true,
+    })
+    this.#shells.push(shell)
+    return shell
+  }
+
+  #environment(HOME: string): NodeJS.ProcessEnv {
+    const { PATH } = process.env
+    return { PATH, HOME, ...this.#credentials, ...this.variables, SECRET: this.secret }
+  }
+
   #retire(id: number): ServiceProcess<Request> {
     this.#stopped.add(id)
     return this.#replicas.get(id)!
@@ -208,16 +232,10 @@ export class Fleet {
 
   #spawn(id: number): void {
     const cwd = mkdtempSync(join(this.folder, 'replica-'))
-    const machine = {
-      PATH: process.env['PATH'],
-      HOME: cwd,
-      NODE_NO_WARNINGS: '1',
-      ...this.#credentials,
-    }
     const replica = new ServiceProcess<Request>({
       command: [...this.subnet.add(id), process.execPath, this.program, String(this.pauseMs)],
       cwd,
-      env: { ...machine, ...this.variables, INVOICES: this.invoices, SECRET: 'a'.repeat(64) },
+      env: { ...this.#environment(cwd), NODE_NO_WARNINGS: '1', INVOICES: this.invoices },
       isGroup: true,
       onNotice: (notice: Notice) => this.history.add(id, notice),
     })
@@ -236,6 +254,7 @@ export class Fleet {
     const statuses = this.ids.map(
       async (id) => `${id}: ${JSON.stringify(await this.statusOf(id).catch(String))}`,
     )
-    return [...lines, ...(await Promise.all(statuses))].join('\n')
+    const printed = this.#shells.map(({ text }) => text)
+    return [...lines, ...(await Promise.all(statuses)), ...printed].join('\n')
   }
 }

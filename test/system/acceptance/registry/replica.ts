@@ -3,6 +3,10 @@
  * `argv[2]` ms between two calls. With `Infinity` it is idle after the first. With the variable `INVOICES` it also does the work
  * of invoices.ts, which 0.7.0 cannot.
  */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { httpHandler } from 'conclave/http'
 import { join } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
@@ -19,7 +23,7 @@ export type Notice = { readonly atMs: number } & (
 )
 
 /** `drain` ends the calls, as a load balancer does before SIGTERM. */
-export type Request = 'status' | 'drain' | Crash | { readonly audit: readonly number[] }
+export type Request = 'status' | 'metrics' | 'drain' | Crash | { readonly audit: readonly number[] }
 
 interface Owned {
   readonly token: bigint
@@ -66,6 +70,14 @@ async function raiseCounter(): Promise<void> {
   })
 }
 
+/** Reads its own `/metrics`, which works on a machine that is cut off too. */
+async function scrape(): Promise<string> {
+  const server = createServer(httpHandler(app.peer)).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`)
+  return response.text().finally(() => server.close())
+}
+
 let isDraining = false
 
 async function keepCalling(call: () => Promise<void>): Promise<void> {
@@ -83,6 +95,7 @@ const calling = Promise.all([
 ])
 answerRequests((request: Request) => {
   if (request === 'status') return app.peer.status().peer
+  if (request === 'metrics') return scrape()
   if (typeof request === 'object') return invoices!.audit(request.audit)
   if (request === 'drain') isDraining = true
   else crash(request)

@@ -1,14 +1,16 @@
 /**
  * `npm run acceptance:registry [-- --short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
- * Outcomes are judged, and times only printed. Needs a build, root, iproute2, dnsmasq and `minio`.
+ * Outcomes are judged, and times only printed. Needs a build, root, iproute2, dnsmasq, `minio` and, for `alerts`, `promtool`.
  */
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
+import { alerts } from './alerts.ts'
 import { exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
 import { Fleet, replicaBeforeDurable } from './fleet.ts'
 import { seconds } from './history.ts'
+import { bucketAccess, drill, restoreFile, rewind, rotateSecret } from './procedures.ts'
 import { isolate, type Layout } from './subnet.ts'
 
 interface Extent {
@@ -221,6 +223,14 @@ const programs = {
   'upgrade-1': program('ipv4', upgrade(1)),
   'upgrade-2': program('ipv4', upgrade(2)),
   'upgrade-3': program('ipv4', upgrade(3)),
+  restore: program('ipv4', restoreFile('stop')),
+  'restore-after-kill': program('ipv4', restoreFile('lose')),
+  rewind: program('ipv4', rewind),
+  drill: program('ipv4', drill),
+  'rotate-secret-1': program('ipv4', rotateSecret(1)),
+  'rotate-secret-3': program('ipv4', rotateSecret(3)),
+  'bucket-access': program('ipv4', bucketAccess),
+  alerts: program('ipv4', alerts),
 }
 const runner = new Runner(
   programs,

@@ -1,0 +1,151 @@
+/** The manual's procedures for an operator. Their commands and programs are taken from the pages. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { readCode } from '../../../support/source-files.ts'
+import type { Fleet } from './fleet.ts'
+
+type Procedure = (fleet: Fleet) => Promise<void>
+
+const restoring = 'docs/backup.md'
+const security = 'docs/production/security.md'
+const withoutSecret = { SECRET: undefined }
+
+/** Returns the page's only block of code with these words. */
+function block(page: string, words: string, language = 'sh'): string {
+  const blocks = readCode(page, language).filter((code) => code.includes(words))
+  assert.equal(blocks.length, 1, `blocks of ${page} with ${words}`)
+  return blocks[0]!
+}
+
+/** Runs commands that must succeed, and returns their output. */
+async function run(fleet: Fleet, commands: string, env?: NodeJS.ProcessEnv): Promise<string> {
+  const shell = fleet.shell(commands, env)
+  await until(`the end of ${commands}`, () => !shell.isUp, 180_000)
+  assert.equal(await shell.ended, 0)
+  return shell.text
+}
+
+const countsSince = ({ history }: Fleet, sinceMs: number): number[] =>
+  history.of('count', sinceMs).map(({ count }) => count)
+
+/** Leaves a stopped service, whose bucket has every write. Returns its counter. */
+async function writeAndStop(fleet: Fleet): Promise<number> {
+  await fleet.start()
+  await fleet.written()
+  await fleet.stop(fleet.ids)
+  return Math.max(...countsSince(fleet, 0))
+}
+
+/** Exports monday.backup, and returns the counter in it. */
+async function backUp(fleet: Fleet): Promise<number> {
+  const count = await writeAndStop(fleet)
+  await run(fleet, block(restoring, 'backups export'))
+  return count
+}
+
+/** Waits until the running service continues from `count`, without its writes since `sinceMs`. */
+async function untilBackAt(fleet: Fleet, count: number, sinceMs: number): Promise<void> {
+  const repeated = () => fleet.history.of('count').filter((one) => one.count === count + 1)[1]
+  await until(`the counter is back at ${count}`, () => repeated() !== undefined, 180_000)
+  fleet.mayLose = [sinceMs, repeated()!.atMs]
+  await fleet.written()
+}
+
+export function restoreFile(ending: 'stop' | 'lose'): Procedure {
+  return async (fleet) => {
+    writeFileSync(join(fleet.folder, 'restore.mjs'), block(restoring, 'await restore(', 'js'))
+    const command = block(restoring, 'node restore.mjs')
+    const count = await backUp(fleet)
+    const spoiltMs = nowMs()
+    await fleet.start(2)
+
+    const tooEarly = fleet.shell(command)
+    const refusal = 'this data was restored from a file, and another ensemble uses'
+    await until('the script refuses', () => tooEarly.text.includes(refusal), 120_000)
+    await tooEarly.kill()
+    await fleet.written()
+    fleet.history.assertNoLoss([0, 0])
+
+    // The second time, the bucket's epoch is above the one that the file leads to.
+    for (const replicaCount of [3, 1]) {
+      // The spoilt writes must be in the bucket, which gets them every 10 s.
+      if (ending === 'lose') await sleep(15_000)
+      await fleet[ending](fleet.ids)
+      assert.match(await run(fleet, command), /^The bucket has the file$/m)
+      const restoredMs = nowMs()
+      fleet.mayLose = [spoiltMs, restoredMs]
+      await fleet.start(replicaCount)
+      const counts = countsSince(fleet, restoredMs)
+      assert.deepEqual(
+        counts,
+        counts.map((_, index) => count + 1 + index),
+      )
+    }
+  }
+}
+
+export async function rewind(fleet: Fleet): Promise<void> {
+  const count = await writeAndStop(fleet)
+  const [time, spoiltMs] = [new Date().toISOString(), nowMs()]
+  await fleet.start(2)
+  await run(fleet, block(restoring, 'backups rewind').replace('15m', time))
+  await untilBackAt(fleet, count, spoiltMs)
+}
+
+/** Production is stopped, so a drill that knew the bucket could take it over. */
+export async function drill(fleet: Fleet): Promise<void> {
+  const count = await backUp(fleet)
+  await writeAndStop(fleet)
+  const { length } = fleet.relay.requests
+  assert.match(await run(fleet, block(restoring, 'conclave inspect')), /^ +count\b/m)
+
+  const look = "console.log('counted', await app.counter('count').add(1))"
+  writeFileSync(join(fleet.folder, 'job.mjs'), block('README.md', 'app.schedule(', 'ts') + look)
+  const copy = fleet.shell(block(restoring, 'job.mjs'), { BACKUP: fleet.variables.ENSEMBLE })
+  await until('the copy has the data', () => copy.text.includes(`counted ${count + 1}\n`))
+  await until('the copy runs its job', () => copy.text.includes('writes the report'))
+  await copy.kill()
+  assert.deepEqual(fleet.relay.requests.slice(length), [])
+}
+
+export function rotateSecret(replicaCount: number): Procedure {
+  return async (fleet) => {
+    const secrets = { OLD: fleet.secret, NEW: 'b'.repeat(64) }
+    await fleet.start(replicaCount)
+    await fleet.settled()
+    const source = readFileSync(fleet.program, 'utf8')
+    const options = block(security, 'const options', 'js')
+    fleet.program = fleet.program.replace(/\.mjs$/, `-rotating-${replicaCount}.mjs`)
+    writeFileSync(fleet.program, source.replace(/^var options = .*$/m, options))
+
+    for (const step of readCode(security, 'sh').filter((code) => code.startsWith('SECRET='))) {
+      fleet.secret = await run(fleet, `${step}printf %s "$SECRET"`, secrets)
+      await fleet.roll()
+    }
+    assert.deepEqual(fleet.history.of('failure'), [])
+
+    writeFileSync(join(fleet.folder, 'job.mjs'), block('README.md', 'app.schedule(', 'ts'))
+    const outdated = fleet.shell('node job.mjs', { SECRET: secrets.OLD })
+    await until('the old secret is refused', () => /CONCLAVE_WAITING.*secret/.test(outdated.text))
+    await outdated.kill()
+  }
+}
+
+export async function bucketAccess(fleet: Fleet): Promise<void> {
+  await writeAndStop(fleet)
+  const { length } = fleet.relay.requests
+  const dump = await run(fleet, block(security, 'backups export'), withoutSecret)
+  assert.match(dump, /"path":"\/shop\/counters\/count"/)
+  const methods = fleet.relay.requests.slice(length).map((request) => request.split(' ')[0])
+  assert.deepEqual(new Set(methods), new Set(['GET']))
+
+  // A replica with any secret continues a service that has stopped.
+  fleet.secret = 'c'.repeat(64)
+  await fleet.start()
+  fleet.history.assertNoLoss([0, 0])
+
+  await run(fleet, block(restoring, 'backups reset'), withoutSecret)
+  await untilBackAt(fleet, 0, 0)
+}
