@@ -15,9 +15,9 @@ import {
   withBuiltPackage,
 } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
-import { isolate } from '../test/system/acceptance/registry/subnet.ts'
 import type { Request, Span } from './durable-replica.ts'
-import { environment, median } from './harness.ts'
+import { runParts } from './fleet-parts.ts'
+import { median } from './harness.ts'
 import { Latencies } from './latencies.ts'
 
 const { values, positionals } = parseArgs({
@@ -200,14 +200,4 @@ async function unused(): Promise<void> {
   console.log((await Promise.all(lines)).join('\n'))
 }
 
-const parts = new Map(Object.entries({ idle, callers, exception, unused }))
-for (const [name, text] of Object.entries(values))
-  if (!/^[1-9]\d*$/.test(text)) throw new Error(`--${name} is ${text}: expected a number from 1`)
-const unknown = positionals.find((name) => !parts.has(name))
-if (unknown !== undefined)
-  throw new Error(`no part ${unknown}; there are ${[...parts.keys()].join(', ')}`)
-isolate()
-console.log(Object.values(environment()).join('; '))
-for (const [name, part] of parts) {
-  if (positionals.length === 0 || positionals.includes(name)) await part()
-}
+await runParts({ idle, callers, exception, unused }, positionals, values)

@@ -6,8 +6,8 @@ import { parseArgs } from 'node:util'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
 import { Fleet } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
-import { isolate } from '../test/system/acceptance/registry/subnet.ts'
-import { environment, median } from './harness.ts'
+import { runParts } from './fleet-parts.ts'
+import { median } from './harness.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -104,13 +104,4 @@ async function idle(): Promise<void> {
   console.log((await Promise.all(lines)).join('\n'))
 }
 
-const parts = new Map(Object.entries({ starts, deploy, loss, idle }))
-if (runs.length === 0) throw new Error(`--runs is ${values.runs}: expected a number from 1`)
-const unknown = positionals.find((name) => !parts.has(name))
-if (unknown !== undefined)
-  throw new Error(`no part ${unknown}; there are ${[...parts.keys()].join(', ')}`)
-isolate()
-console.log(Object.values(environment()).join('; '))
-for (const [name, part] of parts) {
-  if (positionals.length === 0 || positionals.includes(name)) await part()
-}
+await runParts({ starts, deploy, loss, idle }, positionals, values)

@@ -1,8 +1,14 @@
 /** What becomes of a client's session and locks when its replicas stop, crash and are replaced. */
 import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Prober } from '@conclave/net'
+import { createFlags } from '@conclave/zookeeper'
 import { connect } from 'conclave'
 import { expect, test } from 'vitest'
 import { atOnce, Replicas, secret } from '../discovery/replicas.ts'
+import { WireClient } from '../zookeeper/wire-client.ts'
+import { create, get } from '../zookeeper/wire-requests.ts'
 import { joined, newService, portOf } from './service.ts'
 
 test.each([1, 3])(
@@ -31,13 +37,27 @@ test.each([1, 3])(
   },
 )
 
-test('a client learns of new replicas from its own, and needs no further lookup after a crash', async () => {
+test('a client learns of a new replica from its own, without a lookup', async () => {
+  const { add } = await newService()
+  const first = await add()
+  const addresses = [`127.0.0.1:${portOf(first)}`]
+  await using session = await connect({ ensemble: { discover: () => addresses.splice(0) }, secret })
+  await session.create('/held', '', { mode: 'ephemeral' })
+  await add()
+
+  const closing = first.close()
+  // The client must not ask the stopping replica for the way either.
+  await sleep(20)
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000)
+  await closing
+
+  expect((await session.set('/held', '')).version).toBe(1)
+})
+
+test('a client keeps its session when its replica crashes', async () => {
   const replicas = new Replicas()
   const [first] = await replicas.add(3)
-  let lookupCount = 0
-  const discover = (): string[] =>
-    ++lookupCount === 1 ? [`127.0.0.1:${first!.options.listen!.port!}`] : []
-  await using session = await connect({ ensemble: { discover }, secret })
+  await using session = await connect({ ensemble: [`127.0.0.1:${portOf(first!.peer)}`], secret })
   await session.create('/held', '', { mode: 'ephemeral' })
 
   await replicas.remove(first!, atOnce)
@@ -45,6 +65,28 @@ test('a client learns of new replicas from its own, and needs no further lookup 
   expect((await session.get('/held', { read: 'linearizable' })).stat.ephemeralOwner).toBe(
     session.id,
   )
+})
+
+test('a stopping replica does not wait for a client that reads no replies', async () => {
+  const { add } = await newService()
+  const [first, second] = [await add(), await add()]
+  const entry = await new Prober({ secret }).enter({ host: '127.0.0.1', port: portOf(first) })
+  const stalled = new WireClient((entry as { socket: Socket }).socket.resume())
+  await stalled.greet({ timeoutMs: 40_000 })
+  await create(stalled, '/large', { data: new Uint8Array(900_000), flags: createFlags.ephemeral })
+  stalled.pause()
+  const asked = stalled.inOnePiece(() => [
+    create(stalled, '/asked'),
+    ...Array.from({ length: 100 }, () => get(stalled, '/large')),
+  ])
+  void Promise.allSettled(asked)
+  await using session = await second.session()
+  await expect.poll(() => session.exists('/asked')).toBeTruthy()
+
+  await first.close({ timeoutMs: Infinity })
+
+  expect(await session.exists('/large', { read: 'linearizable' })).toBeTruthy()
+  stalled.destroy()
 })
 
 test('after a stop of all replicas, nobody gets a lock before its client knows of the loss', async () => {

@@ -6,7 +6,7 @@ import { until } from '../../../support/processes/waiting.ts'
 export class Relay {
   /** The method and the path of each request. */
   readonly requests: string[] = []
-  onRequest: ((request: string) => void) | undefined
+  onRequest: ((request: string, fromHost: string | undefined) => void) | undefined
   readonly #listener = createServer({ noDelay: true }, (client) =>
     this.#onConnection(client),
   ).unref()
@@ -40,7 +40,7 @@ export class Relay {
       const text = chunk.toString('latin1')
       for (const request of /^[A-Z]+ \S+(?= HTTP\/)/.exec(text) ?? []) {
         this.requests.push(request)
-        this.onRequest?.(request)
+        this.onRequest?.(request, client.remoteAddress)
       }
       if (this.#awaited?.test(text) !== true) return
       this.#awaited = null

@@ -220,6 +220,16 @@ export class Fleet {
     return shell
   }
 
+  /** Starts `program` with the variable `CLIENT` on a new machine. It is none of the `ids`. `wrapper` goes before the command. */
+  startClient(
+    env: NodeJS.ProcessEnv = {},
+    wrapper: readonly string[] = [],
+  ): { readonly id: number; readonly process: ServiceProcess<Request> } {
+    const id = (this.#lastId += 1)
+    this.#spawn(id, { CLIENT: 'true', ...env }, wrapper)
+    return { id, process: this.#retire(id) }
+  }
+
   #environment(HOME: string): NodeJS.ProcessEnv {
     const { PATH } = process.env
     return { PATH, HOME, ...this.#credentials, ...this.variables, SECRET: this.secret }
@@ -230,12 +240,18 @@ export class Fleet {
     return this.#replicas.get(id)!
   }
 
-  #spawn(id: number): void {
+  #spawn(id: number, env: NodeJS.ProcessEnv = {}, wrapper: readonly string[] = []): void {
     const cwd = mkdtempSync(join(this.folder, 'replica-'))
     const replica = new ServiceProcess<Request>({
-      command: [...this.subnet.add(id), process.execPath, this.program, String(this.pauseMs)],
+      command: [
+        ...this.subnet.add(id),
+        ...wrapper,
+        process.execPath,
+        this.program,
+        String(this.pauseMs),
+      ],
       cwd,
-      env: { ...this.#environment(cwd), NODE_NO_WARNINGS: '1', INVOICES: this.invoices },
+      env: { ...this.#environment(cwd), NODE_NO_WARNINGS: '1', INVOICES: this.invoices, ...env },
       isGroup: true,
       onNotice: (notice: Notice) => this.history.add(id, notice),
     })

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { readCode } from '../../../support/source-files.ts'
+import { workingClient } from './clients.ts'
 import type { Fleet } from './fleet.ts'
 
 type Procedure = (fleet: Fleet) => Promise<void>
@@ -120,11 +121,15 @@ export function rotateSecret(replicaCount: number): Procedure {
     fleet.program = fleet.program.replace(/\.mjs$/, `-rotating-${replicaCount}.mjs`)
     writeFileSync(fleet.program, source.replace(/^var options = .*$/m, options))
 
+    const worker = await workingClient(fleet, { SECRET: `${secrets.OLD},${secrets.NEW}` })
+
     for (const step of readCode(security, 'sh').filter((code) => code.startsWith('SECRET='))) {
       fleet.secret = await run(fleet, `${step}printf %s "$SECRET"`, secrets)
       await fleet.roll()
     }
+    await worker.assertSameSession()
     assert.deepEqual(fleet.history.of('failure'), [])
+    await fleet.stop([worker.id])
 
     writeFileSync(join(fleet.folder, 'job.mjs'), block('README.md', 'app.schedule(', 'ts'))
     const outdated = fleet.shell('node job.mjs', { SECRET: secrets.OLD })

@@ -1,7 +1,7 @@
 /**
  * A replica with the options of the README. It campaigns for a leadership, and raises a counter under a lock, with a pause of
  * `argv[2]` ms between two calls. With `Infinity` it is idle after the first. With the variable `INVOICES` it also does the work
- * of invoices.ts, which 0.7.0 cannot.
+ * of invoices.ts, which 0.7.0 cannot. With `CLIENT` it is no replica.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -23,7 +23,14 @@ export type Notice = { readonly atMs: number } & (
 )
 
 /** `drain` ends the calls, as a load balancer does before SIGTERM. */
-export type Request = 'status' | 'metrics' | 'drain' | Crash | { readonly audit: readonly number[] }
+export type Request =
+  | 'status'
+  | 'session'
+  | 'flood'
+  | 'metrics'
+  | 'drain'
+  | Crash
+  | { readonly audit: readonly number[] }
 
 interface Owned {
   readonly token: bigint
@@ -46,11 +53,13 @@ function reportError(type: 'failure' | 'warning', error: unknown): void {
 }
 
 const pauseMs = Number(process.argv[2])
-const { ENSEMBLE = '', SECRET, BACKUP, INVOICES } = process.env
+const { ENSEMBLE = '', SECRET, BACKUP, INVOICES, CLIENT } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
-const app = await join(options, '/shop', { closeOnSignals: true })
+const app = await join(CLIENT === undefined ? options : { ...options, replica: false }, '/shop', {
+  closeOnSignals: true,
+})
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined
@@ -78,6 +87,20 @@ async function scrape(): Promise<string> {
   return response.text().finally(() => server.close())
 }
 
+/** Keeps thousands of writes and of large reads in flight for 10 s. Returns the number of answers. */
+async function flood(): Promise<number> {
+  const [session, untilMs] = [await app.session(), nowMs() + 10_000]
+  const { path } = await session.create('/flood-', new Uint8Array(100_000), { sequential: true })
+  await session.create(`${path}/small`)
+  let answerCount = 0
+  const callers = Array.from({ length: 4_000 }, async (_, at) => {
+    for (; nowMs() < untilMs; answerCount += 1)
+      await (at % 4 === 0 ? session.get(path) : session.set(`${path}/small`, 'x'))
+  })
+  await Promise.all(callers)
+  return answerCount
+}
+
 let isDraining = false
 
 async function keepCalling(call: () => Promise<void>): Promise<void> {
@@ -95,6 +118,8 @@ const calling = Promise.all([
 ])
 answerRequests((request: Request) => {
   if (request === 'status') return app.peer.status().peer
+  if (request === 'session') return app.session().then(({ id }) => id)
+  if (request === 'flood') return flood()
   if (request === 'metrics') return scrape()
   if (typeof request === 'object') return invoices!.audit(request.audit)
   if (request === 'drain') isDraining = true

@@ -1,12 +1,13 @@
 /**
  * `npm run acceptance:registry [-- --short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
- * Outcomes are judged, and times only printed. Needs a build, root, iproute2, dnsmasq, `minio` and, for `alerts`, `promtool`.
+ * Outcomes are judged, and times only printed. Needs a build, root, iproute2, nftables, curl, dnsmasq, `minio` and, for `alerts`, `promtool`.
  */
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { alerts } from './alerts.ts'
+import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
 import { exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
 import { Fleet, replicaBeforeDurable } from './fleet.ts'
 import { seconds } from './history.ts'
@@ -223,6 +224,9 @@ const programs = {
   'upgrade-1': program('ipv4', upgrade(1)),
   'upgrade-2': program('ipv4', upgrade(2)),
   'upgrade-3': program('ipv4', upgrade(3)),
+  'client-upgrade': program('ipv4', clientAfterUpgrade),
+  'client-loss': program('ipv4', clientAfterLoss),
+  'client-flood': program('ipv4', floodingClients),
   restore: program('ipv4', restoreFile('stop')),
   'restore-after-kill': program('ipv4', restoreFile('lose')),
   rewind: program('ipv4', rewind),
