@@ -43,7 +43,7 @@ test('the guide and the dashboard name metrics that /metrics or an app has', asy
   const app = await application()
   const registry = new Registry()
   await using group = await ensemble({ peers: 1 })
-  register(await joinApp(group.peer(1), '/shop', { clock: group.clock }), registry)
+  register(await joinApp(() => group.peer(1).session(), '/shop', { clock: group.clock }), registry)
   const body = `${(await app.inject('/conclave/metrics')).body}${await registry.metrics()}`
   const known = new Set(
     Array.from(body.matchAll(/^(?:# TYPE )?(conclave_\w+)/gm), ([, name]) => name),

@@ -74,6 +74,11 @@ export const defaultTransportLimits: TransportLimits = {
   stableLinkMs: 1_000,
 }
 
+/**
+ * `maxUnauthenticated` of a peer that serves clients. Hundreds of them arrive at once when another peer stops. With a
+ * lower limit, their retries close each other's handshakes, and those of peers, before any has finished.
+ */
+export const maxUnauthenticatedWithClients = defaultTransportLimits.maxClients
 /** Maximum size of a handshake frame, which is all that a stranger can make us store. */
 export const maxHandshakeBytes = kib
 /** Maximum size of an announcement, whose configuration may have 255 members with long names. */

@@ -1,7 +1,7 @@
 /**
  * One search of a client for a replica that serves it. It tries the known addresses in random order, which spreads the
- * clients. Attempts overlap, because the address of a deleted container often does not answer at all. Only when all known
- * addresses have been tried does it ask the bucket or DNS, and a slow lookup delays no attempt.
+ * clients. Attempts overlap, because the address of a deleted container often does not answer at all. It asks the bucket or
+ * DNS only if no known replica is there, or none serves within `patienceMs`. A slow lookup delays no attempt.
  */
 import { CoordinationError, formatAddress } from '@conclave/core/internal'
 import { decodeAnnouncement, Prober, type ClientEntry } from '@conclave/net'
@@ -36,6 +36,8 @@ interface Trial {
 /** How long an attempt may go unanswered before the next one begins beside it. */
 const staggerMs = 250
 const backoff = { firstMs: 100, maxMs: 1_000 }
+/** Outlasts an election, and the rush after a replica has stopped, in which a lookup by every client would add to the load. */
+const patienceMs = 2_000
 const lookupIntervalMs = 2_000
 
 export class ReplicaSearch {
@@ -46,6 +48,7 @@ export class ReplicaSearch {
   readonly #hasSecret: boolean
   /** By address, only for the current candidates. */
   readonly #trials = new Map<string, Trial>()
+  readonly #begunMs = clock.nowMs()
   #lastLookup: LookupResult | undefined
   #isLookingUp = false
   #cancelStep: (() => void) | undefined
@@ -100,9 +103,13 @@ export class ReplicaSearch {
     )
     const next = anyOf(untried.filter(([at]) => at !== lastAddress)) ?? untried[0] ?? anyOf(due)
     if (next !== undefined) void this.#attempt(next[1])
-    if (untried.length > 0) return
-    void this.#maybeLookUp()
-    this.#maybeReportRefusal()
+    const isHopeless =
+      untried.length === 0 &&
+      [...this.#trials.values()].every(
+        ({ obstacle }) => obstacle !== undefined && obstacle.kind !== 'busy',
+      )
+    if (isHopeless || clock.nowMs() >= this.#begunMs + patienceMs) void this.#maybeLookUp()
+    if (isHopeless) this.#maybeReportRefusal()
   }
 
   async #attempt(candidate: Candidate): Promise<void> {
@@ -153,7 +160,6 @@ export class ReplicaSearch {
   #maybeReportRefusal(): void {
     if (this.#lastLookup === undefined) return
     const obstacles = Array.from(this.#trials.values(), ({ obstacle }) => obstacle)
-    if (obstacles.some((one) => one === undefined || one.kind === 'busy')) return
     const refusal = obstacles.find((one) => one?.kind === 'refused')
     if (refusal !== undefined)
       this.#listener.onRefused(new CoordinationError('AUTH_FAILED', refusal.text))

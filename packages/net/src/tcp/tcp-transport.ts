@@ -36,7 +36,11 @@ import {
 } from '../handshake/handshake.ts'
 import { bootBytes, type Purpose } from '../handshake/hello.ts'
 import { secretsInTurn, secretsOf, type SecretOption } from '../handshake/secrets.ts'
-import { defaultTransportLimits, type TransportLimits } from '../limits.ts'
+import {
+  defaultTransportLimits,
+  maxUnauthenticatedWithClients,
+  type TransportLimits,
+} from '../limits.ts'
 import { Link } from './link.ts'
 import { listen } from './listening.ts'
 import { Notices } from './notices.ts'
@@ -137,7 +141,8 @@ class TcpTransport implements ListeningTransport {
 
   constructor(server: Server, options: TcpTransportOptions, listener: TransportListener) {
     this.#options = options
-    this.#limits = { ...defaultTransportLimits, ...options.limits }
+    const forClients = options.announce && { maxUnauthenticated: maxUnauthenticatedWithClients }
+    this.#limits = { ...defaultTransportLimits, ...forClients, ...options.limits }
     this.#clock = options.clock ?? systemClock
     this.#random = options.random ?? systemEntropy
     this.#secrets = secretsOf(options.secret)

@@ -1,26 +1,42 @@
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
-import { silentAnnouncement } from '@conclave/core/internal'
+import { connect, type Socket } from 'node:net'
+import { silentAnnouncement, type MemberAddress } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
 import { Prober } from '../../src/tcp/probe.ts'
 import { TcpHarness } from './tcp-harness.ts'
 
-test('a peer takes a limited number of clients, and still answers probes', async () => {
-  const [harness, directoryId, secret] = [new TcpHarness(), 'ab'.repeat(16), 'shared']
+const [directoryId, secret] = ['ab'.repeat(16), 'shared']
+const own = silentAnnouncement(directoryId)
+
+/** Opens a transport that echoes what its clients send. */
+async function openEcho(limits = {}): Promise<MemberAddress> {
+  const harness = new TcpHarness()
   onTestFinished(() => harness.close())
   const ignore = (): void => undefined
-  const own = silentAnnouncement(directoryId)
   const { port } = await harness.open(
     {
       identity: { id: 1, ensembleId: 7, configuration: null, directoryId },
       secret,
-      limits: { maxClients: 1 },
+      limits,
       announce: () => own,
       onClient: (socket) => socket.pipe(socket),
     },
     { onLinkUp: ignore, onLinkDown: ignore, onMessages: ignore, onRefused: ignore },
   )
-  const [address, prober] = [{ host: '127.0.0.1', port }, new Prober({ secret })]
+  return { host: '127.0.0.1', port }
+}
+
+test('hundreds of handshakes in progress do not close each other', async () => {
+  const address = await openEcho({ helloDeadlineMs: 240_000 })
+  const sockets = Array.from({ length: 200 }, () => connect(address).resume())
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')))
+
+  expect(await new Prober({ secret }).enter(address)).toHaveProperty('socket')
+  expect(sockets.filter((socket) => socket.readableEnded)).toHaveLength(0)
+})
+
+test('a peer takes a limited number of clients, and still answers probes', async () => {
+  const [address, prober] = [await openEcho({ maxClients: 1 }), new Prober({ secret })]
 
   expect(await new Prober({}).enter(address)).toMatchObject({ code: 'WRONG_SECRET' })
   const { socket } = (await prober.enter(address)) as { socket: Socket }
