@@ -65,7 +65,13 @@ export interface JoinOptions extends AppOptions {
 }
 
 /** The options of `share()` or of a client, a peer, the address of servers, or a function that opens a session. */
-export type JoinSource = OpenOptions | ReplicaOptions | ClientOptions | SessionSource | string
+// Programs narrow this type and pass the options to `share()`, so all options in it have a `dir`.
+export type JoinSource =
+  | OpenOptions
+  | ReplicaOptions
+  | (ReplicaOptions & ClientOptions)
+  | SessionSource
+  | string
 
 type Opener = (options: OpeningOptions) => Promise<Session>
 type Host = NonNullable<Parameters<typeof joinSource>[3]>
@@ -108,7 +114,7 @@ export function join(
 // oxlint-disable-next-line typescript/unified-signatures
 export function join(source: JoinSource, path: string, options?: JoinOptions): Promise<App>
 export async function join(
-  source: JoinSource,
+  source: JoinSource | ClientOptions,
   path: string,
   options: JoinOptions = {},
 ): Promise<App> {
@@ -128,7 +134,7 @@ export async function join(
 
 /** Opens a peer if `source` is peer options, and joins. Aborting `stopping` cancels the start cleanly. */
 async function start(
-  source: JoinSource,
+  source: JoinSource | ClientOptions,
   path: string,
   options: JoinOptions,
   stopping?: AbortSignal,

@@ -17,7 +17,7 @@ test('the probes and metrics of a client report its session', async () => {
   const { client, add } = await newService({ thread: 'inline' })
   const fastify = Fastify()
   onTestFinished(() => fastify.close())
-  await fastify.register(conclave, { path: '/shop', source: client })
+  await fastify.register(conclave, { path: '/shop', source: { ...client, dir: 'unused' } })
   const app = fastify.conclave
   const [handler, registry, reader] = [
     httpHandler(app, { writable: true }),

@@ -8,7 +8,7 @@ import { joined, newService } from './service.ts'
 wireSuite('in a client', async () => {
   const { client, add } = await newService({ thread: 'inline' })
   await add()
-  return client
+  return { ...client, dir: 'unused' }
 })
 
 const tls = { ...certificate('server'), ca: authority, servername: 'localhost' }

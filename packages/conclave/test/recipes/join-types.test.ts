@@ -1,7 +1,13 @@
 /** Types of `join` and of the adapters that typed programs rely on. The type checker does the work. */
-import type { SharedPeer } from 'conclave'
+import type { OpenOptions, ReplicaOptions, SharedPeer } from 'conclave'
 import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
-import { join, type App, type OpeningOptions, type SessionSource } from 'conclave/recipes'
+import {
+  join,
+  type App,
+  type JoinSource,
+  type OpeningOptions,
+  type SessionSource,
+} from 'conclave/recipes'
 import type { NestThrottlerStorage, nestThrottlerStorage } from 'conclave/stores'
 import { expectTypeOf, test } from 'vitest'
 
@@ -12,6 +18,12 @@ test('join knows the type of the peer only if it knows that of its source', () =
   // oxlint-disable-next-line typescript/no-unsafe-argument
   const untyped = () => join(JSON.parse('"zk://a"'), '/shop')
   expectTypeOf<Promise<App<unknown>>>().toExtend<ReturnType<typeof untyped>>()
+})
+
+test('the options among the sources of join can be passed to share, and can name a client', () => {
+  type Options = Exclude<JoinSource, SessionSource | string>
+  expectTypeOf<Options>().toExtend<OpenOptions | ReplicaOptions>()
+  expectTypeOf({ ...peer, replica: false } satisfies JoinSource).toExtend<Options>()
 })
 
 test('the source of an adapter takes the options of a peer, and reads as a source of sessions', () => {
