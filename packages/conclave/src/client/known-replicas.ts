@@ -29,6 +29,11 @@ export class KnownReplicas {
   listed: readonly Candidate[] = []
   /** The time before which no lookup begins. */
   nextLookupMs = -Infinity
+  /**
+   * True while the client has a session to continue. It then expects that session's ensemble at the addresses from DNS or
+   * a function too. Afterwards any ensemble will do there, because the service may have begun a new one.
+   */
+  isResuming = false
   readonly #name: string | undefined
   /** The members in the newest configuration that a replica has announced. */
   #members: readonly Candidate[] = []
@@ -51,8 +56,9 @@ export class KnownReplicas {
   }
 
   /** A replacement has a new directory, and a recovery begins a new ensemble, so either of the two may match. */
-  isForeign({ expected }: Candidate, { directoryId, ensembleId, name }: Answerer): boolean {
+  isForeign(candidate: Candidate, { directoryId, ensembleId, name }: Answerer): boolean {
     if (name !== undefined && this.#name !== undefined && name !== this.#name) return true
+    const expected = candidate.expected ?? (this.isResuming ? this.#lastUsed?.expected : undefined)
     return (
       expected !== undefined &&
       expected.directoryId !== directoryId &&

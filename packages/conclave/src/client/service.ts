@@ -55,7 +55,12 @@ export class Service implements FoundService {
     return connect(labelOf(discovery.source), completed, this)
   }
 
-  find(onFound: (server: FoundServer) => void, onRefused: (cause: Error) => void): () => void {
+  find(
+    onFound: (server: FoundServer) => void,
+    onRefused: (cause: Error) => void,
+    isResuming: boolean,
+  ): () => void {
+    this.#known.isResuming = isResuming
     const search = new ReplicaSearch(this.#options, this.#known, { onFound, onRefused })
     this.#search = search
     return () => search.end()

@@ -398,7 +398,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
         session.life.closeWithPeer(() => session.close(), budget.stepMs),
       )
       // Even during an election, since these clients can continue on another replica.
-      const dismissing = driver.clients.dismissPeerPort?.()
+      const dismissing = driver.clients.dismissPeerPort?.(budget.stepMs)
       const handOver = async (): Promise<void> => {
         const stays = hasDeparture(this.#options) && (await this.#hasStandbyProcess())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])

@@ -4,12 +4,16 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Prober } from '@conclave/net'
 import { createFlags } from '@conclave/zookeeper'
-import { connect } from 'conclave'
-import { expect, test } from 'vitest'
+import { connect, type Peer } from 'conclave'
+import { expect, test, vi } from 'vitest'
+import { Driver } from '../../src/peer/driver/driver.ts'
 import { atOnce, Replicas, secret } from '../discovery/replicas.ts'
+import { temporaryFolder } from '../workspace.ts'
 import { WireClient } from '../zookeeper/wire-client.ts'
 import { create, get } from '../zookeeper/wire-requests.ts'
 import { joined, newService, portOf } from './service.ts'
+
+const inline = { thread: 'inline' } as const
 
 test.each([1, 3])(
   'a rollout of %i replicas costs clients no session and no write',
@@ -67,10 +71,9 @@ test('a client keeps its session when its replica crashes', async () => {
   )
 })
 
-test('a stopping replica does not wait for a client that reads no replies', async () => {
-  const { add } = await newService()
-  const [first, second] = [await add(), await add()]
-  const entry = await new Prober({ secret }).enter({ host: '127.0.0.1', port: portOf(first) })
+/** Connects a client that creates /asked, and leaves more replies unread than its connection holds. */
+async function stalledOn(peer: Peer): Promise<WireClient> {
+  const entry = await new Prober({ secret }).enter({ host: '127.0.0.1', port: portOf(peer) })
   const stalled = new WireClient((entry as { socket: Socket }).socket.resume())
   await stalled.greet({ timeoutMs: 40_000 })
   await create(stalled, '/large', { data: new Uint8Array(900_000), flags: createFlags.ephemeral })
@@ -80,6 +83,13 @@ test('a stopping replica does not wait for a client that reads no replies', asyn
     ...Array.from({ length: 100 }, () => get(stalled, '/large')),
   ])
   void Promise.allSettled(asked)
+  return stalled
+}
+
+test('a stopping replica does not wait for a client that reads no replies', async () => {
+  const { add } = await newService()
+  const [first, second] = [await add(), await add()]
+  const stalled = await stalledOn(first)
   await using session = await second.session()
   await expect.poll(() => session.exists('/asked')).toBeTruthy()
 
@@ -87,6 +97,21 @@ test('a stopping replica does not wait for a client that reads no replies', asyn
 
   expect(await session.exists('/large', { read: 'linearizable' })).toBeTruthy()
   stalled.destroy()
+})
+
+test('a client that cannot be drained leaves a short close time for its hand-over', async () => {
+  const peer = await (await newService(inline)).add()
+  const stalled = await stalledOn(peer)
+  const session = await peer.session()
+  await expect.poll(() => session.exists('/asked')).toBeTruthy()
+  await session.close()
+  using handOver = vi.spyOn(Driver.prototype, 'handOver')
+  using stop = vi.spyOn(Driver.prototype, 'stop')
+
+  await peer.close({ timeoutMs: 900 })
+
+  stalled.destroy()
+  expect(handOver).toHaveBeenCalledBefore(stop)
 })
 
 test('after a stop of all replicas, nobody gets a lock before its client knows of the loss', async () => {
@@ -106,4 +131,24 @@ test('after a stop of all replicas, nobody gets a lock before its client knows o
   await add()
 
   expect(await other.lock('l', () => held.aborted)).toBe(true)
+})
+
+test('a client does not leave for another ensemble at a stale address while its own restarts', async () => {
+  const [ours, theirs] = [await newService(inline), await newService(inline)]
+  const dir = await temporaryFolder()
+  const [first, stranger] = await Promise.all([ours.add({ dir }), theirs.add()])
+  const listen = { host: '127.0.0.1', port: portOf(first) }
+  const discover = vi.fn(() => [`127.0.0.1:${listen.port}`])
+  await using session = await connect(
+    { ensemble: { discover }, secret },
+    { sessionTimeoutMs: 40_000 },
+  )
+  await session.create('/held', '', { mode: 'ephemeral' })
+
+  discover.mockClear().mockReturnValue([`127.0.0.1:${portOf(stranger)}`])
+  await first.close(atOnce)
+  await expect.poll(() => discover).toHaveBeenCalled()
+  await ours.add({ dir, listen })
+
+  expect((await session.set('/held', '', { timeoutMs: 20_000 })).version).toBe(1)
 })

@@ -403,6 +403,7 @@ export class Client implements ConnectionListener {
         // An open session keeps trying: it may still find a server that accepts it before it expires.
         if (!this.#isOpen) this.end({ reason: 'refused', cause })
       },
+      this.#isOpen,
     )
   }
 

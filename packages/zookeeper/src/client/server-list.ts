@@ -31,9 +31,14 @@ export type Server = ServerAddress | LocalServer | FoundServer
 export interface ServerFinder {
   /**
    * Searches until it calls `onFound`, or until the returned function is called. It continues after `onRefused`, which
-   * says that no server accepts the client's credentials. Neither is called within this call.
+   * says that no server accepts the client's credentials. Neither is called within this call. `isResuming` says that the
+   * client has a session to continue.
    */
-  find(onFound: (server: FoundServer) => void, onRefused: (cause: Error) => void): () => void
+  find(
+    onFound: (server: FoundServer) => void,
+    onRefused: (cause: Error) => void,
+    isResuming: boolean,
+  ): () => void
 }
 
 /** Returns the name of a server, for messages. */

@@ -146,10 +146,14 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     return dismissAll(local, this.#host.clock)
   }
 
-  /** The same for the clients on the peers' port. */
-  dismissPeerPort(): Promise<void> {
+  /** The same for the clients on the peers' port. Resolves after `withinMs` at the latest, while the drain goes on. */
+  dismissPeerPort(withinMs: number): Promise<void> {
     const clients = [...this.#connections].filter(([{ isOnPeerPort }]) => isOnPeerPort)
-    return dismissAll(clients, this.#host.clock)
+    const { clock } = this.#host
+    return new Promise((resolve, reject) => {
+      const cancel = clock.after(withinMs, resolve)
+      dismissAll(clients, clock).finally(cancel).then(resolve, reject)
+    })
   }
 
   /**

@@ -25,7 +25,7 @@ export class ClientSessions {
   /** Drains the clients that are connected through the socket file, before the peer closes. */
   dismissLocal: (() => Promise<void>) | undefined
   /** The same for the clients on the peers' port. */
-  dismissPeerPort: (() => Promise<void>) | undefined
+  dismissPeerPort: ((withinMs: number) => Promise<void>) | undefined
   /** Returns true if there are standbys: other processes that use `share()`, and would take the peer over. */
   hasStandbys: () => boolean = () => false
   /** Called when a standby closes its shared peer or exits. */

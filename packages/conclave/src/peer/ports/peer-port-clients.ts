@@ -17,9 +17,9 @@ export class PeerPortClients {
   open(endpoint: Endpoint, { core, driver }: StartedPeer): void {
     const announce = (): Uint8Array => encodeAnnouncement(core.announce(driver.clock.nowMs()))
     this.#serve = (socket) => endpoint.onPeerPortSocket(socket, announce)
-    driver.clients.dismissPeerPort = () => {
+    driver.clients.dismissPeerPort = (withinMs) => {
       this.#serve = undefined
-      return endpoint.dismissPeerPort()
+      return endpoint.dismissPeerPort(withinMs)
     }
   }
 }
