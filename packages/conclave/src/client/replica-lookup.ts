@@ -1,11 +1,10 @@
 /** Looks up the replicas for a client. Of a bucket, it only reads the head. */
 import { messageOf } from '@conclave/core/internal'
-import type { Archive } from '@conclave/storage'
 import type { ArchiveLocation } from '../options/archive-options.ts'
 import type { Discovery } from '../options/discovery-options.ts'
-import { openArchive } from '../peer/archive/open-archive.ts'
 import { lookUp } from '../peer/discovery/look-up.ts'
 import type { Candidate } from './known-replicas.ts'
+import { SharedHead } from './shared-head.ts'
 
 export interface LookupResult {
   /** `undefined` if the lookup has failed. */
@@ -17,7 +16,7 @@ export interface LookupResult {
 export class ReplicaLookup {
   readonly #discovery: Discovery
   readonly #closed = new AbortController()
-  #archive: Archive | undefined
+  #head: SharedHead | undefined
 
   constructor(discovery: Discovery) {
     this.#discovery = discovery
@@ -37,16 +36,16 @@ export class ReplicaLookup {
     }
   }
 
-  /** Cancels a lookup in flight, and closes the connections to the bucket. */
   close(): void {
     this.#closed.abort()
-    this.#archive?.place.close()
+    this.#head?.release()
+    this.#head = undefined
   }
 
   async #readHead(location: ArchiveLocation): Promise<LookupResult> {
     const { label } = location
-    this.#archive ??= openArchive(location)
-    const { head } = await this.#archive.readHead()
+    this.#head ??= SharedHead.use(location)
+    const { head } = await this.#head.read()
     if (head === null) return noneRuns(`no service has begun at ${label} (check the URL)`)
     if (head.isClosed) return noneRuns(`the service at ${label} is stopped`)
     const ensembleId = head.lineage.at(-1)

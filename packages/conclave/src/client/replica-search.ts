@@ -11,6 +11,7 @@ import type { Discovery } from '../options/discovery-options.ts'
 import type { Protection } from '../options/network-options.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import type { WaitReason } from '../platform/wait-reports.ts'
+import { freeSlots, hasFreeSlot, takeSlot } from './attempt-slots.ts'
 import type { Candidate, KnownReplicas } from './known-replicas.ts'
 import { obstacleOf, type Obstacle } from './obstacles.ts'
 import { ReplicaLookup, type LookupResult } from './replica-lookup.ts'
@@ -87,6 +88,7 @@ export class ReplicaSearch {
     this.#isOver = true
     this.#cancelStep?.()
     this.#prober.close()
+    freeSlots(this)
     this.#lookup.close()
   }
 
@@ -101,8 +103,9 @@ export class ReplicaSearch {
     const due = [...candidates].filter(
       ([at]) => (this.#trials.get(at)?.retryAtMs ?? Infinity) <= clock.nowMs(),
     )
-    const next = anyOf(untried.filter(([at]) => at !== lastAddress)) ?? untried[0] ?? anyOf(due)
-    if (next !== undefined) void this.#attempt(next[1])
+    const next =
+      anyFree(untried.filter(([at]) => at !== lastAddress)) ?? anyFree([...untried, ...due])
+    if (next !== undefined) void this.#attempt(next)
     const isHopeless =
       untried.length === 0 &&
       [...this.#trials.values()].every(
@@ -117,7 +120,9 @@ export class ReplicaSearch {
     const trial = this.#trials.get(at) ?? { retryAtMs: 0, backoffMs: backoff.firstMs }
     this.#trials.set(at, trial)
     trial.retryAtMs = Infinity
+    takeSlot(this, at)
     const entry = await this.#prober.enter(candidate)
+    freeSlots(this, [at])
     const obstacle = this.#examine(candidate, entry)
     if ('socket' in entry && entry.socket !== null) {
       const { socket, announcement } = entry
@@ -166,6 +171,7 @@ export class ReplicaSearch {
   }
 }
 
-function anyOf<T>(items: readonly T[]): T | undefined {
-  return items[systemEntropy.seed() % items.length]
+function anyFree(candidates: readonly (readonly [string, Candidate])[]): Candidate | undefined {
+  const free = candidates.filter(([at]) => hasFreeSlot(at))
+  return free[systemEntropy.seed() % free.length]?.[1]
 }
