@@ -1,7 +1,6 @@
 /** What becomes of a client's session and locks when its replicas stop, crash and are replaced. */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Prober } from '@conclave/net'
 import { createFlags } from '@conclave/zookeeper'
 import { connect, type Peer } from 'conclave'
@@ -51,7 +50,8 @@ test('a client learns of a new replica from its own, without a lookup', async ()
 
   const closing = first.close()
   // The client must not ask the stopping replica for the way either.
-  await sleep(20)
+  // The close is sent to the peer's thread in a batch, which takes two turns.
+  for (let turn = 0; turn < 2; turn += 1) await new Promise((resolve) => setImmediate(resolve))
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000)
   await closing
 
