@@ -29,7 +29,7 @@ const chapters: Record<string, Record<string, string>> = {
     ReplicaOptions:
       'For `open()` and `share()` of [identical replicas](discovery.md). Includes all other options of [`OpenOptions`](#openoptions).',
     ClientOptions: 'For `join()` of a [script or worker](clients.md).',
-    ServiceOptions: 'For `connect()` to the replicas of a service, with their options.',
+    ServiceOptions: 'For `connectToService()`: the options of the replicas.',
     EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
     EnsembleMember: 'An element of `ensemble`.',
     LinkTlsOptions: 'The option `tls` of `open()`.',

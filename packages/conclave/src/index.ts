@@ -4,7 +4,8 @@
  *
  * @module conclave
  */
-export { connect } from './client/connect.ts'
+export { connect } from './session/remote/connect.ts'
+export { connectToService } from './client/connect-to-service.ts'
 export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
 export { share } from './share/share.ts'

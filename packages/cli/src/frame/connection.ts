@@ -107,8 +107,9 @@ export class Connection implements Ensemble {
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
     // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
     const options = { ...this.#limits, auth, sasl, graceMs, onWait: () => undefined }
-    const { connect } = await import('conclave')
-    if (this.bucket !== undefined) return connect(await this.#serviceAt(this.bucket), options)
+    const { connect, connectToService } = await import('conclave')
+    if (this.bucket !== undefined)
+      return connectToService(await this.#serviceAt(this.bucket), options)
     return connect(servers, { ...options, tls: await this.tls() })
   }
 
@@ -117,7 +118,7 @@ export class Connection implements Ensemble {
     const secret =
       file === undefined ? secretsInEnvironment() : await secretsIn([file], '--secret-file')
     const tls = await this.tls()
-    // `connect` names what is missing.
+    // `connectToService` names what is missing.
     return { ensemble, secret, tls: (tls && { ...tls, servername }) as ServiceOptions['tls'] }
   }
 }

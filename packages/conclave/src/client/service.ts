@@ -9,7 +9,7 @@ import { clientLimitsOf } from '../options/raised-limits.ts'
 import { openArchive } from '../peer/archive/open-archive.ts'
 import type { WaitReason } from '../platform/wait-reports.ts'
 import type { ConnectOptions } from '../session/remote/connect-options.ts'
-import { connect, type FoundService } from '../session/remote/connect.ts'
+import { openRemoteSession, type FoundService } from '../session/remote/connect.ts'
 import { KnownReplicas } from './known-replicas.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
 
@@ -52,7 +52,7 @@ export class Service implements FoundService {
       onWait: options.onWait ?? onWait ?? undefined,
       maxFrameBytes: options.maxFrameBytes ?? clientLimitsOf(limits).maxFrameBytes,
     }
-    return connect(labelOf(discovery.source), completed, this)
+    return openRemoteSession(labelOf(discovery.source), completed, this)
   }
 
   find(

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
 import { connect as connectTcp, type Socket } from 'node:net'
 import { Prober } from '@conclave/net'
-import { connect, open, type ClientOptions } from 'conclave'
+import { connectToService, open, type ClientOptions } from 'conclave'
 import { join } from 'conclave/recipes'
 import { expect, onTestFinished, test } from 'vitest'
 import { authority, certificate, stranger } from '../certificates.ts'
@@ -17,7 +17,7 @@ const inline = { thread: 'inline' } as const
 async function expectWait(client: ClientOptions, cause: RegExp): Promise<void> {
   let timeoutMs = 50
   await expect
-    .poll(() => connect(client, { timeoutMs: (timeoutMs *= 2) }).catch(String))
+    .poll(() => connectToService(client, { timeoutMs: (timeoutMs *= 2) }).catch(String))
     .toMatch(cause)
 }
 
@@ -39,7 +39,7 @@ test('another service at a stale address is not used, although it has the same s
   const [ours, theirs] = [await newService(inline), await newService(inline)]
   const lost = await ours.add()
   const port = portOf(lost)
-  await (await connect(ours.client)).close()
+  await (await connectToService(ours.client)).close()
   await lost.close(atOnce)
   await expectWait(ours.client, /no replica runs at 127.0.0.1:\d+: the connection is refused/)
 
@@ -71,7 +71,9 @@ test('only the secret lets a client in, ACLs apply, and it gets no admin command
     return socket.bytesRead - before
   }
 
-  await expect(connect({ ...client, secret: 'the secret of another test' })).rejects.toMatchObject({
+  await expect(
+    connectToService({ ...client, secret: 'the secret of another test' }),
+  ).rejects.toMatchObject({
     code: 'AUTH_FAILED',
     message: expect.stringContaining('has another secret') as string,
   })
@@ -81,11 +83,11 @@ test('only the secret lets a client in, ACLs apply, and it gets no admin command
   expect(await answerTo(socket)).toBe(0)
 
   const auth = [{ scheme: 'digest', proof: `ada:${secret}` }]
-  await using owner = await connect(
+  await using owner = await connectToService(
     { ...client, secret: ['the next secret of this test', secret] },
     { auth },
   )
-  await using other = await connect(client)
+  await using other = await connectToService(client)
   await owner.create('/private', '', { acl: [{ scheme: 'auth', id: '', permissions: 'r' }] })
   await owner.get('/private')
   await expect(other.get('/private')).rejects.toMatchObject({ code: 'NO_AUTH' })
@@ -96,11 +98,15 @@ test('with TLS, the secret alone lets no client in, and a client trusts only its
   const { client, add } = await newService({ ...inline, tls })
   await add()
 
-  await expect(connect({ ...client, tls: undefined })).rejects.toThrow('do not both speak TLS')
-  await expect(connect({ ...client, tls: { ...tls, ca: stranger } })).rejects.toThrow('authority')
-  await expect(connect({ ...client, tls: { ...tls, ...certificate('peer-1') } })).rejects.toThrow(
-    'our certificate',
+  await expect(connectToService({ ...client, tls: undefined })).rejects.toThrow(
+    'do not both speak TLS',
   )
+  await expect(connectToService({ ...client, tls: { ...tls, ca: stranger } })).rejects.toThrow(
+    'authority',
+  )
+  await expect(
+    connectToService({ ...client, tls: { ...tls, ...certificate('peer-1') } }),
+  ).rejects.toThrow('our certificate')
 })
 
 test('with standalone, a client shares the directory', async () => {

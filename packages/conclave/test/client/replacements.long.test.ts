@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Prober } from '@conclave/net'
 import { createFlags } from '@conclave/zookeeper'
-import { connect, type Peer } from 'conclave'
+import { connectToService, type Peer } from 'conclave'
 import { expect, test, vi } from 'vitest'
 import { Driver } from '../../src/peer/driver/driver.ts'
 import { atOnce, Replicas, secret } from '../discovery/replicas.ts'
@@ -19,7 +19,7 @@ test.each([1, 3])(
   async (count) => {
     const { client, add } = await newService()
     const peers = await Promise.all(Array.from({ length: count }, () => add()))
-    const sessions = await Promise.all(Array.from({ length: 8 }, () => connect(client)))
+    const sessions = await Promise.all(Array.from({ length: 8 }, () => connectToService(client)))
     const over = new AbortController()
     const writing = sessions.map(async (session, at) => {
       await session.create(`/${at}`, '', { mode: 'ephemeral' })
@@ -44,7 +44,10 @@ test('a client learns of a new replica from its own, without a lookup', async ()
   const { add } = await newService()
   const first = await add()
   const addresses = [`127.0.0.1:${portOf(first)}`]
-  await using session = await connect({ ensemble: { discover: () => addresses.splice(0) }, secret })
+  await using session = await connectToService({
+    ensemble: { discover: () => addresses.splice(0) },
+    secret,
+  })
   await session.create('/held', '', { mode: 'ephemeral' })
   await add()
 
@@ -61,7 +64,10 @@ test('a client learns of a new replica from its own, without a lookup', async ()
 test('a client keeps its session when its replica crashes', async () => {
   const replicas = new Replicas()
   const [first] = await replicas.add(3)
-  await using session = await connect({ ensemble: [`127.0.0.1:${portOf(first!.peer)}`], secret })
+  await using session = await connectToService({
+    ensemble: [`127.0.0.1:${portOf(first!.peer)}`],
+    secret,
+  })
   await session.create('/held', '', { mode: 'ephemeral' })
 
   await replicas.remove(first!, atOnce)
@@ -139,7 +145,7 @@ test('a client does not leave for another ensemble at a stale address while its 
   const [first, stranger] = await Promise.all([ours.add({ dir }), theirs.add()])
   const listen = { host: '127.0.0.1', port: portOf(first) }
   const discover = vi.fn(() => [`127.0.0.1:${listen.port}`])
-  await using session = await connect(
+  await using session = await connectToService(
     { ensemble: { discover }, secret },
     { sessionTimeoutMs: 40_000 },
   )

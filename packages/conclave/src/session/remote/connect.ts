@@ -22,8 +22,27 @@ export interface FoundService extends ServerFinder {
   readonly reasons: readonly WaitReason[]
 }
 
-/** The public `connect` in client/connect.ts describes this. With a `finder`, `servers` only names the service. */
-export async function connect(
+/**
+ * Opens a session on an ensemble outside of this process: Apache ZooKeeper from 3.5, or Conclave peers.
+ *
+ * `servers` is `zk://host:2181,host2:2181`. A path can follow, which becomes the root of the session:
+ * `zk://host:2181/app`. The default port is 2181, and an IPv6 address is in brackets. If a host name has several
+ * addresses, all of them are tried.
+ *
+ * `unix:/data/peer-1` connects to the local peer with that data directory, even if the peer has no client port. The
+ * peer must run as the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when
+ * a process opens the peer again.
+ *
+ * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what went
+ * wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject
+ * `auth` or `sasl`. The process keeps running until the session is closed.
+ */
+export function connect(servers: string, options?: ConnectOptions): Promise<Session> {
+  return openRemoteSession(servers, options)
+}
+
+/** With a `finder`, `servers` only names the service. */
+export async function openRemoteSession(
   servers: string,
   options?: ConnectOptions,
   finder?: FoundService,
