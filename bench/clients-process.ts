@@ -76,7 +76,7 @@ async function rateOf({ work, callerCount, through }: Load): Promise<number> {
   const begunMs = nowMs()
   let count = 0
   const callers = Array.from({ length: callerCount }, async (_, at) => {
-    for (; nowMs() < begunMs + 1_000; count += 1) await call(at)
+    for (; nowMs() < begunMs + 250; count += 1) await call(at)
   })
   await Promise.all(callers)
   const tookMs = nowMs() - begunMs

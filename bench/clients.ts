@@ -80,7 +80,7 @@ function speed(): Promise<void> {
         through,
         rates: [] as number[],
       }))
-      for (let run = 0; run <= 2 * runCount; run += 1) {
+      for (let run = 0; run <= 8 * runCount; run += 1) {
         for (const { through, rates } of run % 2 === 0 ? ways : ways.toReversed())
           rates.push(await ask(fleet, id, { ...load, through }))
       }
