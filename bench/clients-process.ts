@@ -53,6 +53,7 @@ const options = {
 }
 const app = await join(options, '/shop', { closeOnSignals: true })
 const firstUsage = await app.lock('first', usage)
+let zooKeeperApp: App | undefined
 const holders: { readonly app: App; readonly signal: AbortSignal }[] = []
 
 /** Each holder is a client with its own session, and keeps a lock. */
@@ -66,7 +67,7 @@ async function addHolder(): Promise<void> {
 
 /** Returns the calls per second. A message counts once a subscriber has it. */
 async function rateOf({ work, callerCount, through }: Load): Promise<number> {
-  const own = await join(through ?? options, '/shop')
+  const own = through === undefined ? app : (zooKeeperApp ??= await join(through, '/shop'))
   const topic = own.topic<string>('load')
   const messages = await topic.subscribe()
   const call = (at: number): Promise<unknown> =>
@@ -80,7 +81,7 @@ async function rateOf({ work, callerCount, through }: Load): Promise<number> {
   })
   await Promise.all(callers)
   const tookMs = nowMs() - begunMs
-  await own.close()
+  await messages[Symbol.asyncDispose]()
   return (1_000 * count) / tookMs
 }
 

@@ -88,7 +88,11 @@ function speed(): Promise<void> {
         ({ rates: [, ...rates] }) =>
           `${median(rates).toFixed(0)}/s (${Math.min(...rates).toFixed(0)} to ${Math.max(...rates).toFixed(0)})`,
       )
-      console.log(`${load.work} of ${load.callerCount} callers: client ${client}, zk:// ${zk}`)
+      const [own = [], other = []] = ways.map(({ rates }) => rates.slice(1))
+      const ratio = median(own.map((rate, at) => rate / (other[at] ?? NaN)))
+      console.log(
+        `${load.work} of ${load.callerCount} callers: client ${client}, zk:// ${zk}, median ratio of the pairs ${ratio.toFixed(2)}`,
+      )
     }
   })
 }

@@ -5,8 +5,6 @@
  * @module conclave
  */
 export { connect } from './session/remote/connect.ts'
-export { connectToService } from './client/connect-to-service.ts'
-export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
 export { share } from './share/share.ts'
 export type {

@@ -28,7 +28,6 @@ type Begin<T> = (target: T, call: Call) => Promise<unknown>
 
 const ofModule: Table<typeof conclave> = {
   connect: (_module, call) => connect('zk://127.0.0.1:1', call),
-  connectToService: (module, call) => module.connectToService({ ensemble: '127.0.0.1:1' }, call),
   open: async (_module, call) => {
     const dir = await temporaryFolder()
     return open({ id: 1, dir, ensemble: 'standalone', ...call })

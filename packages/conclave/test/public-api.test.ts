@@ -7,7 +7,6 @@ test('conclave exports only these values', () => {
   expect(Object.keys(conclave).sort()).toEqual([
     'CoordinationError',
     'connect',
-    'connectToService',
     'errorCodes',
     'formatZxid',
     'open',

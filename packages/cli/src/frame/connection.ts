@@ -1,5 +1,6 @@
 /** Connects commands to the ensemble given by `--to` or `--dir`. Sessions are opened lazily and reused. */
-import type { ServiceOptions, Session } from 'conclave'
+import type { Session } from 'conclave'
+import type { ServiceOptions } from 'conclave/recipes'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
 import { minSecretLength, pemIn, readAnyText, secretsIn } from '../configuration/text-file.ts'
@@ -107,9 +108,11 @@ export class Connection implements Ensemble {
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
     // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
     const options = { ...this.#limits, auth, sasl, graceMs, onWait: () => undefined }
-    const { connect, connectToService } = await import('conclave')
-    if (this.bucket !== undefined)
+    if (this.bucket !== undefined) {
+      const { connectToService } = await import('conclave/recipes')
       return connectToService(await this.#serviceAt(this.bucket), options)
+    }
+    const { connect } = await import('conclave')
     return connect(servers, { ...options, tls: await this.tls() })
   }
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { Archive } from '@conclave/storage'
-import type { ServiceOptions } from 'conclave'
+import type { ServiceOptions } from 'conclave/recipes'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadService } from '../../src/client/client-options.ts'
 import { hasFreeSlot } from '../../src/client/attempt-slots.ts'

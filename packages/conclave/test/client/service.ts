@@ -1,7 +1,7 @@
 /** A service with real replicas in this process, and its clients. */
 import { pathToFileURL } from 'node:url'
-import type { ClientOptions, Peer, ReplicaOptions } from 'conclave'
-import { join, type App, type JoinOptions } from 'conclave/recipes'
+import type { Peer, ReplicaOptions } from 'conclave'
+import { join, type App, type ClientOptions, type JoinOptions } from 'conclave/recipes'
 import { onTestFinished } from 'vitest'
 import { openReplica, secret } from '../discovery/replicas.ts'
 import { freePorts, temporaryFolder } from '../workspace.ts'
