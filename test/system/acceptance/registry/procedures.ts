@@ -42,7 +42,7 @@ async function writeAndStop(fleet: Fleet): Promise<number> {
 /** Exports monday.backup, and returns the counter in it. */
 async function backUp(fleet: Fleet): Promise<number> {
   const count = await writeAndStop(fleet)
-  await run(fleet, block(restoring, 'backups export'))
+  await run(fleet, block(restoring, 'export "$ENSEMBLE" monday'))
   return count
 }
 
@@ -93,6 +93,25 @@ export async function rewind(fleet: Fleet): Promise<void> {
   await fleet.start(2)
   await run(fleet, block(restoring, 'backups rewind').replace('15m', time))
   await untilBackAt(fleet, count, spoiltMs)
+}
+
+export async function recoverMap(fleet: Fleet): Promise<void> {
+  const runScript = (source: string): Promise<string> => {
+    writeFileSync(join(fleet.folder, 'script.mjs'), source)
+    return run(fleet, 'node script.mjs')
+  }
+  const script = block('docs/clients.md', "counter('orders')", 'ts')
+  const onMap = (call: string): Promise<string> =>
+    runScript(script.replace("counter('orders').get()", `durable(() => app.map('prices').${call})`))
+  await fleet.start()
+  await onMap("set('tea', 'three euros')")
+  const time = new Date().toISOString()
+  await onMap('clear()')
+
+  await run(fleet, block(restoring, 'before.backup').replace('15m', time))
+  await runScript(block(restoring, 'const live', 'js'))
+
+  assert.match(await onMap("get('tea')"), /three euros/)
 }
 
 /** Production is stopped, so a drill that knew the bucket could take it over. */

@@ -11,7 +11,7 @@ import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.
 import { exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
 import { Fleet, replicaBeforeDurable } from './fleet.ts'
 import { seconds } from './history.ts'
-import { bucketAccess, drill, restoreFile, rewind, rotateSecret } from './procedures.ts'
+import { bucketAccess, drill, recoverMap, restoreFile, rewind, rotateSecret } from './procedures.ts'
 import { isolate, type Layout } from './subnet.ts'
 
 interface Extent {
@@ -230,6 +230,7 @@ const programs = {
   restore: program('ipv4', restoreFile('stop')),
   'restore-after-kill': program('ipv4', restoreFile('lose')),
   rewind: program('ipv4', rewind),
+  'recover-map': program('ipv4', recoverMap),
   drill: program('ipv4', drill),
   'rotate-secret-1': program('ipv4', rotateSecret(1)),
   'rotate-secret-3': program('ipv4', rotateSecret(3)),
