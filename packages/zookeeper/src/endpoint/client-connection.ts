@@ -166,6 +166,11 @@ export class ClientConnection implements OutputOwner {
     return !this.#holds.has('output') && !this.#holds.has('turn')
   }
 
+  /** True while the client does not read its replies fast enough. */
+  get isBackedUp(): boolean {
+    return this.#holds.has('output')
+  }
+
   /** Starts a new time slice: see `pace`. */
   beginTurn(): void {
     this.#turnStartMs = this.#clock.nowMs()
@@ -176,7 +181,11 @@ export class ClientConnection implements OutputOwner {
    */
   pace(): void {
     const servedMs = this.statistics.lastAnsweredMs - this.#turnStartMs
-    if (servedMs < this.#limits.maxTurnMs || this.#holds.has('turn')) return
+    if (servedMs >= this.#limits.maxTurnMs) this.#endTurn()
+  }
+
+  #endTurn(): void {
+    if (this.#holds.has('turn')) return
     this.hold('turn')
     this.#clock.after(0, () => {
       this.beginTurn()
@@ -263,7 +272,11 @@ export class ClientConnection implements OutputOwner {
     // Flush at the high-water mark, because backpressure is only detected by writing to the socket.
     if (this.#piecesBytes + this.#output.pendingOf(this) < this.#limits.highWaterBytes) {
       this.#flushSoon()
-    } else this.#flush()
+    } else {
+      this.#flush()
+      // A client that reads fast causes no backpressure, and its large replies would block the peer.
+      this.#endTurn()
+    }
   }
 
   addPiece(piece: Buffer): void {

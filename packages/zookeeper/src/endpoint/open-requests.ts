@@ -100,6 +100,8 @@ export class OpenRequests {
   readonly #outstanding: Outstanding
   /** Requests submitted to the peer, and the reads between them. */
   readonly #inFlight = new Fifo<OpenRequest>()
+  /** The index in `#inFlight` of the request that was found last. Behind a slow reader, thousands can be before it. */
+  #foundAt = 0
   /** The reads in `#inFlight` after its last write. */
   #lastReads: OpenRequest[] = []
   /** Number of `sync` requests in `#inFlight`. */
@@ -162,7 +164,7 @@ export class OpenRequests {
     if (type === 'failed') this.#onFailed(request)
     if (type === 'synced') this.#syncedUpTo = Math.max(this.#syncedUpTo, request.coversUpTo)
     const isWrite = type === 'reply' || type === 'refused'
-    if (isWrite && request !== this.#inFlight.first) this.#limitZxidBefore(request, answer.zxid - 1)
+    if (isWrite) this.#limitZxidBefore(this.#foundAt, answer.zxid - 1)
     this.#sendReplies(false)
   }
 
@@ -176,7 +178,7 @@ export class OpenRequests {
       hasWatch ||= znode === true
       read.reading = { znode }
       read.upTo = zxid - 1
-      if (read.connection.isWritable || typeof znode !== 'object') continue
+      if (!read.connection.isBackedUp || typeof znode !== 'object') continue
       this.#bufferedReadBytes += znode.stat.dataLength
     }
     // Clients drop events that arrive before the reply to `addWatch`, so send that reply despite backpressure.
@@ -294,9 +296,13 @@ export class OpenRequests {
 
   /** Finds an in-flight request by call id. The scan is short, because results mostly arrive in order. */
   #findInFlight(call: CallId): OpenRequest | undefined {
-    for (let index = 0; index < this.#inFlight.size; index += 1) {
+    const { size } = this.#inFlight
+    for (let step = 0; step < size; step += 1) {
+      const index = (this.#foundAt + step) % size
       const request = this.#inFlight.at(index)
-      if (request?.call === call) return request
+      if (request?.call !== call) continue
+      this.#foundAt = index
+      return request
     }
     return undefined
   }
@@ -315,6 +321,7 @@ export class OpenRequests {
         return
       }
       this.#inFlight.shift()
+      if (this.#foundAt > 0) this.#foundAt -= 1
       this.#addWeight(-next.weight)
       next.isTaken = true
       if (isPeerRequest(what) && what.type === 'sync') this.#syncCount -= 1
@@ -384,10 +391,14 @@ export class OpenRequests {
    * Limits the zxid of earlier requests if a later write is answered first. Otherwise their replies, which come
    * first, would have a higher zxid than the write's.
    */
-  #limitZxidBefore(write: OpenRequest, upTo: number): void {
-    for (const request of this.#inFlight) {
-      if (request === write) return
+  #limitZxidBefore(writeAt: number, upTo: number): void {
+    for (let index = writeAt - 1; index >= 0; index -= 1) {
+      const request = this.#inFlight.at(index) as OpenRequest
       request.upTo = Math.min(request.upTo, upTo)
+      // That write has already limited the requests before it.
+      const { answer } = request
+      if ((answer?.type === 'reply' || answer?.type === 'refused') && answer.zxid - 1 <= upTo)
+        return
     }
   }
 
