@@ -39,11 +39,7 @@ test('the commands of a client port take the URL and the secret', async () => {
   await app.map('carts').set('ada', 1)
   onTestFinished(() => void vi.unstubAllEnvs())
   vi.stubEnv('SECRET', '')
-  expect((await run(['jobs', '--to', ensemble])).notes).toContain(
-    'set SECRET, or pass --secret-file',
-  )
-  const file = `${await folderWith({ secret: `${secret}\r\n` })}/secret`
-  expect((await run(['ls', '/', '--to', ensemble, '--secret-file', file])).out).toContain('shop')
+  expect((await run(['jobs', '--to', ensemble])).notes).toContain('set SECRET')
   vi.stubEnv('SECRET', `the former secret of this test,${secret}`).stubEnv('CONCLAVE_TO', ensemble)
 
   await app.lock('held', async () => {

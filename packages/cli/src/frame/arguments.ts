@@ -6,9 +6,9 @@ import type { Command, Flag, Flags, FlagValues } from './command.ts'
 /** The flags of every command that connects to an ensemble. They may also precede the command name. */
 export const commonFlags = {
   to: {
-    value: 'URL|HOST:PORT,…/PATH',
+    value: 'HOST:PORT,…/PATH',
     about:
-      'the bucket of a service, or servers and the path that becomes /; default: CONCLAVE_TO, or 127.0.0.1:2181',
+      'the servers, and the path that becomes /, or a bucket’s URL; default: CONCLAVE_TO, or 127.0.0.1:2181',
   },
   dir: {
     value: 'DIRECTORY',
@@ -16,10 +16,6 @@ export const commonFlags = {
   },
   json: { about: 'print JSON: one document, or one line for each of several' },
   timeout: { value: 'SECONDS', about: 'abort if nobody answers for so long; default: 10' },
-  'secret-file': {
-    value: 'FILE',
-    about: 'with a bucket: the secret of the replicas; default: the variable SECRET',
-  },
   'jaas-file': { value: 'FILE', about: 'authenticate by SASL: a JAAS file with a section Client' },
   'auth-file': { value: 'FILE', about: 'a file with user:password, for access control lists' },
   'tls-ca': {

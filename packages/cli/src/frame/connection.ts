@@ -3,7 +3,7 @@ import type { Session } from 'conclave'
 import type { ServiceOptions } from 'conclave/recipes'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
-import { minSecretLength, pemIn, readAnyText, secretsIn } from '../configuration/text-file.ts'
+import { minSecretLength, pemIn, readAnyText } from '../configuration/text-file.ts'
 import { UsageError } from '../configuration/usage.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
@@ -117,9 +117,8 @@ export class Connection implements Ensemble {
   }
 
   async #serviceAt(ensemble: string): Promise<ServiceOptions> {
-    const { 'secret-file': file, 'tls-servername': servername } = this.#flags
-    const secret =
-      file === undefined ? secretsInEnvironment() : await secretsIn([file], '--secret-file')
+    const { 'tls-servername': servername } = this.#flags
+    const secret = secretsInEnvironment()
     const tls = await this.tls()
     // `connectToService` names what is missing.
     return { ensemble, secret, tls: (tls && { ...tls, servername }) as ServiceOptions['tls'] }

@@ -36,7 +36,7 @@ export function explanationOf(error: unknown, command: string): string {
       'no answer in time: $1; see conclave status',
     )
     .replace(/^option servers is /, '--to is ')
-    .replace('(pass the secret of the replicas)', '(set SECRET, or pass --secret-file)')
+    .replace('(pass the secret of the replicas)', '(set SECRET to the secret of the replicas)')
     .replace(/^option minToken is /, '--min-token is ')
     .replace(/^option maxMemoryBytes is /, '--max-memory-bytes is ')
 }

@@ -23,6 +23,7 @@ Shows and changes the data of an ensemble, and runs its peers. It works with Apa
 ${parts.join('')}
 Flags of all commands but serve
 ${flagLines(commonFlags)}
+With --to s3://bucket/shop, set the variable SECRET to the secret of the replicas.
 Exit codes: 0 done, 1 refused or not healthy, 2 wrong usage, 3 nobody answered in time, 4 outcome unknown.
 conclave help COMMAND shows its flags, and examples.
 `
@@ -38,6 +39,6 @@ export function helpOf(command: Command): string {
   const all = Object.keys(commonFlags)
     .filter((name) => !(name in flags))
     .map((name) => `--${name}`)
-  const others = `\nAlso ${all.join(', ')}: see conclave help.\n`
+  const others = `\nAlso ${all.join(', ')}:\nsee conclave help.\n`
   return `conclave ${usageOf(command)}\n\n${about}.\n${more}${own}${others}\nExamples\n${lines}`
 }
