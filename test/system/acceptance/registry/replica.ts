@@ -57,9 +57,9 @@ const { ENSEMBLE = '', SECRET, BACKUP, INVOICES, CLIENT } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
-const app = await join(CLIENT === undefined ? options : { ...options, replica: false }, '/shop', {
-  closeOnSignals: true,
-})
+// 0.7.0 refuses the option, even as `true`.
+const source = CLIENT === undefined ? options : { ...options, replica: false }
+const app = await join(source as typeof options, '/shop', { closeOnSignals: true })
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined
