@@ -59,7 +59,7 @@ process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
 // 0.7.0 refuses the option, even as `true`.
 const source = CLIENT === undefined ? options : { ...options, replica: false }
-const app = await join(source as typeof options, '/shop', { closeOnSignals: true })
+const app = await join(source, '/shop', { closeOnSignals: true })
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined
