@@ -2,7 +2,7 @@
 import { lookup as dnsLookup } from 'node:dns'
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
-import { nextTick, realClock, startImmediate } from '@conclave/runtime'
+import { nextTick, startImmediate } from '@conclave/runtime'
 import { AddressTurns } from './address-turns.ts'
 import type { ServerAddress } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
@@ -19,12 +19,7 @@ export function socketDial(
   return (server, listener) => {
     if ('name' in server) return new SocketWire(server.connect(), 'connect', listener, afterReading)
     if ('socket' in server)
-      return new SocketWire(
-        server.socket.resume(),
-        null,
-        listener,
-        afterRecentReading(server.socket),
-      )
+      return new SocketWire(server.socket.resume(), null, listener, afterReading)
     const turns = turnsOf.get(server) ?? new AddressTurns(lookup)
     turnsOf.set(server, turns)
     const target = { ...turns.next(), ...server }
@@ -59,17 +54,6 @@ function messageOf(error: Error): string {
 function afterReading(act: () => void): void {
   // The first callback can run before the loop reads again, the second one cannot.
   startImmediate(() => startImmediate(act))
-}
-
-/** Less than the time for which a peer keeps a connection on the peers' port open after its final notice. */
-const recentMs = 50
-
-/** The same, but without the delay if the socket has just been read. */
-function afterRecentReading(socket: Socket): (act: () => void) => void {
-  let readMs = realClock.nowMs()
-  socket.on('data', () => (readMs = realClock.nowMs()))
-  return (act) =>
-    nextTick(() => (realClock.nowMs() - readMs < recentMs ? act() : afterReading(act)))
 }
 
 class SocketWire implements Wire {
