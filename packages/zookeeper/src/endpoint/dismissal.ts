@@ -52,7 +52,7 @@ async function dismiss(
     })
   const lateMs = connection.isOnPeerPort ? clock.nowMs() + stallMs : Infinity
   const isStalled = (): boolean =>
-    (connection.hasNumberedWrites || clock.nowMs() >= lateMs) && !connection.isWritable
+    (connection.hasNumberedWrites || clock.nowMs() >= lateMs) && connection.isBackedUp
   await until(() => session.outstandingCount === 0 || isStalled())
   // The message declares unanswered requests unprocessed, so it must not be sent while any is in flight.
   if (connection.isClosed || session.outstandingCount > 0) return
