@@ -1,6 +1,7 @@
-/** Connections to host names with several addresses. */
-import { createServer, type AddressInfo, type LookupFunction } from 'node:net'
-import { expect, test } from 'vitest'
+/** The client's sockets: host names with several addresses, and the order of reading and writing. */
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type LookupFunction, type Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
 import { AddressTurns } from '../../src/client/address-turns.ts'
 import { socketDial } from '../../src/client/sockets.ts'
 
@@ -49,4 +50,31 @@ test('a connection that fails at all addresses of a name reports why for each', 
   })
 
   expect(why).toMatch(/ECONNREFUSED 127\.0\.0\.1:\d+, .*::1/)
+})
+
+test('a write directly after a reply does not lose the last message of a replica that has closed', async () => {
+  const server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [replica] = (await once(server, 'connection')) as [Socket]
+  const received: string[] = []
+
+  await new Promise((onClosed) => {
+    const onData = (chunk: Buffer): void => {
+      if (received.push(String(chunk)) > 1) return
+      // A request that the replica has not read turns its close into a reset.
+      socket.write('unread')
+      replica.write('dismissal')
+      replica.destroy()
+      wire.write(Buffer.from('request'))
+    }
+    const onOpen = (): void => void replica.write('reply')
+    const wire = socketDial(undefined)(
+      { host: '127.0.0.1', port: 0, socket, onAnnouncement: () => undefined },
+      { onOpen, onData, onClosed },
+    )
+  })
+
+  expect(received).toEqual(['reply', 'dismissal'])
 })
