@@ -81,6 +81,8 @@ export class ClientConnection implements OutputOwner {
   readonly #holds = new Set<Hold>()
   /** When the connection's current time slice began. */
   #turnStartMs = 0
+  /** True if the output has reached the high-water mark since the last call of `paceBySize`. */
+  #hasFilledBuffer = false
   #isInReadLoop = false
   #awaitsFinalText = false
   #isClosed = false
@@ -184,6 +186,15 @@ export class ClientConnection implements OutputOwner {
     if (servedMs >= this.#limits.maxTurnMs) this.#endTurn()
   }
 
+  /**
+   * Yields after each `highWaterBytes`. Call this after each stored result of a read: a client that reads fast causes no
+   * backpressure, and its large replies would block the peer.
+   */
+  paceBySize(): void {
+    if (this.#hasFilledBuffer) this.#endTurn()
+    this.#hasFilledBuffer = false
+  }
+
   #endTurn(): void {
     if (this.#holds.has('turn')) return
     this.hold('turn')
@@ -274,8 +285,7 @@ export class ClientConnection implements OutputOwner {
       this.#flushSoon()
     } else {
       this.#flush()
-      // A client that reads fast causes no backpressure, and its large replies would block the peer.
-      this.#endTurn()
+      this.#hasFilledBuffer = true
     }
   }
 

@@ -217,12 +217,14 @@ export class ClientSession implements HostedClient, ReadContext {
     for (const item of items) {
       switch (item.type) {
         case 'wire-event':
+          this.#requests.sendPaced()
           this.#connection?.notify(eventTypeOf[item.event], item.path, item.zxid)
           break
         case 'wire-gap':
           this.#connection?.destroy()
           break
         case 'ended':
+          this.#requests.sendPaced()
           hasEnded = true
           break
         case 'watch-event':

@@ -91,6 +91,9 @@ export interface RequestingSession extends ReadContext {
 
 type Readings = Delivery & { readonly type: 'wire-readings' }
 
+/** What stored read results do not wait for. `backpressure` includes `pacing`. */
+type Despite = 'pacing' | 'backpressure' | null
+
 const noRequests: readonly OpenRequest[] = []
 const noReads: readonly ReadBefore[] = []
 
@@ -182,7 +185,7 @@ export class OpenRequests {
       this.#bufferedReadBytes += znode.stat.dataLength
     }
     // Clients drop events that arrive before the reply to `addWatch`, so send that reply despite backpressure.
-    this.#sendReplies(false, hasWatch)
+    this.#sendReplies(false, hasWatch ? 'backpressure' : null)
     const { connection, maxAnswerBytes } = this.#session
     const unwrittenBytes = hasWatch ? (connection?.unwrittenBytes ?? 0) : 0
     if (Math.max(this.#bufferedReadBytes, unwrittenBytes) > maxAnswerBytes) connection?.destroy()
@@ -204,6 +207,11 @@ export class OpenRequests {
       this.#sendReplies(true)
     }
     if (this.#outstanding.mayContinue(this.#weight)) this.#session.connection?.release('requests')
+  }
+
+  /** Sends the replies that only wait for the connection's next turn, so that nothing overtakes or discards them. */
+  sendPaced(): void {
+    this.#sendReplies(false, 'pacing')
   }
 
   /** Drops a connection's requests that have not started. */
@@ -310,12 +318,11 @@ export class OpenRequests {
   /**
    * Sends the replies that are next in order. Removes each request first, because a reply can end the connection.
    * `isStateCurrent` is true once the peer's whole batch of results is handled, so that reads may use the replica.
-   * `isUrgent` sends stored read results despite backpressure.
    */
-  #sendReplies(isStateCurrent: boolean, isUrgent = false): void {
+  #sendReplies(isStateCurrent: boolean, despite: Despite = null): void {
     for (let next = this.#inFlight.first; next !== undefined; next = this.#inFlight.first) {
       const { what } = next
-      if (!isReady(next, isStateCurrent, isUrgent)) {
+      if (!isReady(next, isStateCurrent, despite)) {
         // This `removeWatches` was not attached to a write, so submit it on its own.
         if (isStateCurrent && isPeerRequest(what) && !next.isTaken) this.#submit(next, what)
         return
@@ -348,6 +355,7 @@ export class OpenRequests {
       if (error === wireErrors.ok) writeEarlierReading(writer, opcode, znode)
       connection.end()
       connection.noteAnswer(opcode, xid, receivedMs)
+      connection.paceBySize()
     }
   }
 
@@ -426,14 +434,17 @@ function isWrite(what: OpenRequest['what'] | undefined): boolean {
  * Returns true if the request at the head of the queue can be completed now:
  * - A submitted request needs the peer's answer.
  * - Any other request of a closed connection is simply dropped.
- * - A read with a stored result needs a writable connection, unless `isUrgent`.
+ * - A read with a stored result needs a writable connection, unless `despite` says otherwise.
  * - Other reads and rejected requests also need the current state. An attached watch request waits for its write.
  */
-function isReady(request: OpenRequest, isStateCurrent: boolean, isUrgent = false): boolean {
+function isReady(request: OpenRequest, isStateCurrent: boolean, despite: Despite = null): boolean {
   const { connection, what, call, answer, read, reading, isTaken } = request
   if (call !== 0) return answer !== null
   if (connection.isClosed) return true
-  if (reading !== null) return isUrgent || connection.isWritable
+  if (reading !== null) {
+    if (despite === null) return connection.isWritable
+    return despite === 'backpressure' || !connection.isBackedUp
+  }
   const isAttachedWatch = isTaken && typeof read === 'object'
   return isStateCurrent && connection.isWritable && !isAttachedWatch && !isPeerRequest(what)
 }
