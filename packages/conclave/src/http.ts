@@ -4,4 +4,9 @@
  * @module conclave/http
  */
 export { connectToPeer } from './admin/http/admin-connection.ts'
-export { httpHandler, type HttpHandler, type HttpHandlerOptions } from './admin/http/routing.ts'
+export {
+  appHandler,
+  httpHandler,
+  type HttpHandler,
+  type HttpHandlerOptions,
+} from './admin/http/routing.ts'

@@ -1,12 +1,13 @@
 /** Adapters, probes and metrics of a process without a peer. */
 import { conclave } from 'conclave/fastify'
-import { httpHandler } from 'conclave/http'
+import { appHandler, httpHandler } from 'conclave/http'
 import { instrument, register } from 'conclave/metrics'
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
 import Fastify from 'fastify'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test } from 'vitest'
-import { newService } from './service.ts'
+import { freePorts, temporaryFolder } from '../workspace.ts'
+import { joined, newService } from './service.ts'
 
 class Reader extends MetricReader {
   async onForceFlush(): Promise<void> {}
@@ -20,7 +21,7 @@ test('the probes and metrics of a client report its session', async () => {
   await fastify.register(conclave, { path: '/shop', source: { ...client, dir: 'unused' } })
   const app = fastify.conclave
   const [handler, registry, reader] = [
-    httpHandler(app, { writable: true }),
+    appHandler(app, { writable: true }),
     new Registry(),
     new Reader(),
   ]
@@ -47,4 +48,16 @@ test('the probes and metrics of a client report its session', async () => {
   await app.close()
   expect(await statuses()).toEqual([200, 503, 404])
   expect(() => httpHandler(app.peer!)).toThrow('Pass the app itself')
+})
+
+test('the same handler serves the routes of the peer on a replica', async () => {
+  const { client } = await newService({ thread: 'inline' })
+  const [port] = await freePorts(1)
+  const own = { dir: await temporaryFolder(), listen: { host: '127.0.0.1', port } }
+  const handler = appHandler(await joined({ ...client, ...own, replica: true }))
+  const fastify = Fastify()
+  onTestFinished(() => fastify.close())
+  fastify.get('/*', (request, reply) => handler(request.raw, reply.hijack().raw))
+
+  expect((await fastify.inject('/v1/status')).json()).toHaveProperty('members')
 })

@@ -8,7 +8,7 @@ import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/
 import { inspected, readingsOf } from '../../peer/monitoring/inspection.ts'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
-import { isApp } from '../../options/require-app.ts'
+import { requireApp } from '../../options/require-app.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import type { Recover } from '../../peer/opening/store-replacement.ts'
 import {
@@ -100,26 +100,36 @@ export function adminHandler(peer: Peer, recover: Recover | undefined): HttpHand
 /**
  * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
  * `http.createServer()`. It has no login: let only operators reach it.
- *
- * An app stands for its peer. If it has none, `/livez`, `/readyz` and `/metrics` report its session.
  */
 export function httpHandler(
-  source: Peer | SharedPeer | App,
-  options?: HttpHandlerOptions,
-): HttpHandler
-/** Returns a handler with the probes, metrics and commands of a peer. */
-// `Parameters<typeof httpHandler>` takes the last overload, and programs rely on its type.
-// oxlint-disable-next-line typescript/unified-signatures
-export function httpHandler(peer: Peer | SharedPeer, options?: HttpHandlerOptions): HttpHandler
-export function httpHandler(
-  source: Peer | SharedPeer | App,
+  peer: Peer | SharedPeer,
   options: HttpHandlerOptions = {},
 ): HttpHandler {
-  const bag = requireBag(options, 'the second argument of httpHandler()')
+  return handlerOf('httpHandler()', options, (wanted) => peerResponder(peer, wanted))
+}
+
+/**
+ * Like {@link httpHandler}, for an app that may be a client. If the app has no peer, `/livez`, `/readyz` and `/metrics`
+ * report its session.
+ */
+export function appHandler(app: App, options: HttpHandlerOptions = {}): HttpHandler {
+  requireApp(app, 'appHandler()')
+  const peer = app.peer as Peer | SharedPeer | undefined
+  return handlerOf('appHandler()', options, (wanted) =>
+    peer === undefined ? sessionResponder(app, wanted) : peerResponder(peer, wanted),
+  )
+}
+
+function handlerOf(
+  caller: string,
+  options: HttpHandlerOptions,
+  responderOf: (wanted: readonly string[]) => Responder,
+): HttpHandler {
+  const bag = requireBag(options, `the second argument of ${caller}`)
   refuseUnknownKeys(bag, ['basePath', 'writable', 'routes'])
   const basePath = basePathOption(bag['basePath'])
   const isWritable = flagOption(bag['writable'], 'writable')
-  const { served, answerTo } = responderOf(source, routesOption(bag['routes']))
+  const { served, answerTo } = responderOf(routesOption(bag['routes']))
   return (request, response, next) => {
     const path = pathOf(request.url)
     const name = routePath(path, basePath)
@@ -163,15 +173,16 @@ interface Responder {
   ) => Promise<Answer | undefined>
 }
 
-function responderOf(source: Peer | SharedPeer | App, wanted: readonly string[]): Responder {
-  if (isApp(source) && source.peer === undefined) {
-    const own = sessionRoutes(source)
-    return {
-      served: wanted.filter((name) => own.has(name)),
-      answerTo: async (name) => own.get(name)?.(),
-    }
+function sessionResponder(app: App, wanted: readonly string[]): Responder {
+  const own = sessionRoutes(app)
+  return {
+    served: wanted.filter((name) => own.has(name)),
+    answerTo: async (name) => own.get(name)?.(),
   }
-  const peer = inspected(isApp(source) ? (source.peer as Peer | SharedPeer) : source)
+}
+
+function peerResponder(source: Peer | SharedPeer, wanted: readonly string[]): Responder {
+  const peer = inspected(source)
   return { served: wanted, answerTo: async (_, route, asked) => route.answer({ ...asked, peer }) }
 }
 

@@ -65,7 +65,7 @@ export type MonitoredPeer = (Peer | SharedPeer) & InspectedPeer
 export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
   if ((peer as unknown) === undefined) {
     const message =
-      'the peer is undefined: a process that is no replica has no app.peer. Pass the app itself to httpHandler(), register() and instrument(), and mount the dashboard on a replica'
+      'the peer is undefined: a process that is no replica has no app.peer. Pass the app itself to appHandler(), register() and instrument(), and mount the dashboard on a replica'
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   const { inspect } = peer as Partial<InspectedPeer>
