@@ -18,7 +18,7 @@ const costPerByte = 1.25
 const guaranteedPart = 1 / 16
 /** A small tree needs no more headroom than this for each byte, so that it still grows beside a large application. */
 const headroomPerByte = 1.5
-/** Growth of this size without a new peak of the use shows that the tree reuses memory. */
+/** A tree that has grown by this much more than the peak of the use reuses memory. */
 const minReusedBytes = 4 * mib
 
 /**
@@ -48,7 +48,7 @@ export class MemoryCapacity {
   #heldBytes = 0
   /** The highest that `#heldBytes` has been. */
   #mostHeldBytes = 0
-  /** The smallest tree since `#heldBytes` was last judged. */
+  /** The smallest tree since `#heldBytes` was last judged, plus the growth that new peaks account for. */
   #judgedBytes = 0
   #capacityBytes = Infinity
   /** The highest use since half of the headroom was used up; 0 while that is free. */
@@ -64,18 +64,20 @@ export class MemoryCapacity {
     else if (usedBytes > this.#peakBytes + mib) {
       // The use still rises, so something else may have taken the memory that the tree once had. Lowering the
       // capacity to the present size would make maps that evict, which stay below it, shrink with every new peak.
+      this.#judgedBytes = Math.min(this.#judgedBytes + usedBytes - this.#peakBytes, treeBytes)
       this.#peakBytes = usedBytes
-      this.#judgedBytes = treeBytes
       this.#heldBytes = Math.min(
         this.#heldBytes,
         treeBytes + Math.max(limitBytes - usedBytes, 0) / 2,
       )
     }
     const leastFree = Math.min(limitBytes - this.#peakBytes, headroom / 2)
-    if (treeBytes >= this.#judgedBytes + minReusedBytes && leastFree >= headroom / 4) {
+    if (treeBytes >= this.#judgedBytes + minReusedBytes) {
       // The peak was garbage, as the reads of a `clear()` leave it, and the tree still has its memory.
       this.#judgedBytes = treeBytes
-      const reusedBytes = Math.min(treeBytes + leastFree / 2, this.#mostHeldBytes)
+      // Near the limit, garbage has room only in what the deletes have freed, so the tree leaves a part of that.
+      const sparedBytes = leastFree < headroom / 4 ? headroom / 2 : 0
+      const reusedBytes = Math.min(treeBytes + leastFree / 2, this.#mostHeldBytes - sparedBytes)
       this.#heldBytes = Math.max(this.#heldBytes, reusedBytes)
     }
     const room = limitBytes - headroom - usedBytes

@@ -38,7 +38,23 @@ describe('the capacity of a container of 256 MiB', () => {
 
     expect(capacities([200, 80], [228, 10], ...refill)).toEqual([80, 24, 34, 49, 64, 79])
     expect(capacities([200, 80], [228, 10], [234, 15], [240, 20])).toEqual([80, 24, 24, 24])
-    expect(capacities([200, 80], [244, 10], [244, 16])).toEqual([80, 16, 16])
+  })
+
+  test('returns up to 40 MiB below the former size after a peak near the limit', () => {
+    const refill = [18, 26, 34, 40].map((tree) => [240, tree] as const)
+
+    expect(capacities([200, 80], [240, 10], ...refill)).toEqual([80, 18, 26, 34, 40, 40])
+    expect(capacities([200, 80], [240, 10], [245, 14], [250, 18])).toEqual([80, 18, 18, 18])
+  })
+
+  test('returns although the use creeps up, if the tree grows much faster', () => {
+    const refill = [
+      [232, 13],
+      [234, 16],
+      [236, 19],
+    ] as const
+
+    expect(capacities([200, 80], [230, 10], ...refill, [236, 22])).toEqual([80, 23, 23, 23, 23, 32])
   })
 
   test('does not follow a map that evicts below it, while garbage adds to the use', () => {
