@@ -280,7 +280,7 @@ export class World {
   }
 
   /** True if all running replicas are ready, are the only members besides voters without a successor, and tolerate what their voters can. */
-  isSettled(voterCount = 3): boolean {
+  isSettled(voterCount = 3, ignoredIds: readonly number[] = []): boolean {
     return [...this.#recorders.keys()].every((service) => {
       const statuses = this.runningOf(service).map(({ peer }) => peer.status())
       const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
@@ -288,7 +288,8 @@ export class World {
         ({ id, ready, members, failuresTolerated, ensembleId }) =>
           ready &&
           members.some((one) => one.id === id && !one.hasLeft) &&
-          members.length <= Math.max(statuses.length, voterCount) &&
+          members.filter((one) => !ignoredIds.includes(one.id)).length <=
+            Math.max(statuses.length, voterCount) &&
           failuresTolerated === tolerated &&
           ensembleId === statuses[0]?.ensembleId,
       )

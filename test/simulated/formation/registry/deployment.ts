@@ -166,14 +166,26 @@ export class Deployment {
     return stranger
   }
 
-  /** Waits until all pods serve as the owner of the head, with every write that the bucket ever had. */
-  async settle(withinMs = 130_000): Promise<void> {
+  /** The ids of the members that no longer run, and have not left. */
+  get deadIds(): number[] {
+    const { statuses, leader } = this.world
+    return (leader?.peer.status().members ?? [])
+      .filter(({ id, hasLeft }) => !hasLeft && !statuses.some((one) => one.id === id))
+      .map(({ id }) => id)
+  }
+
+  /**
+   * Waits until all pods serve as the owner of the head, with every write that the bucket ever had. The members in
+   * `deadIds` may be removed later than `withinMs`, because U2 keeps them for a while.
+   */
+  async settle(withinMs = 130_000, deadIds: readonly number[] = []): Promise<void> {
     const { world, service, bucket, auditor } = this
     const isOwner = ({ replica }: Pod): boolean =>
       replica.isReady && replica.peer.status().ensembleId === bucket.head?.lineage.at(-1)
     const isServing = (): boolean =>
-      service.running.length > 0 && service.running.every(isOwner) && world.isSettled()
+      service.running.length > 0 && service.running.every(isOwner) && world.isSettled(3, deadIds)
     await world.until('one ensemble, which owns the head', isServing, withinMs)
+    if (deadIds.length > 0) await world.until('no dead member', () => world.isSettled(), 130_000)
     await world.settle()
     for (const pod of service.running) auditor.check(pod)
   }

@@ -61,12 +61,12 @@ function sessionMsIn({ bucket }: Deployment): number {
 async function scaleTo(deployment: Deployment, count: number): Promise<void> {
   if (deployment.pods.length >= count) return
   await deployment.service.addMany(count - deployment.pods.length)
-  await deployment.settle(30_000)
+  await deployment.settle(30_000, deployment.deadIds)
 }
 
 /** The old pods' key may be revoked. Or it can only read, even after one more rollout. */
 async function rollOut(deployment: Deployment): Promise<void> {
-  const { world, bucket, auditor, stops } = deployment
+  const { world, bucket, auditor, stops, deadIds } = deployment
   const owner = bucket.head?.lineage.at(-1)
   const outage = stops ? undefined : world.pick([undefined, 'refuses', 'read-only'] as const)
   if (outage === 'read-only') {
@@ -78,7 +78,7 @@ async function rollOut(deployment: Deployment): Promise<void> {
   auditor.require()
   if (!(await deployment.rollOut({}, outage === 'read-only' ? 28_000 : 15_000)))
     throw new Error('U4: the rollout is stuck')
-  await deployment.settle(20_000)
+  await deployment.settle(20_000, deadIds)
   if (bucket.head?.lineage.at(-1) !== owner) throw new Error('U4: the ensemble was replaced')
 }
 
@@ -103,7 +103,7 @@ async function stopInOrder(deployment: Deployment): Promise<void> {
 async function exit(deployment: Deployment): Promise<void> {
   const { world, service, auditor, pods } = deployment
   const scripts = await service.addMany(world.pick([0, 0, 2]))
-  await deployment.settle(30_000)
+  await deployment.settle(30_000, deployment.deadIds)
   const victims = scripts.length > 0 ? scripts : world.pick([pods, deployment.some(1)])
   await deployment.exit(victims, world.pick([0, 100, 500, 3_000]))
   auditor.require()
