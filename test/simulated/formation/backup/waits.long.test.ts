@@ -103,22 +103,25 @@ describe('one empty replica', () => {
     allWaitFor(service, 'finds 1 of 3')
   })
 
-  test('joins a service that has run without the option, even if that answers late', async () => {
-    const service = await backedUp()
-    const { world } = service
-    world.oracle.onWritten = () => undefined
-    for (const pod of await stopAll(service)) {
-      Object.assign(pod.replica.inside.options, { archive: null })
-      await service.start(pod)
-    }
-    await world.settle()
-    world.cutOff([(await service.add()).replica])
-    await world.advance(9_500)
-    world.heal()
-    await world.settle()
+  test.each([{}, { bootstrap: 1 }])(
+    'joins a service that has run without the option, even if that answers late: %j',
+    async (policy) => {
+      const service = await backedUp()
+      const { world } = service
+      world.oracle.onWritten = () => undefined
+      for (const pod of await stopAll(service)) {
+        Object.assign(pod.replica.inside.options, { archive: null })
+        await service.start(pod)
+      }
+      await world.settle()
+      world.cutOff([(await service.add(policy)).replica])
+      await world.advance(9_500)
+      world.heal()
+      await world.settle()
 
-    expect(reopeningsIn(service)).toEqual([])
-  })
+      expect(reopeningsIn(service)).toEqual([])
+    },
+  )
 
   test('gives the others 30 s before it restores a closed head, and says so', async () => {
     const service = await stopped()
