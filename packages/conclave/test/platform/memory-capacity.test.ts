@@ -45,6 +45,7 @@ describe('the capacity of a container of 256 MiB', () => {
 
     expect(capacities([200, 80], [240, 10], ...refill)).toEqual([80, 18, 26, 34, 40, 40])
     expect(capacities([200, 80], [240, 10], [245, 14], [250, 18])).toEqual([80, 18, 18, 18])
+    expect(capacities([200, 80], [244, 10], [244, 16])).toEqual([80, 16, 22])
   })
 
   test('returns although the use creeps up, if the tree grows much faster', () => {
