@@ -26,6 +26,12 @@ function outcomes({ key, seen }: Difference, aspect: RegExp): string[] {
   )
 }
 
+/** Whether the last callback has failed with `PEER_CLOSED` just as `close()` has settled. */
+function closesWithLastCallback({ seen }: Difference): boolean {
+  const [, last] = [...seen].findLast(([key]) => key.endsWith(': callback')) ?? []
+  return last?.outcome === 'PEER_CLOSED' && last.atMs === seen.get('app: close')?.atMs
+}
+
 /** Returns the actors that can cause this difference: its own, or all if the shutdown waits for them. */
 function causes(one: Difference): readonly Actor[] {
   return one.actor === undefined || one.program.close !== undefined
@@ -165,6 +171,13 @@ const entries: readonly Entry[] = [
     why: 'without an owned peer, closeOnSignals does not end the grace period of a listener',
     applies: (one) =>
       one.program.signal?.limitsOf === 'listener' && !one.program.signal.ownsPeer && hasGrace(one),
+  },
+  {
+    releases: ['108b8216'],
+    why: 'close() resolves if the closing peer has ended the last callback, also after the deadline',
+    applies: (one) =>
+      `${one.key} ${one.before} ${one.after}` === 'app: close TIMEOUT "resolved"' &&
+      closesWithLastCallback(one),
   },
   {
     releases: ['e714c01c'],
