@@ -136,7 +136,7 @@ const entries: readonly Entry[] = [
       program.event === 'forceRelease' &&
       program.eventAtMs < 50 &&
       !isTask(actor) &&
-      does(actor, 'awaitEnd') &&
+      does(actor, 'awaitEnd', 'throw') &&
       `${aspect} ${after}` === 'onError NO_NODE missing',
   },
   {
