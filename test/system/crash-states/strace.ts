@@ -44,7 +44,10 @@ export const tracedCalls = [
   ...['io_uring_setup', 'io_uring_enter', 'io_submit', 'clone', 'clone3', 'fork', 'vfork'],
 ].join(',')
 
-/** Returns the calls of a report in the order in which they returned. */
+/**
+ * Returns the calls of a report in the order in which they returned. A `close` is placed where it began instead: the
+ * kernel releases the descriptor first, so another thread can get the same number before the call returns.
+ */
 export function parseReport(report: string): Call[] {
   const calls: Call[] = []
   const open = new Map<number, { text: string; begun: number }>()
@@ -53,6 +56,12 @@ export function parseReport(report: string): Call[] {
     const thread = Number(pid)
     // Lines about signals and ends of processes.
     if (rest === '' || rest.startsWith('---') || rest.startsWith('+++')) continue
+    const closed = /^close\((\d+)/.exec(rest)?.[1]
+    if (closed !== undefined) {
+      calls.push({ thread, name: 'close', args: [closed], result: 0, begun: calls.length })
+      continue
+    }
+    if (rest.startsWith('<... close resumed>')) continue
     if (rest.endsWith('<unfinished ...>')) {
       open.set(thread, { text: rest.slice(0, -'<unfinished ...>'.length), begun: calls.length })
       continue
