@@ -184,7 +184,12 @@ describe('the service continues', () => {
     deployment.denyBucket(pods, 'refuses')
     world.vanish(pods[2]!.replica)
     const added = await service.add()
-    await world.until('its lead', () => world.leader === added.replica && added.replica.isReady)
+    // Soon after the lease has run out. A leader whose uploads fail also hands over, but only after 30 s.
+    await world.until(
+      'its lead',
+      () => world.leader === added.replica && added.replica.isReady,
+      25_000,
+    )
 
     expect(ownersIn(deployment)).toHaveLength(1)
   })
