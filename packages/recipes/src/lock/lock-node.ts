@@ -158,7 +158,7 @@ export class LockNode {
           latest = await blocked.wait(blocker, checkQueue)
         } else if (isMarked && stat.version === 0) {
           pass()
-          await this.#mark(path)
+          await orAborted(this.#mark(path), signal)
           latest = checkQueue()
         } else {
           await this.#catchUp(certain, signal)

@@ -27,6 +27,30 @@ describe('Semaphore', () => {
     expect(owners.map(([index]) => index)).toEqual([0, 1, 2, 3, 4, 5])
   })
 
+  test.each(['TIMEOUT', 'ABORTED'])(
+    'ends with %s while the write of a new owner is unanswered',
+    async (code) => {
+      await using group = await ensemble({ peers: 1 })
+      const { clock } = group
+      const session = await group.peer(1).session()
+      const semaphore = new Semaphore(session, '/a', 2, { clock })
+      await semaphore.acquire()
+      const set = vi.spyOn(session, 'set').mockReturnValue(new Promise(() => undefined))
+      const cancelling = new AbortController()
+      const onError = vi.fn<(error: unknown) => void>()
+      semaphore
+        .acquire(code === 'TIMEOUT' ? { timeoutMs: 300 } : { signal: cancelling.signal })
+        .catch(onError)
+      await group.advance(300)
+      cancelling.abort()
+      await group.advance(100)
+
+      expect(set).toHaveBeenCalledOnce()
+      expect(onError.mock.calls).toMatchObject([[{ code }]])
+      expect(await semaphore.holders()).toHaveLength(1)
+    },
+  )
+
   test('waiters of a session share one list, even if later reads overtake earlier ones', async () => {
     await using group = await ensemble({ peers: 1 })
     const { clock } = group
