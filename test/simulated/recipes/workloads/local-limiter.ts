@@ -89,7 +89,8 @@ class Flood {
     const limit = this.#limit
     // Every process may begin with a burst, because it has not refused the key yet.
     const steadyFromMs = (this.#allowed[0]?.atMs ?? 0) + perMs / 2
-    const judged = this.#allowed.filter(
+    // The takes come in bursts, so after a late recovery none may end an untroubled window.
+    const judged = [...this.#allowed, { atMs: this.#endMs }].filter(
       ({ atMs }) => atMs - perMs > steadyFromMs && !this.#isTroubled(atMs - perMs, atMs),
     )
     const calmFromMs = this.#endMs - calmMs + delayMs
@@ -97,7 +98,7 @@ class Flood {
     const mostInCalm = this.#mostUpTo(judged.filter(({ atMs }) => atMs - perMs > calmFromMs))
     const delayedBound = limit + Math.max(limit / 2, this.processCount)
     this.#run.note(`${judged.length} windows are judged: at most ${most / limit} times the limit`)
-    this.#run.require(judged.length > 0, 'the flood is allowed something after the faults')
+    this.#run.require(most > 0, 'the flood is allowed something after the faults')
     this.#run.require(most <= delayedBound, `${most} in a window is within ${delayedBound}`)
     this.#run.require(
       mostInCalm <= 1.25 * limit,
@@ -114,8 +115,8 @@ class Flood {
     this.#run.require(own <= this.#limit, `${own} of process ${process} is within the limit`)
   }
 
-  /** Returns the most takes in one of the windows that end with these takes. */
-  #mostUpTo(ends: readonly Allowed[]): number {
+  /** Returns the most takes in one of the windows that end at these times. */
+  #mostUpTo(ends: readonly Pick<Allowed, 'atMs'>[]): number {
     return Math.max(0, ...ends.map(({ atMs }) => this.#within(atMs).length))
   }
 
