@@ -281,6 +281,21 @@ describe('rollouts', () => {
     expect(world.oracle.ensembles.size).toBe(1)
   })
 
+  test('F11: a successor that answers is awaited although the later samples of DNS miss it', async () => {
+    const world = await settled(1, { bootstrap: 1 })
+    const [old] = world.running as [Replica]
+    const { nowMs } = world
+    // The successor finds only itself, so nothing introduces the two until DNS lists both again.
+    const isSample = (): boolean => world.nowMs > nowMs + 1_000 && world.nowMs < nowMs + 5_000
+    world.dns = ({ place }) => (isSample() ? [place] : [1, 2])
+
+    const started = world.sleep(2_000).then(() => world.add({ bootstrap: false }))
+    await Promise.all([retire(world, [old]), started])
+
+    await world.until('the successor leads', () => world.leader !== undefined, 1_000)
+    await world.settle()
+  })
+
   test.each([300, 3_000, 22_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {
@@ -447,4 +462,21 @@ test('F21: a stale member is not elected by one that has a later configuration, 
   const [own, other] = [stale, later].map((one) => one.inside.started.core.announce())
   const survivor = { ...own!, configuration: own!.configuration! }
   expect(recoveryRefusal(survivor, [[other!.address!, other!]])).toContain('has a newer log')
+})
+
+test('voters whose elections repeat without an epoch say all the time that they have no leader', async () => {
+  const world = await settled(3)
+  // Votes arrive, but each elected leader gives up before it has the promises.
+  world.delays.dataLagMs = 1_500
+  world.lose(world.leader!)
+  await world.advance(6_000)
+  const phases = new Set<string>()
+
+  const isUnexplained = (): boolean => {
+    for (const replica of world.running) phases.add(viewOf(replica).status.phase)
+    return world.statuses.some(({ waitsFor }) => waitsFor?.includes('has no leader') !== true)
+  }
+
+  expect(await world.reaches(isUnexplained, 4_000)).toBe(false)
+  expect(phases).toContain('discovery')
 })

@@ -9,6 +9,7 @@ import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
+import { mutantsFoundBySeeds } from './catalogue/found-by-seeds.ts'
 import { endingMutants } from './catalogue/endings.ts'
 import { durableWorkMutants } from './catalogue/durable-work.ts'
 import { freeLockMutants } from './catalogue/free-locks.ts'
@@ -67,6 +68,7 @@ export const allMutants: readonly Mutant[] = [
   ...freeLockMutants,
   ...accessMutants,
   ...topicMutants,
+  ...mutantsFoundBySeeds,
   ...checkerMutants,
   ...memoryMutants,
   ...channelAndKeyMutants,

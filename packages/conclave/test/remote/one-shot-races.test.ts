@@ -1,4 +1,4 @@
-/** One-shot watches while writes, requests and answers overtake each other, in an order that a seed decides. */
+/** One-shot watches while writes, requests and answers overtake each other, in an order that a seed or a script decides. */
 import { Random } from '@conclave/sim'
 import type { Change } from 'conclave'
 import { expect, test } from 'vitest'
@@ -7,8 +7,7 @@ import { OlderServer } from './older-server.ts'
 import { ScriptedWorld, settle } from './scripted-world.ts'
 
 const paths = ['/r', '/r/a', '/r/b', '/r/a/a', '/r/a/b', '/r/a/a/a']
-/** Some seeds, and those that have found a znode that was replaced between two reads. */
-const seeds = [...Array(10).keys(), 162, 317, 326, 425, 498, 748, 1_047, 3_787, 5_847, 7_335, 8_205]
+const seeds = [...Array(10).keys()]
 const stepCount = 300
 
 /** Returns what went wrong with this seed. */
@@ -96,3 +95,108 @@ test('W4: a znode below a child that is replaced between its listing and its rea
 
   expect(told.slice(1, 4)).toEqual(['created /r/a  @6', 'gap overflow', 'read'])
 })
+
+/** `answer` serves all requests that have been sent. The other steps are methods of the server, or `read` of the session. */
+type Step = 'serve' | 'answer' | 'deliver' | 'drain' | `${'write' | 'delete' | 'read'} /${string}`
+
+/** In each script, the read finds a znode that is deleted before the watch can list it. */
+const scripts: Record<string, readonly Step[]> = {
+  'the root is absent again': [
+    'write /r',
+    'drain',
+    'delete /r',
+    'write /r',
+    'write /r/a',
+    'read /r/a',
+    'answer',
+    'delete /r',
+  ],
+  'a known root is replaced': [
+    'write /r',
+    'drain',
+    'write /r/a',
+    'read /r/a',
+    'serve',
+    'delete /r',
+    'write /r',
+  ],
+  'a replaced root is deleted before its listing': [
+    'write /r',
+    'drain',
+    'delete /r',
+    'write /r',
+    'write /r/a',
+    'read /r/a',
+    'deliver',
+    'serve',
+    'serve',
+    'serve',
+    'delete /r',
+  ],
+  'a child is absent at its read, and back at its listing': [
+    'write /r',
+    'drain',
+    'write /r/a',
+    'write /r/a/a',
+    'read /r/a/a',
+    'deliver',
+    'answer',
+    'delete /r/a',
+    'deliver',
+    'deliver',
+    'deliver',
+    'deliver',
+    'serve',
+    'write /r/a',
+  ],
+  'the root is replaced between its read and its listing': [
+    'write /r',
+    'write /r/a',
+    'read /r/a',
+    'deliver',
+    'serve',
+    'serve',
+    'serve',
+    'delete /r',
+    'write /r',
+  ],
+  'the reads for a later event are in flight': [
+    'write /r',
+    'write /r/a',
+    'read /r/a',
+    'deliver',
+    'serve',
+    'serve',
+    'delete /r',
+  ],
+}
+
+test.each(Object.entries(scripts))(
+  'W4: an answer that shows an unseen znode comes with a gap, if %s',
+  async (_, steps) => {
+    const world = new ScriptedWorld()
+    const server = new OlderServer(world)
+    const told: string[] = []
+    follow(world.session.watch('/r', { depth: 'subtree', initial: true }), told)
+    world.refuseWatches()
+    await server.drain()
+
+    let read: Promise<unknown> | undefined
+    for (const step of steps) {
+      const [verb, path = ''] = step.split(' ')
+      if (verb === 'read') {
+        // The watch's changes are taken one after the other, so they need some turns.
+        read = world.session.exists(path).then(async (stat) => {
+          await settle()
+          return stat && [...told]
+        })
+      } else if (verb === 'write' || verb === 'delete') server[verb](path)
+      else if (verb === 'serve' || verb === 'deliver' || verb === 'drain') await server[verb]()
+      else while (server.serve());
+      await settle()
+    }
+    await server.drain()
+
+    expect(await read).toContain('gap overflow')
+  },
+)

@@ -87,6 +87,15 @@ describe('voting', () => {
     expect(peer.peer.status.role).toBe('looking')
   })
 
+  test('Z12: an empty peer does not repeat a vote for itself with a history that it has lost', () => {
+    const peer = new LonePeer(3).link(1, 2)
+    peer.done()
+
+    peer.receive(1, votes(3, 1, last))
+
+    expect(peer.done()).toEqual([])
+  })
+
   test('the vote of an observer does not count', () => {
     const peer = new LonePeer(3, { observers: [4], records: recordsOf(1, 3, pages) })
     peer

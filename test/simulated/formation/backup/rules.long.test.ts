@@ -13,7 +13,6 @@ import {
   reopeningsIn,
   three,
 } from '../healing/steps.ts'
-import { runSeed } from '../random-runs.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { Bucket } from './bucket.ts'
@@ -538,10 +537,6 @@ describe('a running ensemble', () => {
 
     expect(allHave(service, '/old')).toBe(true)
   })
-})
-
-test.each([1, 2])('survives random losses, seed %i', async (seed) => {
-  expect((await runSeed(seed, 'backup')).failure).toBeUndefined()
 })
 
 test('little data gets a new snapshot after 100 runs, so that a restore needs few requests', async () => {

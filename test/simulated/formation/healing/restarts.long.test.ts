@@ -1,7 +1,6 @@
 /** Replicas with `volumes=false` start a lost ensemble again, and never one that is only out of reach. */
 import { describe, expect, test } from 'vitest'
 import { viewOf } from '../oracle.ts'
-import { runSeed } from '../random-runs.ts'
 import { ensemblesIn, newWorld, waitsIn } from '../steps.ts'
 import { Service, type Pod } from './service.ts'
 import {
@@ -355,8 +354,4 @@ describe('two ensembles', () => {
     await world.settle()
     expect(viewOf(world.leader!).ensembleId).toBe(ensembleId)
   })
-})
-
-test.each([1, 2])('the service heals after the disasters of seed %i', async (seed) => {
-  expect((await runSeed(seed, 'healing')).failure).toBeUndefined()
 })

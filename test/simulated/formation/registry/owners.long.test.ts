@@ -1,4 +1,5 @@
 /** U2, U7 and U8: failures that follow each other make no second owner. The warden fails each scenario with an overlap. */
+import { entriesFolder } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
 import { factsOf } from '../healing/referee.ts'
 import type { Pod } from '../healing/service.ts'
@@ -65,6 +66,29 @@ describe('a replica whose bucket fails', () => {
       expect(waitOf(old)).toContain('503')
     },
   )
+
+  test('B6: stops serving when a listing names its successor, although its own reads hang', async () => {
+    const deployment = await deployed(1)
+    const { world, bucket, service, warden, pods } = deployment
+    const old = pods[0]!
+    // Without the bucket, nothing tells the old owner of the takeover.
+    warden.isStrict = false
+    deployment.denyBucket(pods)
+    deployment.cutOff([await service.add()])
+    await replaced(deployment, 100_000)
+    expect(old.replica.isReady).toBe(true)
+
+    // A listing asks for the head and the entries together. All other requests for the head still get no answer in time.
+    let listedMs = -Infinity
+    bucket.outageOf = (pod, key) => {
+      if (pod === old && key === entriesFolder) listedMs = world.nowMs
+      return undefined
+    }
+    bucket.delayMsOf = (pod, key) =>
+      pod === old && key === 'head' && world.nowMs > listedMs + bucket.maxDelayMs ? 60_000 : 0
+
+    await world.until('the old owner stops', () => !old.replica.isReady, 15_000)
+  })
 
   test('forgets an outage that was long ago', async () => {
     const deployment = await deployed(1)

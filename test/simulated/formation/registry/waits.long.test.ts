@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { create, epochIn, has } from '../healing/steps.ts'
-import { runSeed } from '../random-runs.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
 import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
@@ -198,11 +197,3 @@ test('a replica that waits for long makes fewer requests, and takes over as quic
   // It has proved again that it can write.
   expect(keys.filter((key) => key.startsWith('probes/')).length).toBeGreaterThan(5)
 })
-
-// Seeds above 1,000 have failed once.
-test.each([2, 3, 1_030, 1_047, 1_075])(
-  'the random run of seed %i keeps the promises',
-  async (seed) => {
-    expect((await runSeed(seed, 'registry')).failure).toBeUndefined()
-  },
-)

@@ -270,8 +270,8 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'test/simulated/formation/scenarios.long.test.ts',
-      'connections that lag stop nobody',
+      'packages/core/test/zab/reconfiguration.test.ts',
+      'leads when it learns of the commit without any link',
     ),
   },
   {
