@@ -2,6 +2,7 @@
 import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
 import { archiveMutants } from './catalogue/archive.ts'
+import { assertionMutants } from './catalogue/assertions.ts'
 import { saveMutants } from './catalogue/saves.ts'
 import { ownerMutants } from './catalogue/owners.ts'
 import { registryMutants } from './catalogue/registry.ts'
@@ -58,6 +59,7 @@ export const allMutants: readonly Mutant[] = [
   ...registryMutants,
   ...ownerMutants,
   ...saveMutants,
+  ...assertionMutants,
   ...jobMutants,
   ...durableWorkMutants,
   ...sharedDataMutants,

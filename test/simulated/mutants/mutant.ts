@@ -26,6 +26,8 @@ export interface InTests {
   readonly file: string
   /** A part of the test's full name. */
   readonly test: string
+  /** A part of the error, if no other failure counts. */
+  readonly error?: string
 }
 
 export interface Mutant {

@@ -63,7 +63,7 @@ import {
 } from './support/notices.ts'
 import type { Obstacle } from './support/obstacle.ts'
 import { reasonOf } from './support/reasons.ts'
-import { decideMs } from './support/timing.ts'
+import { assertFormationTimes, decideMs } from './support/timing.ts'
 import { otherEnsemblesAmong, type FormationView } from './view.ts'
 
 export interface FormationParts {
@@ -113,6 +113,7 @@ export class Formation {
   #bootstrappedAtMs = 0
 
   constructor(options: FormationOptions, parts: FormationParts) {
+    assertFormationTimes()
     const { state, random } = parts
     const hasRegistry = state.options.archive?.isRegistry === true
     const discovered = new DiscoveredPeers(state.outbox, options.directoryId, hasRegistry)

@@ -89,7 +89,10 @@ export class PeerCore {
         mark: (marker) => this.#router.mark(marker),
         mayRestore: options.members.length === 1 || archive.replacesData,
       })
-    if (archiver !== undefined) this.#router.isPaused = () => archiver.pause !== null
+    if (archiver !== undefined) {
+      this.#router.isPaused = () => archiver.pause !== null
+      this.#state.mayEcho = () => archiver.mayEcho()
+    }
     // Other processes may share an exiting peer, and keep their locks when they take it over.
     this.#router.keepsSessions = () => archiver?.pause === 'exiting'
     this.#router.pausesReads = archive?.isRegistry === true

@@ -244,7 +244,7 @@ export class Following {
       this.#lastHeardMs = nowMs
       machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
       const proofs = machine.takeSessionHeartbeats()
-      const round = this.#state.hasStoredHold ? 0 : ping.round
+      const round = this.#state.mayEcho() ? ping.round : 0
       this.#send({ type: 'pong', epoch: this.#epoch, round, proofs, progress: 0 })
       return
     }

@@ -80,8 +80,8 @@ export class ZabState {
   knownEpoch = 0
   /** The same for the ensemble that has used the archive before (B4). */
   claimedEpoch = 0
-  /** True while a restart could resume a hold. An echoed round would promise that none has begun (U9). */
-  hasStoredHold = false
+  /** Asks the archiver whether this peer can keep the promise of an echoed round: that no hold has begun (U9). */
+  mayEcho: () => boolean = () => true
 
   #nowMs = 0
   #checksSilence = true

@@ -178,6 +178,17 @@ describe('the service continues', () => {
     expect(ownersIn(deployment)).toHaveLength(1)
   })
 
+  test('without the bucket once all members follow again, and one has waited for it', async () => {
+    const deployment = await deployed(3)
+    const { world } = deployment
+    isolateVoters(deployment)
+    await world.advance(12_000)
+    world.heal()
+    await world.advance(3_000)
+
+    await expectSteadyWrites(deployment, 20_000)
+  })
+
   test('under a voter that reaches the bucket', async () => {
     const deployment = await deployed(3)
     const { pods, world, service } = deployment

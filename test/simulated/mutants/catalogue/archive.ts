@@ -293,7 +293,7 @@ const rows: readonly Row[] = [
     'B9',
     'a restarted replica outwaits its own claim',
     'claim',
-    '?.ensembleId, claimant]',
+    '?.ensembleId, stored]',
     '?.ensembleId]',
     'takes up its own claim',
   ],

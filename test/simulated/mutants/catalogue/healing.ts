@@ -12,9 +12,9 @@ export const healingMutants: readonly Mutant[] = [
     expects: ['F14'],
     edits: [
       {
-        file: `${formation}/support/timing.ts`,
-        from: 'recoveryHoldMs = 30_000',
-        to: 'recoveryHoldMs = 3_000',
+        file: `${formation}/recovery/hold.ts`,
+        from: 'closingHoldMs : recoveryHoldMs',
+        to: 'closingHoldMs : 3_000',
       },
     ],
     found: failing(restarts, 'two of three are lost'),

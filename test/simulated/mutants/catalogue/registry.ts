@@ -33,9 +33,9 @@ const rows: readonly Row[] = [
   [
     'U1',
     'the lease outlasts the hold',
-    'core/src/formation/archive/timing',
-    'leaseMs = 18_000',
-    'leaseMs = 38_000',
+    'core/src/formation/archive/lease',
+    'this.#untilMs = fromMs + forMs',
+    'this.#untilMs = fromMs + (forMs === leaseMs ? 38_000 : forMs)',
     'lease',
     'and say why',
   ],

@@ -15,13 +15,15 @@
  *   polling.ts        how a peer that waits spares requests
  *   head-access.ts    the requests for the head
  *   head-watch.ts     how long the head has not changed, and whether its owner was alive
+ *   watch-file.ts     what the disk has of that
  *   marker-access.ts  the marker in the tree
  *   own-data.ts       whether the own data or the chain is newer
  *   roster.ts         the members that the head names
  *   lease.ts          with a registry: how long the owner may serve
  *   isolation.ts      what its leader does after that
+ *   invariants.ts     the assertions of ownership
  *
- * Invariants B1 to B14, and U1 to U11: docs/internals/PROTOCOL.md.
+ * Invariants B1 to B14, and U1 to U11: docs/internals/PROTOCOL.md. A new rule of ownership first enters test/simulated/model/ownership.pml.
  */
 import type { EnsembleId, PeerId } from '../../ids.ts'
 import type { Ownership } from '../../step/announcement.ts'
@@ -35,6 +37,7 @@ import { Cautions } from './cautions.ts'
 import { Claim } from './claim.ts'
 import { HeadAccess } from './head-access.ts'
 import { HeadWatch } from './head-watch.ts'
+import { assertMayServe } from './invariants.ts'
 import { Isolation } from './isolation.ts'
 import { Lease } from './lease.ts'
 import { MarkerAccess, type MarkerParts } from './marker-access.ts'
@@ -45,12 +48,13 @@ import { Roster } from './roster.ts'
 import type { SaveRequest, SaveRequests } from './save-requests.ts'
 import { Saves } from './saves.ts'
 import { Tenure, type Ending, type TenureParts } from './tenure.ts'
-import { busyMs, calmMs, lastCheckMs, rewarnMs, warnAfterMs } from './timing.ts'
+import { assertArchiveTimes, busyMs, calmMs, lastCheckMs, rewarnMs, warnAfterMs } from './timing.ts'
 import { Uploads } from './uploads.ts'
+import { WatchFile } from './watch-file.ts'
 
 export type ArchiverParts = Omit<
   TenureParts,
-  'access' | 'watch' | 'claim' | 'uploads' | 'marker' | 'roster' | 'lease' | 'wallMs'
+  'access' | 'watch' | 'file' | 'claim' | 'uploads' | 'marker' | 'roster' | 'lease' | 'wallMs'
 > &
   MarkerParts
 
@@ -86,9 +90,16 @@ export class Archiver {
   #warnedMs = -Infinity
 
   constructor(given: ArchiverParts) {
-    const watch = new HeadWatch(given.state, given.options.watched, () => this.#wallMs)
+    assertArchiveTimes()
+    const file: WatchFile = new WatchFile(given.state.outbox, given.options, () => ({
+      ...watch.record,
+      outageMs: Math.floor(this.lease?.outageMs ?? 0),
+      writtenAtMs: Math.floor(this.#wallMs),
+    }))
+    const watch = new HeadWatch(given.state, given.options.watched, file)
     const parts = {
       ...given,
+      file,
       watch,
       access: new HeadAccess(given.state, watch),
       wallMs: () => this.#wallMs,
@@ -163,6 +174,11 @@ export class Archiver {
     return this.#ending === 'none' ? this.#nextMs : -Infinity
   }
 
+  /** Returns false while this peer's echo of a ping must not renew a lease (U9). */
+  mayEcho(): boolean {
+    return this.lease === null || this.#parts.watch.mayEcho()
+  }
+
   /** A peer that is synced with a paused ensemble is not ready. */
   amend(status: CoreStatus): CoreStatus {
     if (this.#isCorruptAndAlone && this.applicant.wait !== null)
@@ -196,17 +212,12 @@ export class Archiver {
     this.lease?.maybeRenewByHead()
   }
 
-  /** A listing has the head's owners too, and may name a successor while this leader's own request hangs (B6). */
   onListed(owners: readonly EnsembleId[]): void {
-    const { state, access } = this.#parts
-    if (this.#tenure?.isDisplaced !== false || !owners.slice(0, -1).includes(state.ensembleId))
-      return
-    this.#tenure.isDisplaced = true
-    access.forget()
+    this.#tenure?.onListed(owners)
   }
 
   onWatchDeleted(): void {
-    this.#parts.watch.onDeleted()
+    this.#parts.file.onDeleted()
   }
 
   onMessage(from: PeerId, message: SaveMessage): void {
@@ -238,8 +249,10 @@ export class Archiver {
   }
 
   step(): void {
-    const { state, zab, options } = this.#parts
+    const { state, zab, options, replica, lease } = this.#parts
     this.#stepTenure()
+    if (lease !== null && zab.role === 'leader' && this.pause === null)
+      assertMayServe(lease, replica().sessions.longestTimeoutMs, options)
     this.#answerRequests()
     this.saves.step()
     this.#cautions.step(this.#tenure)

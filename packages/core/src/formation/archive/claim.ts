@@ -17,6 +17,7 @@ import { recoveredIdOf } from '../recovery/epochs.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
+import { assertMayClaim } from './invariants.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -145,11 +146,16 @@ export class Claim {
     return origin === 'drill' || (origin === 'file' && this.#parts.watch.hasSeenOwnerAlive)
   }
 
+  #hasOwnClaim({ claimant }: Head, ensembleId: EnsembleId): boolean {
+    const stored = this.#parts.watch.record.claimant
+    const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, stored]
+    return claimant !== 0 && ownIds.includes(claimant)
+  }
+
   /** Returns the blocker that only time removes, if there is one. */
   #waitFor(head: Head, { data, ensembleId, yields }: Claimant): ArchiveBlocker | null {
-    const { unchangedMs, failedAfterMs = 0, claimant, ownerSilentMs } = this.#parts.watch.record
-    const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, claimant]
-    if (head.claimant !== 0 && ownIds.includes(head.claimant)) return null
+    const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = this.#parts.watch.record
+    if (this.#hasOwnClaim(head, ensembleId)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
       return { type: 'other-secret' }
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
@@ -181,7 +187,7 @@ export class Claim {
    * at the time of the claim. A restore never returns: it ends with the effect `reopen`.
    */
   step(claimant: Claimant): Seed | ArchiveBlocker {
-    const { access } = this.#parts
+    const { access, watch, options } = this.#parts
     const blocker = this.blockerOf(claimant)
     if (blocker !== null || access.reading === undefined) {
       this.polling.step(blocker)
@@ -189,6 +195,8 @@ export class Claim {
     }
     const { data } = claimant
     const head = access.reading.head ?? this.newHead(data)
+    if (!this.#hasOwnClaim(head, claimant.ensembleId))
+      assertMayClaim(access.reading, watch.record, data.sessionMs ?? 0, options)
     if (isChainNewer(head, data)) return this.#stepRestore(head, data)
     const ensembleId = head.claimant
     if (ensembleId !== 0 && [claimant.ensembleId, this.#claimedId].includes(ensembleId)) {

@@ -10,8 +10,10 @@
 import type { EnsembleId } from '../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
+import { assertMayEcho } from './invariants.ts'
 import { ownerOf } from './own-data.ts'
-import { maxPollGapMs, outageMs, pollMs } from './timing.ts'
+import { maxPollGapMs, outageMs } from './timing.ts'
+import type { WatchFile } from './watch-file.ts'
 
 const blank: WatchRecord = {
   service: 0,
@@ -28,33 +30,16 @@ export class HeadWatch {
   /** When a read has last shown that another peer has written the head. */
   changedMs = -Infinity
   readonly #state: ZabState
-  readonly #wallMs: () => number
+  readonly #file: WatchFile
   #record: WatchRecord
   /** The end of the time that is counted; `null` unless the last request was a read that counts. */
   #countedUpToMs: number | null = null
   #failingSinceMs = Infinity
-  #outageMs = 0
-  /** True if the disk may have a hold. Records are not synced, so a later one without a hold proves nothing. */
-  #mayBeStored: boolean
-  #pendingDeleteCount = 0
 
-  constructor(state: ZabState, stored: WatchRecord | undefined, wallMs: () => number) {
+  constructor(state: ZabState, stored: WatchRecord | undefined, file: WatchFile) {
     this.#state = state
     this.#record = stored ?? blank
-    this.#wallMs = wallMs
-    this.#mayBeStored = stored !== undefined
-    this.#tellZab()
-  }
-
-  /** See `WatchRecord`. The lease counts it, and it is stored in steps of `pollMs`. */
-  get outageMs(): number {
-    return this.#outageMs
-  }
-
-  set outageMs(ms: number) {
-    const isStep = Math.floor(ms / pollMs) !== Math.floor(this.#outageMs / pollMs)
-    this.#outageMs = ms
-    if (isStep) this.#persist()
+    this.#file = file
   }
 
   get record(): WatchRecord {
@@ -72,13 +57,20 @@ export class HeadWatch {
     return claimant !== 0 && this.head?.claimant === claimant
   }
 
+  /** With a registry, an echoed ping promises that this peer's hold begins later. Returns false until it can keep that. */
+  mayEcho(): boolean {
+    if (this.#file.mayHaveHold) return false
+    assertMayEcho(this.#record)
+    return true
+  }
+
   /** Forgets everything, because the peer follows a leader. */
   clear(): void {
     this.head = undefined
     this.#countedUpToMs = null
     this.#failingSinceMs = Infinity
     this.#note(blank)
-    this.#deleteStored()
+    this.#file.deleteHold()
   }
 
   /** Forgets how long the head has not changed, after an outage or a sign that the owner lives. */
@@ -87,15 +79,10 @@ export class HeadWatch {
     this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })
   }
 
-  /** The same, even across a power failure. That is complete once `hasStoredHold` is false. */
+  /** The same, even across a power failure. That is complete once `mayEcho` returns true. */
   discardHold(): void {
     this.restartHold()
-    this.#deleteStored()
-  }
-
-  onDeleted(): void {
-    this.#pendingDeleteCount -= 1
-    this.#tellZab()
+    this.#file.deleteHold()
   }
 
   /** A failure pauses the hold. An outage resets it, because the owner could not renew the head either. */
@@ -159,31 +146,7 @@ export class HeadWatch {
   #note(record: WatchRecord): void {
     const matters = isWorthKeeping(record) || isWorthKeeping(this.#record)
     this.#record = record
-    if (matters) this.#persist()
-  }
-
-  #persist(): void {
-    const record = {
-      ...this.#record,
-      outageMs: Math.floor(this.#outageMs),
-      writtenAtMs: Math.floor(this.#wallMs()),
-    }
-    this.#state.outbox.add({ type: 'persist-watch', record })
-    this.#mayBeStored ||= record.unchangedMs > 0
-    this.#tellZab()
-  }
-
-  #deleteStored(): void {
-    if (!this.#mayBeStored || !this.#state.hasStoredHold) return
-    this.#mayBeStored = false
-    this.#pendingDeleteCount += 1
-    this.#state.outbox.add({ type: 'delete-watch' })
-  }
-
-  /** Only with a registry do pings renew a lease. */
-  #tellZab(): void {
-    const isRegistry = this.#state.options.archive?.isRegistry === true
-    this.#state.hasStoredHold = isRegistry && (this.#mayBeStored || this.#pendingDeleteCount > 0)
+    if (matters) this.#file.write()
   }
 }
 

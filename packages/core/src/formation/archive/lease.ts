@@ -28,9 +28,11 @@ import {
   maxClockJumpMs,
   maxPollGapMs,
   maxRestartGapMs,
+  pollMs,
   retryMs,
   usualSessionMs,
 } from './timing.ts'
+import type { WatchFile } from './watch-file.ts'
 
 export interface LeaseParts {
   readonly state: ZabState
@@ -38,6 +40,7 @@ export interface LeaseParts {
   readonly options: ArchiveOptions
   readonly access: HeadAccess
   readonly watch: HeadWatch
+  readonly file: WatchFile
   readonly replica: () => Replica
 }
 
@@ -60,6 +63,7 @@ export class Lease {
   #untilMs = -Infinity
   /** When the lease was last renewed, even before a restart or a sleep. */
   #renewedMs = -Infinity
+  #outageMs = 0
   #nextPersistMs = -Infinity
   #tickMs: number | undefined
   #round: Round | null = null
@@ -82,6 +86,11 @@ export class Lease {
     return this.leftMs > 0 && this.#longestSessionMs <= this.sessionMs
   }
 
+  /** How long this peer has led while its requests failed, since the lease was last renewed (U7). */
+  get outageMs(): number {
+    return this.#outageMs
+  }
+
   /** True on a follower whose leader has said that it has no lease. */
   get hasLeaderNone(): boolean {
     return this.#hasLeaderNone && this.leftMs === 0 && this.#parts.zab.isFollowing
@@ -101,7 +110,7 @@ export class Lease {
   }
 
   tick(wallMs: number): void {
-    const { state, zab, access, watch } = this.#parts
+    const { state, zab, access } = this.#parts
     const { nowMs } = state
     if (this.#tickMs === undefined) this.#recall(wallMs)
     const [gapMs, sleptMs] = [nowMs - (this.#tickMs ?? nowMs), wallMs - nowMs - this.#wallAheadMs]
@@ -110,9 +119,9 @@ export class Lease {
       this.#awakeSinceMs = nowMs
       this.#renewedMs -= sleptMs
     }
-    if (Math.max(gapMs, sleptMs) >= maxPollGapMs) watch.outageMs = 0
+    if (Math.max(gapMs, sleptMs) >= maxPollGapMs) this.#noteOutage(0)
     else if (access.failure !== undefined && zab.role === 'leader')
-      watch.outageMs = Math.min(watch.outageMs + gapMs, leaseMs)
+      this.#noteOutage(Math.min(this.#outageMs + gapMs, leaseMs))
     this.#tickMs = nowMs
     this.#wallAheadMs = wallMs - nowMs
     // The next head omits a session that has ended.
@@ -144,19 +153,26 @@ export class Lease {
     if (this.missed.length > 0 || (this.leftMs === 0 && !this.#isArchiveDown)) return
     // This peer is a member too. Followers clear their watch while they follow.
     watch.discardHold()
-    if (state.hasStoredHold) return
+    if (!watch.mayEcho()) return
     this.#extend(round.startMs, leaseMs, round.sessionMs, false)
     this.#beginRound()
   }
 
   /** Continues from the peer's last run. Each run tries the archive for some seconds itself, and an old outage does not count. */
   #recall(wallMs: number): void {
-    const { state, options, watch } = this.#parts
+    const { state, options } = this.#parts
     const ageMs = wallMs - (state.options.formation?.ledAtMs ?? -Infinity)
     if (ageMs >= 0) this.#renewedMs = state.nowMs - ageMs
     const { outageMs = 0, writtenAtMs = -Infinity } = options.watched ?? {}
     if (Math.abs(wallMs - writtenAtMs) < maxRestartGapMs)
-      watch.outageMs = Math.min(outageMs, leaseMs - retryMs)
+      this.#noteOutage(Math.min(outageMs, leaseMs - retryMs))
+  }
+
+  /** Stores the outage in steps of `pollMs`. */
+  #noteOutage(ms: number): void {
+    const isStep = Math.floor(ms / pollMs) !== Math.floor(this.#outageMs / pollMs)
+    this.#outageMs = ms
+    if (isStep) this.#parts.file.write()
   }
 
   get #needsHead(): boolean {
@@ -168,8 +184,8 @@ export class Lease {
    * been replaced, and a network that has just started often fails at first.
    */
   get #isArchiveDown(): boolean {
-    const { state, access, watch } = this.#parts
-    if (state.nowMs - this.#renewedMs >= lapseMs && watch.outageMs < leaseMs) return false
+    const { state, access } = this.#parts
+    if (state.nowMs - this.#renewedMs >= lapseMs && this.#outageMs < leaseMs) return false
     return access.failedMs >= Math.max(this.#awakeSinceMs, state.nowMs - leaseMs)
   }
 
@@ -191,7 +207,7 @@ export class Lease {
   }
 
   #extend(fromMs: number, forMs: number, sessionMs: number, isByHead: boolean): void {
-    const { state, watch } = this.#parts
+    const { state } = this.#parts
     if (fromMs < this.#awakeSinceMs || (this.#needsHead && !isByHead)) return
     const isUsable = this.isByHead || !this.#needsHead
     if (isUsable && fromMs + forMs <= this.#untilMs) return
@@ -199,7 +215,7 @@ export class Lease {
     this.#renewedMs = this.#untilMs - leaseMs
     this.isByHead = isByHead
     this.sessionMs = Math.max(usualSessionMs, sessionMs)
-    watch.outageMs = 0
+    this.#noteOutage(0)
     if (state.nowMs < this.#nextPersistMs) return
     this.#nextPersistMs = state.nowMs + persistLeaderTimeMs
     state.outbox.add({ type: 'persist-leader-time', wallMs: this.#renewedMs + this.#wallAheadMs })

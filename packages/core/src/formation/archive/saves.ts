@@ -10,6 +10,7 @@ import type { Head, SaveEvent } from '../../step/archive.ts'
 import { saveProtocolVersion } from '../../step/messages.ts'
 import { samePageEnd, type Zxid } from '../../zxid.ts'
 import { leaderlessMs } from '../support/timing.ts'
+import { assertSaved } from './invariants.ts'
 import { ownerOf, savedUpToIn } from './own-data.ts'
 import { describeBlocker } from './reasons.ts'
 import type { SaveReply, SaveRequest } from './save-requests.ts'
@@ -92,16 +93,21 @@ export class Saves {
 
   /** Call this only while `readsHead` is true. */
   onHeadRead(): void {
-    const { access, marker, options } = this.#parts
+    const { state, access, marker, options } = this.#parts
     const { reading, failure } = access
     this.#failure =
       failure === undefined
         ? `the leader runs an older version, which uploads to ${options.label} every 10 s if it has the option backup`
         : describeBlocker({ type: 'failing', failure }, options.label)
     if (reading === undefined) return
-    if (reading.head !== null) this.#confirm(this.#savedUpToBy(reading.head))
-    // Listed members announce nothing, but this service has never used an archive.
-    else if (!reading.hasChains && marker.applied === null) this.onRefusal()
+    if (reading.head === null) {
+      // Listed members announce nothing, but this service has never used an archive.
+      if (!reading.hasChains && marker.applied === null) this.onRefusal()
+      return
+    }
+    const upTo = this.#savedUpToBy(reading.head)
+    if (upTo > this.savedUpTo) assertSaved(upTo, reading, state.ensembleId)
+    this.#confirm(upTo)
   }
 
   step(): void {

@@ -9,11 +9,13 @@
  * Invariants: B1 no acknowledged write is missing from a closed head; B4 the head never goes back, and fencing tokens
  * rise; B6 an ensemble that has read the head of its successor does not serve.
  */
+import type { EnsembleId } from '../../ids.ts'
 import type { Head } from '../../step/archive.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { epochOf, type Zxid } from '../../zxid.ts'
 import { sessionMarginMs } from '../support/timing.ts'
 import type { Claim, ClaimParts } from './claim.ts'
+import { assertSaved } from './invariants.ts'
 import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
 import { emptyStartWarning, replacedChainWarning } from './notices.ts'
@@ -46,9 +48,11 @@ import {
   retryMs,
 } from './timing.ts'
 import type { UploadParts, Uploads } from './uploads.ts'
+import type { WatchFile } from './watch-file.ts'
 
 export interface TenureParts extends ClaimParts, UploadParts {
   readonly zab: Zab
+  readonly file: WatchFile
   readonly claim: Claim
   readonly uploads: Uploads
   readonly marker: MarkerAccess
@@ -74,9 +78,8 @@ export class Tenure {
   blocker: ArchiveBlocker | null = { type: 'reading' }
   /** True once the ending is complete, or there is nothing to do for it. */
   hasEnded = false
-  /** What the head has last proved. A new leader presumes that it is the owner, so that it needs no archive. */
-  isDisplaced = false
   readonly #parts: TenureParts
+  #isDisplaced = false
   /** The archive has all writes up to this zxid, and from before this time. `null` if that is not known. */
   #saved: { readonly last: number; readonly upToMs: number } | null = null
   /** The end of the history that this leader began with. No chain can be beyond it until this leader uploads. */
@@ -99,6 +102,11 @@ export class Tenure {
     parts.marker.forget()
   }
 
+  /** What the head has last proved. A new leader presumes that it is the owner, so that it needs no archive. */
+  get isDisplaced(): boolean {
+    return this.#isDisplaced
+  }
+
   /** How long ago the archive last had all writes. */
   get ageMs(): number {
     const { state, replica, wallMs } = this.#parts
@@ -107,15 +115,25 @@ export class Tenure {
     return saved.last >= replica().lastApplied ? 0 : Math.max(0, wallMs() - saved.upToMs)
   }
 
+  /** A listing has the head's owners too, and may name a successor while this leader's own request hangs (B6). */
+  onListed(owners: readonly EnsembleId[]): void {
+    const { state, access } = this.#parts
+    if (this.#isDisplaced || !owners.slice(0, -1).includes(state.ensembleId)) return
+    this.#isDisplaced = true
+    access.forget()
+  }
+
   /** `isPaused` is true if the leader does not serve now. */
   step(ending: Ending, isPaused: boolean): void {
-    const { state, replica, marker, wallMs } = this.#parts
+    const { state, replica, access, marker, wallMs } = this.#parts
+    const { savedUpTo } = this
     if (ending !== this.#ending.type) this.#beginEnding(ending)
     if (this.#saved !== null && this.ageMs === 0) this.#saved = { ...this.#saved, upToMs: wallMs() }
     const data = appliedData(state, replica(), marker.applied)
     const { to, isDisplaced } = planTransition(this.#factsOf(data, isPaused))
-    this.isDisplaced = isDisplaced ?? this.isDisplaced
+    this.#isDisplaced = isDisplaced ?? this.#isDisplaced
     this.#act(to, data, isPaused)
+    if (this.savedUpTo > savedUpTo) assertSaved(this.savedUpTo, access.reading, state.ensembleId)
   }
 
   #beginEnding(type: Ending): void {
@@ -223,7 +241,7 @@ export class Tenure {
     const isLeaseLow = lease !== null && lease.leftMs < leaseMs - renewMs
     const isUrgent =
       isPaused || isLeaseLow || this.#ending.type !== 'none' || !this.requests.isEmpty
-    access.read(this.isDisplaced ? 'probe' : 'read', isUrgent ? pollMs : retryMs)
+    access.read(this.#isDisplaced ? 'probe' : 'read', isUrgent ? pollMs : retryMs)
   }
 
   #leaveAlone({ name }: Head, data: OwnData, isPaused: boolean): void {

@@ -1,4 +1,6 @@
-/** The times and sizes of the archive's rules. */
+/** The times and sizes of the archive's rules, and the inequalities between them. */
+import { assert } from '../../assert.ts'
+import { sessionMarginMs } from '../support/timing.ts'
 
 /** The interval of uploads, and of the renewals of a head or a claim. */
 export const renewMs = 10_000
@@ -57,6 +59,19 @@ export const busyMs = 20
 /** A failure causes a warning if it lasts this long, or if nothing has worked yet. It is repeated after `rewarnMs`. */
 export const warnAfterMs = 30_000
 export const rewarnMs = 600_000
+
+/** Asserts what the rules assume of these times. */
+export function assertArchiveTimes(): void {
+  // oxlint-disable typescript/no-unnecessary-condition
+  assert(leaseMs < claimAfterMs, 'U1: a lease ends before a claimant waits for the sessions')
+  assert(renewMs + retryMs < leaseMs, 'U1: a lease outlasts a renewal that fails')
+  assert(sessionMarginMs > 0, 'B3: a claimant waits longer than a session lasts')
+  assert(renewMs + outageMs < headHoldMs, 'B3: only an outage keeps an owner silent for a hold')
+  assert(pollMs < maxPollGapMs, 'B9: a peer that polls the head does not count as paused')
+  assert(renewMs <= afterFailureMs, 'B3: an owner can renew the head between a failure and a claim')
+  assert(lapseMs <= claimAfterMs + usualSessionMs, 'U7: an ensemble lapses before it is replaced')
+  // oxlint-enable typescript/no-unnecessary-condition
+}
 
 /** Returns the delay after a transfer has failed this often in a row. */
 export function backoffMs(failureCount: number): number {

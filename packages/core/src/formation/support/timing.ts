@@ -6,6 +6,7 @@
  * in which two peers exchange announcements of their state. A peer "searches" while it has no leader. A voter's
  * "successor" is the new replica that takes over its vote.
  */
+import { assert } from '../../assert.ts'
 
 // Polling intervals.
 
@@ -131,3 +132,14 @@ export const sessionMarginMs = 2_000
  * An unsynced peer restores the files that it set aside once the successor ensemble has had no leader for this long.
  */
 export const takeBackMs = 2 * leaderlessMs
+
+/** Asserts what the rules assume of these times, unless one is defined by the other. */
+export function assertFormationTimes(): void {
+  assert(lookupMs.sparing < listingMs, 'U4: an address stays listed between two lookups')
+  // oxlint-disable-next-line typescript/no-unnecessary-condition
+  assert(closingHoldMs <= recoveryHoldMs, 'F16: a brief stop is shorter than every hold')
+  assert(
+    closingHoldMs + agreementMs < defaultCloseMs + defaultOvertimeMs,
+    'F19: the hold of a closing replica ends before its deadline',
+  )
+}

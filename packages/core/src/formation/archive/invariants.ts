@@ -1,0 +1,55 @@
+/**
+ * Asserts the invariants of ownership, as far as one peer can see them. test/simulated/model/ownership.pml shows that they keep two
+ * owners apart. Each states what must hold when the peer acts, and shares no code with the decision to act.
+ *
+ * Invariants: B3 a claim follows the hold; B12 a saved write is in the ensemble's own head; U1 a leader serves only under a
+ * lease, which every claimant outwaits; U8 with `bucketOutage=stop`, that lease is from the head; U9 an echo follows no hold.
+ */
+import { assert } from '../../assert.ts'
+import type { EnsembleId } from '../../ids.ts'
+import type { ArchiveOptions, HeadReading, WatchRecord } from '../../step/archive.ts'
+import type { Lease } from './lease.ts'
+import { headHoldMs, leaseMs, usualSessionMs } from './timing.ts'
+
+/** For a claim of a head that has no claim of this peer yet. `loggedSessionMs` is the longest timeout in the peer's log. */
+export function assertMayClaim(
+  reading: HeadReading,
+  watched: WatchRecord,
+  loggedSessionMs: number,
+  { isRegistry }: ArchiveOptions,
+): void {
+  if (reading.head === null) return
+  const { isClosed, claimant, sessionMs } = reading.head
+  const unchangedMs = watched.version === reading.version ? watched.unchangedMs : 0
+  const isFree = isClosed && claimant === 0
+  assert(isFree || unchangedMs >= headHoldMs, 'B3: a head in use is claimed only after the hold')
+  assert(unchangedMs >= sessionMs, "B3: a head is claimed only after its owner's sessions")
+  const mayServeMs = leaseMs + Math.max(usualSessionMs, sessionMs, loggedSessionMs)
+  assert(
+    !isRegistry || isClosed || unchangedMs > mayServeMs,
+    'U1: a claimant outwaits the lease and then the longest session',
+  )
+}
+
+/** For a leader with a registry that is not paused. `sessionMs` is the longest timeout of its sessions. */
+export function assertMayServe(lease: Lease, sessionMs: number, options: ArchiveOptions): void {
+  assert(lease.leftMs > 0, 'U1: a leader serves only under a lease')
+  assert(sessionMs <= lease.sessionMs, 'U1: the lease covers every session')
+  assert(lease.isByHead || !options.stopsInOutage, 'U8: only the head has renewed the lease')
+}
+
+/** For a peer that echoes a round of pings, or renews the lease by one. */
+export function assertMayEcho({ unchangedMs }: WatchRecord): void {
+  assert(unchangedMs === 0, 'U9: a peer echoes a ping only without a hold')
+}
+
+/** For a write that begins to count as saved. `reading` is the last one of the head. */
+export function assertSaved(
+  upTo: number,
+  reading: HeadReading | undefined,
+  ensembleId: EnsembleId,
+): void {
+  const head = reading?.head
+  assert(head?.lineage.at(-1) === ensembleId, "B12: only the ensemble's own head saves a write")
+  assert(upTo <= (head.chain?.end.last ?? 0), 'B12: the head names every saved write')
+}
