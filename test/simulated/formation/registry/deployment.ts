@@ -144,9 +144,9 @@ export class Deployment {
   }
 
   /** Tries to write with a session that outlasts the usual hold. */
-  useLongSession({ replica }: Pod): void {
+  useLongSession({ replica }: Pod, sessionTimeoutMs = 45_000): void {
     replica.inside.started.peer
-      .session({ sessionTimeoutMs: 45_000 })
+      .session({ sessionTimeoutMs })
       .then((session) => this.world.oracle.record(replica, session))
       .catch(() => undefined)
   }

@@ -299,6 +299,24 @@ const rows: readonly Row[] = [
     'waits',
     'one more leader',
   ],
+  [
+    'U1',
+    'a leader that renews the lease keeps its claim',
+    'core/src/formation/archive/lease',
+    'claim.forget()',
+    'void claim',
+    'lease',
+    'unanswered claim of that member',
+  ],
+  [
+    'U1',
+    'a leader that renews the lease keeps its stored claim',
+    'core/src/formation/archive/head-watch',
+    'this.#record.claimant !== 0',
+    'false',
+    'lease',
+    'stored claim of that member',
+  ],
 ]
 
 export const ownerMutants = mutantsOf(rows, 1650)

@@ -106,16 +106,10 @@ export class Archiver {
     }
     const marker = new MarkerAccess(given)
     const roster = (this.roster = new Roster(given.state, parts.access))
-    const lease = (this.lease = given.options.isRegistry ? new Lease(parts) : null)
-    this.#isolation = lease && new Isolation(parts, lease, given.options.label)
-    this.#parts = {
-      ...parts,
-      claim: new Claim({ ...parts, roster }),
-      uploads: new Uploads(parts),
-      marker,
-      roster,
-      lease,
-    }
+    const claim = new Claim({ ...parts, roster })
+    const lease = (this.lease = given.options.isRegistry ? new Lease({ ...parts, claim }) : null)
+    this.#parts = { ...parts, claim, uploads: new Uploads(parts), marker, roster, lease }
+    this.#isolation = lease && new Isolation(this.#parts, lease, given.options.label)
     this.applicant = new Applicant(this.#parts)
     this.#relief = new Relief(this.#parts)
     this.#cautions = new Cautions(this.#parts)

@@ -105,7 +105,7 @@ export class Claim {
       : { type: 'failing', failure: restore.failure }
   }
 
-  /** Gives up the own claim, because this peer follows a leader. A later one needs the whole hold again. */
+  /** Gives up the own claim, because this peer follows a leader, or renews a lease. A later one needs the whole hold again. */
   forget(): void {
     this.#claimedId = 0
     this.#restore = null

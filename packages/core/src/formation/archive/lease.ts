@@ -19,6 +19,7 @@ import type { ArchiveOptions } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { persistLeaderTimeMs } from '../support/timing.ts'
+import type { Claim } from './claim.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { ownerOf } from './own-data.ts'
@@ -41,6 +42,7 @@ export interface LeaseParts {
   readonly access: HeadAccess
   readonly watch: HeadWatch
   readonly file: WatchFile
+  readonly claim: Claim
   readonly replica: () => Replica
 }
 
@@ -145,13 +147,14 @@ export class Lease {
 
   /** Only for a leader that nothing else pauses. */
   maybeRenewByRound(): void {
-    const { state, watch } = this.#parts
+    const { state, watch, claim } = this.#parts
     if (this.#needsHead) return
     const round = this.#round
     if (round?.epoch !== state.currentEpoch || round.sessionMs !== this.#longestSessionMs)
       return this.#beginRound()
     if (this.missed.length > 0 || (this.leftMs === 0 && !this.#isArchiveDown)) return
-    // This peer is a member too. Followers clear their watch while they follow.
+    // This peer is a member too, and an earlier claim of it would spare it the hold. Followers forget both while they follow.
+    claim.forget()
     watch.discardHold()
     if (!watch.mayEcho()) return
     this.#extend(round.startMs, leaseMs, round.sessionMs, false)
