@@ -1,0 +1,356 @@
+/*
+ * Who owns the bucket: a model for Spin of the head, claims, the hold, the lease and saves, with the bucket as the registry.
+ * packages/core/src/formation/archive is the code, docs/internals/PROTOCOL.md has the invariants, and run.ts the checks.
+ *
+ * The FIRST ensemble owns the head at the start. Any replica can found a successor, and any leader can win the head back.
+ * No step has to happen, so a partition (even a one-way one), an outage or a frozen process is a run that omits some steps.
+ *
+ * Bounds
+ * - FIRST has MEMBERS replicas that can claim. The others are new. Each replica founds at most one ensemble.
+ * - Each replica has one swap in flight. One further swap, which its sender has given up, can land at any later time.
+ * - Each ensemble makes one write. Only FIRST has a long session, closes the head, or renews its lease by pings.
+ * - Time has whole ticks, and the shortest times that keep the inequalities of archive/timing.ts.
+ *
+ * Worst cases, each of which allows more than the code does
+ * - Any member can lead FIRST at any time, as if further voters gave it a quorum. It inherits the whole lease.
+ * - A read takes no time, and every replica watches the head without a break. A delayed answer is a delayed next step.
+ * - An ensemble confirms its sessions for as long as it serves.
+ * - The hold of an automatic recovery (F14), and the wait before an expired lease is renewed by pings (U7), do not exist.
+ *
+ * Omitted: Zab, epochs and tokens (B4); changes of the members (U2); a long session that ends; replicas with different
+ * settings; clocks that drift or sleep; a head that is missing, copied or set back; operators; liveness.
+ */
+
+/* The settings. run.ts overrides them. */
+#ifndef REPLICAS
+#define REPLICAS 2
+#endif
+#ifndef MEMBERS
+#define MEMBERS 2
+#endif
+#ifndef STOPS           /* bucketOutage=stop */
+#define STOPS 0
+#endif
+#ifndef HAS_CLOCKS      /* Without clocks, no claim waits and no lease expires. Only B12 must hold then. */
+#define HAS_CLOCKS 1
+#endif
+#ifndef WITHOUT         /* The rule that is left out. */
+#define WITHOUT 0
+#endif
+
+/* The rules. Each is explained where KEEPS asks for it. */
+mtype = {
+  COMPARE_AND_SWAP, ONLY_OWN_HEAD, OWN_BEFORE_SERVING,
+  HOLD, ONE_VERSION, WAIT_AFTER_CLOSE, SESSION_IN_HEAD, SESSION_IN_LOG,
+  LEASE, LEASE_FROM_SENDING, LEASE_NEEDS_ANSWER, LEASE_COVERS_SESSION, STOP_NEEDS_HEAD,
+  EVERY_ECHO, LEASE_FROM_PING, ECHO_NEEDS_LOG, ECHO_ENDS_HOLD, ECHO_ENDS_CLAIM, ECHO_AFTER_DELETION,
+  ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM,
+  MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN,
+  SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA
+}
+#define KEEPS(rule) (WITHOUT != rule)
+
+/* Times, in ticks. A lease or a session still holds in its last tick. */
+#define LEASE_TIME    (1 * HAS_CLOCKS)      /* leaseMs */
+#define MARGIN        (1 * HAS_CLOCKS)      /* claimAfterMs - leaseMs, and sessionMarginMs */
+#define USUAL_SESSION (1 * HAS_CLOCKS)      /* usualSessionMs */
+#define LONG_SESSION  (2 * HAS_CLOCKS)
+#define EXPIRED       (LEASE_TIME + 1)
+#define MAX_HOLD      (LEASE_TIME + MARGIN + LONG_SESSION)
+#define sessionTime(isLong) (isLong -> LONG_SESSION : USUAL_SESSION)
+
+/* Ensembles. Replica r founds the ensemble r + 1. */
+#define FIRST  0
+#define NOBODY 9
+#define hasFounded(r) (ensemble[r] == r + 1)
+#define isMember(r)   (ensemble[r] == FIRST)
+#define leads(r)      (leader == r || hasFounded(r))
+#define claimantOf(r) (leader == r -> FIRST : r + 1)
+
+typedef Head {
+  byte owner, claimant
+  byte chain                    /* A set of writes: bit e is that of ensemble e. */
+  bool isClosed, hasLongSession
+}
+
+/* A compare-and-swap of the head. */
+#define NONE      0
+#define IN_FLIGHT 1
+#define LANDED    2
+typedef Swap {
+  byte stage, age
+  Head next
+}
+#define LATE REPLICAS
+
+Head head
+Swap swap[REPLICAS + 1]         /* One for each replica, and the late one. */
+
+/* For each replica. */
+byte ensemble[REPLICAS]
+byte watched[REPLICAS]          /* Its hold: how long it has seen the head unchanged. */
+byte stored[REPLICAS]           /* A hold that has ended, but that a power failure would bring back. */
+bool hasClaimed[REPLICAS]       /* It takes a claim with its id for its own. */
+bool logsLongSession[REPLICAS]
+
+/* For each ensemble. */
+byte leaseAge[REPLICAS + 1] = EXPIRED
+byte data[REPLICAS + 1]
+
+/* For FIRST. */
+byte leader = 0
+bool isMarkerClosed, hasLongSession, isLongSessionCovered
+byte roundAge = EXPIRED         /* Its round of pings. */
+byte echoes                     /* A set of replicas. */
+bool isRoundLong
+
+/* What only the checks know. */
+byte headAge
+byte sessionLeft[REPLICAS + 1]  /* Above 0 while a session of the ensemble may hold a lock. */
+byte saved                      /* The writes that have been confirmed as saved. */
+bool B3 = true, B12 = true, U1 = true, U8 = true
+byte i, count                   /* 0 between two steps. */
+
+#define has(set, subset) ((set & subset) == subset)
+#define MEMBER_SET ((1 << MEMBERS) - 1)
+
+/* archive/pauses.ts. LEASE: a leader serves only under a lease.
+   LEASE_COVERS_SESSION: a long session suspends it, until every claimant is known to wait for that session. */
+#define serves(e) (                                                                 \
+  (leaseAge[e] <= LEASE_TIME || (e == FIRST && !KEEPS(LEASE))) &&                   \
+  (e != FIRST || (!isMarkerClosed &&                                                \
+    (!hasLongSession || isLongSessionCovered || !KEEPS(LEASE_COVERS_SESSION)))))
+
+/* archive/claim.ts. SESSION_IN_HEAD, SESSION_IN_LOG: a claimant waits for the longest session that it can know of.
+   HOLD: before that, the lease must be over. WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions. */
+#define awaitsLongSession(r) ((head.hasLongSession && KEEPS(SESSION_IN_HEAD)) || \
+  (logsLongSession[r] && !head.isClosed && KEEPS(SESSION_IN_LOG)))
+#define sessionWait(r) (sessionTime(awaitsLongSession(r)) + MARGIN)
+#define holdTime(r) (head.isClosed && head.claimant == NOBODY  \
+  -> (KEEPS(WAIT_AFTER_CLOSE) -> sessionWait(r) : 0)           \
+  : (KEEPS(HOLD) -> LEASE_TIME : 0) + sessionWait(r))
+
+inline copy(to, from) {
+  to.owner = from.owner; to.claimant = from.claimant; to.chain = from.chain
+  to.isClosed = from.isClosed; to.hasLongSession = from.hasLongSession
+}
+
+inline clear(s) {
+  s.stage = NONE; s.age = 0
+  s.next.owner = 0; s.next.claimant = 0; s.next.chain = 0; s.next.isClosed = false; s.next.hasLongSession = false
+}
+
+#define raise(time, limit) time = (time < limit -> time + 1 : time)
+
+/* Runs after each step that can make an ensemble serve. */
+inline checkOwners() {
+  for (i : 0 .. REPLICAS) {
+    if
+    :: HAS_CLOCKS && serves(i) -> sessionLeft[i] = sessionTime(i == FIRST && hasLongSession) + 1
+    :: else
+    fi
+    count = count + (sessionLeft[i] > 0)
+  }
+  /* U8: with bucketOutage=stop, no two owners overlap. U1: nor do they otherwise, if only members claim. */
+  U8 = count <= 1 || !STOPS; assert(U8)
+  U1 = count <= 1; assert(U1)
+  i = 0; count = 0
+}
+
+/* B12: the chain and the owner have every write that was confirmed as saved. */
+inline checkSaves() {
+  B12 = has(head.chain, saved) && has(data[head.owner], saved); assert(B12)
+}
+
+/* The sender stops waiting for its swap, which may have landed, or may still land. */
+inline giveUp(r) {
+  if
+  :: swap[r].stage == IN_FLIGHT -> swap[LATE].stage = IN_FLIGHT; copy(swap[LATE].next, swap[r].next)
+  :: else
+  fi
+  clear(swap[r])
+}
+
+inline endRound() { roundAge = EXPIRED; echoes = 0; isRoundLong = false }
+
+inline stepDown(r) {
+  giveUp(r)
+  if
+  :: leader == r -> leader = NOBODY; endRound()
+  :: else
+  fi
+}
+
+/* archive/tenure.ts: a renewal, a takeover and the last write all name the sender as the owner, and remove any claim. */
+inline sendAsOwner(r, closes) {
+  swap[r].stage = IN_FLIGHT
+  swap[r].next.owner = ensemble[r]; swap[r].next.claimant = NOBODY; swap[r].next.chain = data[ensemble[r]]
+  swap[r].next.isClosed = closes; swap[r].next.hasLongSession = isMember(r) && hasLongSession
+}
+
+/* archive/lease.ts */
+inline renewLease(e, since, coversLongSession) {
+  if
+  :: since <= leaseAge[e] && since < EXPIRED ->
+    leaseAge[e] = since
+    isLongSessionCovered = (e == FIRST -> coversLongSession : isLongSessionCovered)
+  :: else
+  fi
+}
+
+proctype replica(byte r) {
+#define own ensemble[r]
+#define isFree (swap[r].stage == NONE)
+  do
+  /* Claims. */
+  :: d_step { isFree && !(leads(r) && head.owner == own) && head.claimant != claimantOf(r) && watched[r] >= holdTime(r) ->
+      printf("replica %d sends a claim for ensemble %d\n", r, claimantOf(r))
+      swap[r].stage = IN_FLIGHT; copy(swap[r].next, head); swap[r].next.claimant = claimantOf(r)
+      hasClaimed[r] = hasClaimed[r] || !leads(r) }
+  /* A claimant judges only the content of the head, so it needs no answer, and no second hold.
+     OWN_BEFORE_SERVING: a claim gives no lease, because the owner can still remove it. */
+  :: d_step { !leads(r) && hasClaimed[r] && head.claimant == r + 1 ->
+      printf("replica %d founds ensemble %d\n", r, r + 1)
+      giveUp(r); ensemble[r] = r + 1; data[r + 1] = head.chain
+      hasClaimed[r] = false; logsLongSession[r] = false
+      leaseAge[r + 1] = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); checkOwners() }
+
+  /* The owner's writes. ONLY_OWN_HEAD: a leader needs its ensemble in the head, as the owner or as the claimant.
+     NEWEST_DATA: it never replaces a chain by data that lacks one of its writes. */
+  :: d_step { isFree && leads(r) && (head.owner == own || head.claimant == own || !KEEPS(ONLY_OWN_HEAD)) &&
+      (has(data[own], head.chain) || !KEEPS(NEWEST_DATA)) ->
+      printf("replica %d sends an open head of ensemble %d\n", r, own)
+      sendAsOwner(r, false) }
+  /* LEASE_FROM_SENDING: the hold can begin as soon as the swap lands, however late its answer is.
+     The marker opens only after such an answer: see WRITE_BEFORE_REOPEN. */
+  :: d_step { swap[r].stage == LANDED ->
+      printf("replica %d gets the answer\n", r)
+      swap[r].age = (KEEPS(LEASE_FROM_SENDING) -> swap[r].age : 0)
+      renewLease(own, swap[r].age, swap[r].next.hasLongSession)
+      isMarkerClosed = isMarkerClosed && !isMember(r)
+      clear(swap[r]); checkOwners() }
+  /* LEASE_NEEDS_ANSWER: a request that has failed renews nothing. */
+  :: d_step { !isFree ->
+      printf("replica %d gives up its request\n", r)
+      if
+      :: !KEEPS(LEASE_NEEDS_ANSWER) && swap[r].next.claimant == NOBODY -> renewLease(own, swap[r].age, false)
+      :: else
+      fi
+      giveUp(r); checkOwners() }
+
+  /* Closing. MARKER_BEFORE_CLOSE: the ensemble stops serving first. */
+  :: d_step { leader == r && !isMarkerClosed -> printf("replica %d closes the marker\n", r); isMarkerClosed = true }
+  :: d_step { isFree && leader == r && head.owner == FIRST && (isMarkerClosed || !KEEPS(MARKER_BEFORE_CLOSE)) ->
+      printf("replica %d sends a closed head\n", r)
+      sendAsOwner(r, true) }
+  /* WRITE_BEFORE_REOPEN: reading an open head is not enough, because a closed one can still land. */
+  :: d_step { !KEEPS(WRITE_BEFORE_REOPEN) && leader == r && head.owner == FIRST && !head.isClosed ->
+      printf("replica %d reads an open head, and opens the marker\n", r)
+      isMarkerClosed = false; checkOwners() }
+
+  /* Rounds of pings. STOP_NEEDS_HEAD: with bucketOutage=stop they renew nothing. */
+  :: d_step { HAS_CLOCKS && leader == r && (!STOPS || !KEEPS(STOP_NEEDS_HEAD)) ->
+      printf("replica %d begins a round\n", r)
+      roundAge = 0; echoes = 1 << r; isRoundLong = hasLongSession }
+  /* An echo promises that the member claims only after a whole new hold. So its hold ends (ECHO_ENDS_HOLD), also on its disk
+     (ECHO_AFTER_DELETION), and it disowns its claim (ECHO_ENDS_CLAIM). ECHO_NEEDS_LOG: it must know of a long session. */
+  :: d_step { isMember(r) && echoes != 0 && !has(echoes, (1 << r)) &&
+      (logsLongSession[r] || !isRoundLong || !KEEPS(ECHO_NEEDS_LOG)) ->
+      printf("replica %d echoes the ping\n", r)
+      echoes = echoes | (1 << r); giveUp(r)
+      stored[r] = (KEEPS(ECHO_AFTER_DELETION) -> 0 : watched[r])
+      watched[r] = (KEEPS(ECHO_ENDS_HOLD) -> 0 : watched[r])
+      hasClaimed[r] = hasClaimed[r] && !KEEPS(ECHO_ENDS_CLAIM) }
+  /* EVERY_ECHO: a quorum is not enough. LEASE_FROM_PING: an echo may have waited long.
+     ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM: the leader is a member too, and makes the same promise. */
+  :: d_step { leader == r && echoes != 0 && (echoes == MEMBER_SET || !KEEPS(EVERY_ECHO)) ->
+      printf("replica %d completes the round\n", r)
+      watched[r] = (KEEPS(ROUND_ENDS_HOLD) -> 0 : watched[r])
+      hasClaimed[r] = hasClaimed[r] && !KEEPS(ROUND_ENDS_CLAIM)
+      roundAge = (KEEPS(LEASE_FROM_PING) -> roundAge : 0)
+      renewLease(FIRST, roundAge, isRoundLong)
+      endRound(); checkOwners() }
+
+  /* Sessions. */
+  :: d_step { HAS_CLOCKS && leader == r && serves(FIRST) && !hasLongSession ->
+      printf("replica %d begins a long session\n", r)
+      hasLongSession = true; logsLongSession[r] = true; checkOwners() }
+  :: d_step { !STOPS && isMember(r) && hasLongSession && !logsLongSession[r] ->
+      printf("replica %d logs the long session\n", r)
+      logsLongSession[r] = true }
+
+  /* Saves: archive/saves.ts. The code compares zxids, and those of a successor are higher, as the sets are as numbers.
+     SAVED_BY_HEAD: an upload is not enough. SAVED_BY_OWNER: nor is the head of another ensemble. */
+  :: d_step { !HAS_CLOCKS && leads(r) && serves(own) && !has(data[own], (1 << own)) ->
+      printf("ensemble %d writes\n", own)
+      data[own] = data[own] | (1 << own) }
+  :: d_step { leads(r) && !has(saved, data[own]) &&
+      (head.chain >= data[own] || !KEEPS(SAVED_BY_HEAD)) && (head.owner == own || !KEEPS(SAVED_BY_OWNER)) ->
+      printf("replica %d confirms the writes of ensemble %d as saved\n", r, own)
+      saved = saved | data[own]; checkSaves() }
+
+  /* Elections and crashes. */
+  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] >= (hasLongSession && !STOPS) ->
+      printf("replica %d is elected\n", r)
+      giveUp(r); leader = r }
+  :: d_step { leader == r -> printf("replica %d loses its quorum\n", r); stepDown(r) }
+  :: d_step { true ->
+      printf("replica %d crashes, and restarts\n", r)
+      stepDown(r); watched[r] = (stored[r] > watched[r] -> stored[r] : watched[r]) }
+  od
+}
+
+/* Lets the swap s take effect. */
+proctype bucket(byte s) {
+  do
+  :: d_step { swap[s].stage == IN_FLIGHT ->
+      printf("a swap lands: owner %d, claimant %d, closed %d\n", swap[s].next.owner, swap[s].next.claimant, swap[s].next.isClosed)
+      /* B3: a claim needs a head that is closed or has outlasted the lease, and whose sessions have expired. */
+      B3 = !HAS_CLOCKS || swap[s].next.claimant == NOBODY ||
+        headAge > (head.isClosed -> 0 : LEASE_TIME) + (head.isClosed -> sessionTime(head.hasLongSession) : USUAL_SESSION)
+      assert(B3)
+      copy(head, swap[s].next); headAge = 0
+      /* Only the answer to an open head of the owner has an effect. */
+      if
+      :: s != LATE && head.claimant == NOBODY && !head.isClosed -> swap[s].stage = LANDED; swap[s].next.chain = 0
+      :: else -> clear(swap[s])
+      fi
+      /* COMPARE_AND_SWAP: all other swaps have the former version, and fail. */
+      for (i : 0 .. REPLICAS) {
+        if
+        :: swap[i].stage == IN_FLIGHT && KEEPS(COMPARE_AND_SWAP) -> clear(swap[i])
+        :: else
+        fi
+      }
+      /* ONE_VERSION: a hold counts only the time of one version. A claim that was replaced never returns. */
+      for (i : 0 .. REPLICAS - 1) {
+        watched[i] = (KEEPS(ONE_VERSION) -> 0 : watched[i]); stored[i] = 0
+        hasClaimed[i] = hasClaimed[i] && head.claimant == i + 1
+      }
+      i = 0; checkSaves() }
+  od
+}
+
+proctype clock() {
+  do
+  :: d_step { HAS_CLOCKS ->
+      printf("a tick\n")
+      raise(headAge, MAX_HOLD); raise(roundAge, EXPIRED)
+      for (i : 0 .. REPLICAS - 1) {
+        raise(watched[i], MAX_HOLD)
+        raise(swap[i].age, (swap[i].stage != NONE && swap[i].next.claimant == NOBODY && !swap[i].next.isClosed -> EXPIRED : 0))
+      }
+      for (i : 0 .. REPLICAS) { raise(leaseAge[i], EXPIRED); sessionLeft[i] = sessionLeft[i] - (sessionLeft[i] > 0) }
+      checkOwners() }
+  od
+}
+
+init {
+  byte r
+  atomic {
+    head.owner = FIRST; head.claimant = NOBODY; leaseAge[FIRST] = 0
+    for (r : 0 .. REPLICAS - 1) { ensemble[r] = (r < MEMBERS -> FIRST : NOBODY); run replica(r) }
+    for (r : 0 .. REPLICAS) { run bucket(r) }
+    run clock()
+  }
+}
