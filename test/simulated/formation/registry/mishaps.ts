@@ -75,10 +75,20 @@ async function firstStart(deployment: Deployment): Promise<void> {
   await deployment.settle()
 }
 
+/** A claimant must wait for this session too. It is short enough for the claim to come before the partition ends. */
+async function maybeUseLongerSession(deployment: Deployment): Promise<void> {
+  const { world, pods } = deployment
+  if (world.pick([true, false])) return
+  deployment.useLongSession(world.pick(pods), 13_000)
+  world.covered.push('a partition under a long session')
+  await world.advance(1_000)
+}
+
 /** Either side, both or neither loses the bucket, before the cut or after it. Elections and long sessions interfere. */
 async function partition(deployment: Deployment): Promise<void> {
   const { world, bucket, pods } = deployment
   if (pods.length === 0) return
+  await maybeUseLongerSession(deployment)
   const some = deployment.some(1)
   const others = pods.filter((pod) => !some.includes(pod))
   const [larger, smaller] = some.length > others.length ? [some, others] : [others, some]
@@ -119,6 +129,7 @@ async function partition(deployment: Deployment): Promise<void> {
 async function partitionInSteps(deployment: Deployment): Promise<void> {
   const { world, bucket, pods } = deployment
   if (pods.length === 0) return
+  await maybeUseLongerSession(deployment)
   const zone = pods.length > 1 && world.pick([true, true, false]) ? pods.slice(0, -1) : pods
   const cut = async (): Promise<void> => {
     if (zone === pods) await add(deployment)
