@@ -275,7 +275,7 @@ proctype replica(byte r) {
   :: d_step { HAS_CLOCKS && leader == r && serves(FIRST) && !hasLongSession ->
       printf("replica %d begins a long session\n", r)
       hasLongSession = true; logsLongSession[r] = true; checkOwners() }
-  :: d_step { !STOPS && isMember(r) && hasLongSession && !logsLongSession[r] ->
+  :: d_step { isMember(r) && hasLongSession && !logsLongSession[r] ->
       printf("replica %d logs the long session\n", r)
       logsLongSession[r] = true }
 
@@ -290,7 +290,7 @@ proctype replica(byte r) {
       saved = saved | data[own]; checkSaves() }
 
   /* Elections and crashes. */
-  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] >= (hasLongSession && !STOPS) ->
+  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] == hasLongSession ->
       printf("replica %d is elected\n", r)
       giveUp(r); leader = r }
   :: d_step { leader == r -> printf("replica %d loses its quorum\n", r); stepDown(r) }

@@ -24,8 +24,8 @@ const model = new URL('ownership.pml', import.meta.url)
 const settings = {
   /** `bucketOutage=continue`, and every claimant is a member. */
   continue: { REPLICAS: 2, MEMBERS: 2 },
-  stop: { REPLICAS: 2, MEMBERS: 1, STOPS: 1 },
-  'no-clocks': { REPLICAS: 2, MEMBERS: 1, HAS_CLOCKS: 0 },
+  stop: { REPLICAS: 3, MEMBERS: 2, STOPS: 1 },
+  'no-clocks': { REPLICAS: 3, MEMBERS: 1, HAS_CLOCKS: 0 },
 } satisfies Record<string, Definitions>
 
 /** The risk that docs/deploy.md admits: with `bucketOutage=continue`, a new replica can become a second owner. */
