@@ -14,6 +14,7 @@ export const releases = [
   'e714c01c',
   'c1f951e4',
   '48584076',
+  '12086014',
 ] as const
 export type Release = (typeof releases)[number]
 

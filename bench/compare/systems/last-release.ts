@@ -4,9 +4,9 @@ import { releasedProgram } from '../../../test/system/acceptance/released-progra
 import { launchOf } from '../../processes.ts'
 
 /** As in the tables. */
-export const releasedName = '0.7'
+export const releasedName = '0.8'
 
 /** Like `benchLaunch`, with the sources of the release. */
 export async function releasedLaunch(script: string): Promise<Launch> {
-  return launchOf(await releasedProgram(`bench/${script}`, '48584076'))
+  return launchOf(await releasedProgram(`bench/${script}`, '12086014'))
 }

@@ -22,6 +22,7 @@ const releases = {
   '0.5.0': 'e714c01c',
   '0.6.0': 'c1f951e4',
   '0.7.0': '48584076',
+  '0.8.0': '12086014',
 } as const
 
 const attempts: string[] = []
