@@ -29,9 +29,63 @@ const ofPeers = [
   'zookeeper/zookeeper-follower',
 ].map((name) => `packages/conclave/test/${name}{,.long}.test.ts`)
 
-/** Tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
-const long = ['{packages/*/test,test}/**/*.long.test.ts']
-/** Those of them that use no real clock. CI runs them beside its other steps. */
+/**
+ * The slowest files, and one that needs the history of the clone. They keep their names, by which mutants and the tests of
+ * releases find them. `npm test` must stay at about a minute, and keep tests of every package and recipe.
+ */
+const slow = [
+  'packages/cli/test/{access-commands,documented-settings,dump-commands,ensemble-commands}',
+  'packages/cli/test/{maps-command,owner-commands,trust-store,write-commands,zookeeper-data}',
+  'packages/conclave/test/{caller-stack,credentials,operating-jobs,operating-stores}',
+  'packages/conclave/test/{read-only-sessions,required-auth,secrets,shared-monitoring,waits}',
+  'packages/conclave/test/adapters/{fastify,nest,node-cron,shutdown-signal,socket-io}',
+  'packages/conclave/test/client/crowd',
+  'packages/conclave/test/conformance/embedded',
+  'packages/conclave/test/driver/{driver,snapshot-repair}',
+  'packages/conclave/test/import/import',
+  'packages/conclave/test/options/weak-credentials',
+  'packages/conclave/test/platform/{cluster,emitter,heap-compaction}',
+  'packages/conclave/test/recipes/mistakes',
+  'packages/conclave/test/remote/{connect,large-subtree,one-shot-watches,reconnection}',
+  'packages/conclave/test/session/session-quotas',
+  'packages/conclave/test/testing/{closing-leader,freed,history,long-times,misuse,replace-all}',
+  'packages/conclave/test/testing/{service,standstill,verbs,virtual-time}',
+  'packages/core/test/access/long-lists',
+  'packages/core/test/state/{replica-builder,replica-model,walks}',
+  'packages/core/test/tree/{checkpoint,data-pool,reused-memory}',
+  'packages/core/test/zab/checkpoints',
+  'packages/net/test/codec/{codec,forwarded-requests}',
+  'packages/net/test/handshake/handshake',
+  'packages/net/test/memory/memory-transport',
+  'packages/net/test/tcp/{dialling,tcp-hostile,tcp-suite,tcp-tls,tcp-transport}',
+  'packages/recipes/test/{election,overview}',
+  'packages/recipes/test/app/{call-options,costs,join,prompt-errors,read-timeouts,thrown-values}',
+  'packages/recipes/test/app/work-problems',
+  'packages/recipes/test/group/app-members',
+  'packages/recipes/test/jobs/{job-runs,jobs,lost-runs,removed-job,schedule}',
+  'packages/recipes/test/jobs/stored-schedules/{as-jobs,schedules,sharing}',
+  'packages/recipes/test/jobs/times/scheduled-times',
+  'packages/recipes/test/lock/{app-locks,deleted-znodes,lock-endings,next-owner}',
+  'packages/recipes/test/partitions/partitions',
+  'packages/recipes/test/shutdown/{deploys,shutdown-times,stopping,unanswered-close}',
+  'packages/recipes/test/table/{full-tables,limiter,map,map-eviction,map-keys,table-upkeep}',
+  'packages/recipes/test/topic/{channels,retention,topic}',
+  'packages/recipes/test/value/{fair-writes,large-value,value}',
+  'packages/sim/test/faults/overlapping-faults',
+  'packages/sim/test/histories/{black-box-properties,replay-properties}',
+  'packages/storage/test/backup/backup-file',
+  'packages/storage/test/codec/page-codec',
+  'packages/storage/test/wal/{crash,recovery}',
+  'packages/zookeeper/test/records',
+  'test/package/{async-context,keyv-calls,session-redirects,socket-io-requests}',
+  'test/package/examples/recipes/{documents,members,once-and-schedule,session-stores,takeover}',
+  'test/repository/{ci-inputs,imports,monitoring-doc,printed-pages}',
+  'test/simulated/recipes/{shared-rounds,wire-sessions,writing-calls}',
+].map((name) => `${name}.test.ts`)
+
+/** Those, and tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
+const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
+/** Long tests that use no real clock. CI runs them beside its other steps. */
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
 const all =
