@@ -88,8 +88,12 @@ needs() {
   ((${#missing[@]} > 0)) || return 0
   printf 'missing: %s\n' "${missing[*]}"
   if ((EUID != 0)) || ! command -v apt-get >/dev/null; then return 0; fi
-  apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+  # Two groups may install at the same time, and apt would refuse the second.
+  (
+    flock 9
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+  ) 9</etc/apt
 }
 export -f needs
 
@@ -114,33 +118,33 @@ fetch_history() {
 }
 export -f fetch_history
 
-# Prints the commit that is checked out, or nothing if a file differs from it.
-clean_commit() {
-  [[ -n $(git status --porcelain) ]] || git rev-parse HEAD
+# A file for each pass of a group, with its count, commit and time. It is named after the group and its inputs.
+passes="$(git rev-parse --git-dir)/ci-passed"
+
+# Prints the file that stands for a pass of the group as it is now. `inputs_of` is in .ci/run.
+pass_file() {
+  local hash
+  hash=$({ node --version && inputs_of "$group"; } | git hash-object --stdin) || return 1
+  printf '%s/%s-%s\n' "$passes" "$group" "$hash"
 }
 
-commit=$(clean_commit) || commit=''
-# A file for each group that has passed on this commit, with its count and the time.
-passes="$(git rev-parse --git-dir)/ci-passed/$commit"
-
-# Remembers the group, unless it has failed or the checkout has changed meanwhile. A failure erases an earlier pass.
+# record_pass FILE: remembers the group, unless an input has changed while it ran. A failure erases an earlier pass.
 record_pass() {
-  [[ -n $commit && $commit == "$(clean_commit)" ]] || return 0
-  mkdir -p "$passes" 2>/dev/null || return 0
+  [[ $1 == "$(pass_file)" ]] && mkdir -p "$passes" 2>/dev/null || return 0
   if has_failed; then
-    rm -f "$passes/$group"
+    rm -f "$1"
   else
-    printf '%d %s\n' "$(sum 2 "$group")" "$(date -u +%FT%TZ)" >"$passes/$group"
+    printf '%d %s %s\n' "$(sum 2 "$group")" "$(git describe --always --dirty)" "$(date -u +%FT%TZ)" >"$1"
   fi
 }
 
-# Counts the earlier pass of the group. Fails if there is none.
+# count_earlier_pass FILE: counts the earlier pass of the group. Fails if there is none.
 count_earlier_pass() {
-  local passed time
-  [[ -n $commit && -f $passes/$group ]] || return 1
-  read -r passed time <"$passes/$group"
+  local passed commit time
+  [[ -f $1 ]] || return 1
+  read -r passed commit time <"$1"
   count "$passed" 0 "$group"
-  printf '\n== %s: passed on this commit at %s\n' "$group" "$time"
+  printf '\n== %s: passed on %s at %s, with the same inputs\n' "$group" "$commit" "$time"
 }
 
 finish() {

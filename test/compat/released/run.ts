@@ -1,7 +1,7 @@
 /**
  * `.ci/run all-released`: checks that the programs of each released commit compile and run with today's package, installed
  * from its tarball. It continues after a failure, so that one run shows all that is broken. With `--tests`, it runs only the
- * tests of the releases. With `--short`, as for each commit, it checks only the types of releases before the last two.
+ * tests of the releases. With `--short`, as for each commit, it checks only the last two releases.
  */
 import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
@@ -51,9 +51,8 @@ async function checkPrograms(): Promise<void> {
     }
     return 'accepted, as by 00a49da'
   })
-  for (const release of releases) {
+  for (const release of running) {
     await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
-    if (!running.includes(release)) continue
     await check(`examples of ${release}`, () => checkExamples(project, release))
   }
 }

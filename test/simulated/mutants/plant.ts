@@ -37,7 +37,7 @@ export function plant(edits: readonly Edit[]): ReadonlyMap<string, string> {
 export async function buildProgram(
   edits: readonly Edit[],
   outfile: string,
-  entry = 'test/simulated/mutants/simulate.ts',
+  entry: string,
   plugins: readonly Plugin[] = [],
 ): Promise<void> {
   const changed = plant(edits)

@@ -85,7 +85,7 @@ export async function tryMutant(
     return { mutant, search, fresh: null, ms: performance.now() - begun }
   }
   const build = `${options.directory}/${id}.mjs`
-  await buildProgram(mutant.edits, build)
+  await buildProgram(mutant.edits, build, 'test/simulated/mutants/simulate.ts')
   const isControl = mutant.edits.length === 0
   const search = await sweep(mutant, found, build, isControl ? control : untilKilled)
   const { fresh } = options

@@ -68,7 +68,16 @@ const longOnly = [
   'stateful-set',
   'topic-flood',
 ]
-const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
+/** The same for those whose event a short run has anyway: in `npm run faults -- --smoke`, in the crash states, or in `upgrade`. */
+const repeating = [
+  'damaged-log',
+  'ensemble-kills',
+  'rolling-restarts',
+  'stopped-follower',
+  'torn-log',
+]
+const leftOut = runner.isShort ? [...longOnly, ...repeating] : []
+const usual = Object.keys(all).filter((name) => !leftOut.includes(name))
 // The short form has no limits for times, so its programs can share the machine.
 await runner.run(runner.named.length > 0 ? runner.named : usual, runner.isShort ? 2 : 1)
 runner.finish()

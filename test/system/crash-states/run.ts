@@ -98,9 +98,9 @@ function sampled(short: number, full = 1): Sample {
 const scratch = mkdtempSync(join(values.scratch, 'conclave-crash-states-'))
 const readers = new Readers(Math.min(4, availableParallelism()), scratch)
 try {
-  const recording = await checkLife('usual', sampled(12), readers)
+  const recording = await checkLife('usual', sampled(29), readers)
   if (!values.short) await checkLife('large', sampled(40, 40), readers)
-  await checkLife('repaired', sampled(12), readers)
+  await checkLife('repaired', sampled(29), readers)
   await checkRot(sampled(41), readers)
   let since = Date.now()
   printErrors(await failEachCall(scratch, readers, sampled(7)), since)

@@ -50,7 +50,7 @@ const withoutVolumes = {
   'cached-dns': healing.cachedDns,
 }
 const runner = new Runner({ ...waiting, ...busy, ...withoutVolumes }, fullExtent, shortExtent)
-/** The short form leaves these out unless they are named. Its other programs take the same steps. */
+/** The short form leaves these out unless they are named. Its other programs, or the test files, take the same steps. */
 const longOnly = [
   'deployment',
   'bootstrap',
@@ -59,6 +59,8 @@ const longOnly = [
   'stop-first',
   'blue-green',
   'down-to-one',
+  'evictions',
+  'lost-quorum',
   'killed-beside-new',
   'growth',
   'stops',
