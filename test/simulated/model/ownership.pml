@@ -8,7 +8,9 @@
  * Bounds
  * - FIRST has MEMBERS replicas that can claim. The others are new. Each replica founds at most one ensemble.
  * - Each replica has one swap in flight. One further swap, which its sender has given up, can land at any later time.
- * - Each ensemble makes one write. Only FIRST has a long session, closes the head, or renews its lease by pings.
+ * - Only FIRST has a long session, closes the head, or renews its lease by pings. If a successor did the last, the replicas
+ *   of FIRST would be new to it, and could become the second owner that bucketOutage=continue admits.
+ * - Data exists only in the setting without clocks, where each ensemble makes one write.
  * - Time has whole ticks, and the shortest times that keep the inequalities of archive/timing.ts.
  *
  * Worst cases, each of which allows more than the code does
@@ -17,8 +19,9 @@
  * - An ensemble confirms its sessions for as long as it serves.
  * - The hold of an automatic recovery (F14), and the wait before an expired lease is renewed by pings (U7), do not exist.
  *
- * Omitted: Zab, epochs and tokens (B4); changes of the members (U2); a long session that ends; replicas with different
- * settings; clocks that drift or sleep; a head that is missing, copied or set back; operators; liveness.
+ * Omitted: Zab, epochs and tokens (B4); changes of the members (U2); a long session that ends; a disowned claim that a
+ * power failure brings back; replicas with different settings; clocks that drift or sleep; a head that is missing, copied
+ * or set back; operators; liveness.
  */
 
 /* The settings. run.ts overrides them. */
@@ -151,7 +154,7 @@ inline checkOwners() {
     fi
     count = count + (sessionLeft[i] > 0)
   }
-  /* U8: with bucketOutage=stop, no two owners overlap. U1: nor do they otherwise, if only members claim. */
+  /* U8: with bucketOutage=stop, no two owners overlap. U1: nor do they otherwise, if only the owner's members claim. */
   U8 = count <= 1 || !STOPS; assert(U8)
   U1 = count <= 1; assert(U1)
   i = 0; count = 0
@@ -201,17 +204,19 @@ inline renewLease(e, since, coversLongSession) {
 proctype replica(byte r) {
 #define own ensemble[r]
 #define isFree (swap[r].stage == NONE)
+#define holdsClaim (head.claimant == claimantOf(r) && (hasClaimed[r] || leads(r)))
   do
-  /* Claims. */
-  :: d_step { isFree && !(leads(r) && head.owner == own) && head.claimant != claimantOf(r) && watched[r] >= holdTime(r) ->
+  /* Claims. A claimant judges only the content of the head, so it needs no answer, and no second hold for its own claim. */
+  :: d_step { isFree && !(leads(r) && head.owner == own) && (holdsClaim || watched[r] >= holdTime(r)) ->
       printf("replica %d sends a claim for ensemble %d\n", r, claimantOf(r))
       swap[r].stage = IN_FLIGHT; copy(swap[r].next, head); swap[r].next.claimant = claimantOf(r)
       hasClaimed[r] = hasClaimed[r] || !leads(r) }
-  /* A claimant judges only the content of the head, so it needs no answer, and no second hold.
+  /* A member continues with its log, unless the chain is newer.
      OWN_BEFORE_SERVING: a claim gives no lease, because the owner can still remove it. */
-  :: d_step { !leads(r) && hasClaimed[r] && head.claimant == r + 1 ->
+  :: d_step { !leads(r) && holdsClaim ->
       printf("replica %d founds ensemble %d\n", r, r + 1)
-      giveUp(r); ensemble[r] = r + 1; data[r + 1] = head.chain
+      data[r + 1] = (isMember(r) && has(data[FIRST], head.chain) -> data[FIRST] : head.chain)
+      giveUp(r); ensemble[r] = r + 1
       hasClaimed[r] = false; logsLongSession[r] = false
       leaseAge[r + 1] = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); checkOwners() }
 
@@ -265,6 +270,7 @@ proctype replica(byte r) {
      ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM: the leader is a member too, and makes the same promise. */
   :: d_step { leader == r && echoes != 0 && (echoes == MEMBER_SET || !KEEPS(EVERY_ECHO)) ->
       printf("replica %d completes the round\n", r)
+      stored[r] = (KEEPS(ECHO_AFTER_DELETION) -> 0 : watched[r])
       watched[r] = (KEEPS(ROUND_ENDS_HOLD) -> 0 : watched[r])
       hasClaimed[r] = hasClaimed[r] && !KEEPS(ROUND_ENDS_CLAIM)
       roundAge = (KEEPS(LEASE_FROM_PING) -> roundAge : 0)
@@ -305,8 +311,8 @@ proctype bucket(byte s) {
   do
   :: d_step { swap[s].stage == IN_FLIGHT ->
       printf("a swap lands: owner %d, claimant %d, closed %d\n", swap[s].next.owner, swap[s].next.claimant, swap[s].next.isClosed)
-      /* B3: a claim needs a head that is closed or has outlasted the lease, and whose sessions have expired. */
-      B3 = !HAS_CLOCKS || swap[s].next.claimant == NOBODY ||
+      /* B3: a new claim needs a head that is closed or has outlasted the lease, and whose sessions have expired. */
+      B3 = !HAS_CLOCKS || swap[s].next.claimant == NOBODY || swap[s].next.claimant == head.claimant ||
         headAge > (head.isClosed -> 0 : LEASE_TIME) + (head.isClosed -> sessionTime(head.hasLongSession) : USUAL_SESSION)
       assert(B3)
       copy(head, swap[s].next); headAge = 0

@@ -22,7 +22,7 @@ interface Check {
 const model = new URL('ownership.pml', import.meta.url)
 
 const settings = {
-  /** `bucketOutage=continue`, and every claimant is a member. */
+  /** `bucketOutage=continue`, and every claimant is a member of the first ensemble. */
   continue: { REPLICAS: 2, MEMBERS: 2 },
   stop: { REPLICAS: 3, MEMBERS: 2, STOPS: 1 },
   'no-clocks': { REPLICAS: 3, MEMBERS: 1, HAS_CLOCKS: 0 },

@@ -79,7 +79,7 @@ export class HeadWatch {
     this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })
   }
 
-  /** Forgets that and the own claim, even across a power failure. That is complete once `mayEcho` returns true. */
+  /** Forgets that and the own claim. No power failure brings the hold back once `mayEcho` returns true. */
   discardHold(): void {
     this.restartHold()
     if (this.#record.claimant !== 0) this.#note({ ...this.#record, claimant: 0 })

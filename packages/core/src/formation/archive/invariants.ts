@@ -1,6 +1,6 @@
 /**
  * Asserts the invariants of ownership, as far as one peer can see them. test/simulated/model/ownership.pml shows that they keep two
- * owners apart. Each states what must hold when the peer acts, and shares no code with the decision to act.
+ * owners apart. Each states what must hold when the peer acts, apart from the code that decides when.
  *
  * Invariants: B3 a claim follows the hold; B12 a saved write is in the ensemble's own head; U1 a leader serves only under a
  * lease, which every claimant outwaits; U8 with `bucketOutage=stop`, that lease is from the head; U9 an echo follows no hold.
