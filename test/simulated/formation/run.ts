@@ -5,10 +5,11 @@
  *   npm run sim:formation -- --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
  *
  * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup and registry: see random-runs.ts. Exits with 1 if a run
- * fails, and prints the command that repeats it.
+ * fails, and prints the command that repeats it. From 500 seeds on, it also fails if a kind never reaches one of its rare cases.
  */
 import { parseArgs } from 'node:util'
-import { runKinds, runSeed } from './random-runs.ts'
+import { runKinds, runSeed, type RunKind } from './random-runs.ts'
+import { missedCases } from './rare-cases.ts'
 
 const { values } = parseArgs({
   options: {
@@ -19,36 +20,39 @@ const { values } = parseArgs({
   },
 })
 const [first, seeds] = [Number(values.first), Number(values.seeds)]
-if (!Number.isSafeInteger(first + seeds))
-  throw new Error('--first and --seeds must be whole numbers')
+if (!Number.isSafeInteger(first) || !Number.isSafeInteger(seeds) || seeds < 1)
+  throw new Error('--first must be a whole number, and --seeds one above 0')
 const kinds = runKinds.filter((kind) => (values.kind ?? kind) === kind)
 if (kinds.length === 0) throw new Error(`--kind must be ${runKinds.join(' or ')}`)
 
-const counts = new Map<string, number>()
-const count = (what: string, more: number): unknown =>
-  counts.set(what, (counts.get(what) ?? 0) + more)
-let healedMs = 0
-const startMs = performance.now()
-for (let seed = first; seed < first + seeds; seed += 1) {
-  for (const kind of kinds) {
+function fail(why: string): void {
+  console.log(why)
+  process.exitCode = 1
+}
+
+async function runSeeds(kind: RunKind): Promise<void> {
+  /** For each ending and rare case: how many runs have had it. */
+  const runCounts = new Map<string, number>()
+  let [writeCount, healedMs] = [0, 0]
+  const startMs = performance.now()
+  for (let seed = first; seed < first + seeds; seed += 1) {
     const { ending = 'failed', failure, world } = await runSeed(seed, kind)
-    count(ending, 1)
-    count('acknowledged writes', world.oracle.writeCount)
-    count('reused numbers', world.oracle.reusedCount)
-    for (const what of world.covered) count(`times ${what}`, 1)
+    const reuse = world.oracle.reusedCount > 0 ? ['a reused number'] : []
+    for (const what of new Set([ending, ...reuse, ...world.covered]))
+      runCounts.set(what, (runCounts.get(what) ?? 0) + 1)
+    writeCount += world.oracle.writeCount
     healedMs = Math.max(healedMs, world.healedMs)
     if (values.trace) console.log(world.trace.join('\n'))
-    if (failure === undefined) continue
-    console.log(`seed ${seed} failed: ${failure}`)
-    console.log(
-      `repeat with: npm run sim:formation -- --first ${seed} --seeds 1 --kind ${kind} --trace`,
-    )
-    process.exitCode = 1
+    const command = `npm run sim:formation -- --first ${seed} --seeds 1 --kind ${kind} --trace`
+    if (failure !== undefined) fail(`seed ${seed} failed: ${failure}\nrepeat with: ${command}`)
   }
+  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+  console.log(`${kind}: ${seeds} seeds in ${seconds} s, ${writeCount} acknowledged writes`)
+  for (const [what, count] of runCounts) console.log(`  ${what.padEnd(36)}${count} runs`)
+  if (healedMs > 0)
+    console.log(`  the longest time until a write after the last fault: ${healedMs.toFixed(0)} ms`)
+  const missed = missedCases(kind, seeds, [...runCounts.keys()])
+  if (missed.length > 0) fail(`${kind} has never reached: ${missed.join(', ')}`)
 }
-const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
-console.log(
-  `${seeds} seeds in ${seconds} s: ${[...counts].map(([what, n]) => `${n} ${what}`).join(', ')}`,
-)
-if (healedMs > 0)
-  console.log(`the longest time until a write after the last fault: ${healedMs.toFixed(0)} ms`)
+
+for (const kind of kinds) await runSeeds(kind)

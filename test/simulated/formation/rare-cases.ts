@@ -1,0 +1,36 @@
+/** What the random runs of each kind must reach. Runs that pass without meeting these cases prove little. */
+import type { RunKind } from './random-runs.ts'
+
+/** From this many seeds on, a case that no run has reached is a failure. */
+export const provingSeeds = 500
+
+const ofRecovery = ['recover', 'recover while closing', 'set-aside', 'restart by a probe']
+const ofBucket = ['recover', 'restore', 'set-aside', 'a closed head']
+const ofSaves = ['a confirmed write', 'a durable run']
+
+/** Endings, and entries of `World.covered`. Each occurs in about one run of fifty or more often, so chance does not hide it. */
+const expected: Record<RunKind, readonly string[]> = {
+  faults: ['settled', 'quorum lost', 'a reused number'],
+  operations: ['settled', 'crashes took the quorum', 'a reused number'],
+  lags: ['settled', 'a reused number'],
+  healing: [...ofRecovery, 'renewal', 'take-back', 'manual recovery'],
+  interruptions: [...ofRecovery, 'renewal', 'manual recovery', 'restart beside a former member'],
+  setbacks: ['recover while closing', 'set-aside', 'renewal', 'a corrupt store', 'a hung disk'],
+  backup: [...ofBucket, ...ofSaves, 'only corrupt stores', 'a restore beside crashing pods'],
+  registry: [
+    ...ofBucket,
+    ...ofSaves,
+    'a claim of a member',
+    'a claim of a new replica',
+    'a second owner',
+    'a partition under a long session',
+  ],
+}
+
+export function missedCases(
+  kind: RunKind,
+  seedCount: number,
+  reached: readonly string[],
+): string[] {
+  return seedCount < provingSeeds ? [] : expected[kind].filter((one) => !reached.includes(one))
+}
