@@ -24,6 +24,8 @@ export class Bucket {
   /** The requests that have met an outage or a loss. */
   faultCount = 0
   lastFaultMs = -Infinity
+  /** The requests that will arrive after their sender has given up. */
+  readonly lateRequests = new Set<{ readonly key: string; readonly kind: 'read' | 'write' }>()
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
@@ -97,7 +99,12 @@ export class Bucket {
     if (outage === 'refuses' || (outage === 'read-only' && kind === 'write')) throw new Error('503')
     const delayMs = this.delayMsOf(pod, key)
     if (delayMs > 0) await world.sleep(delayMs)
-    if (fate === 1) await world.sleep(random.integer(5_000, 50_000))
+    if (fate === 1) {
+      const late = { key, kind }
+      this.lateRequests.add(late)
+      await world.sleep(random.integer(5_000, 50_000))
+      this.lateRequests.delete(late)
+    }
     const result = await perform()
     await travel()
     if (fate === 2) return never

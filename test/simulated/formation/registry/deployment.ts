@@ -39,6 +39,13 @@ export class Deployment {
     return [...this.bucket.place.objects.keys()].filter((key) => key.startsWith(entriesFolder))
   }
 
+  /** True if an entry can still appear, although its replica is gone. */
+  get hasLateEntry(): boolean {
+    return [...this.bucket.lateRequests].some(
+      ({ key, kind }) => kind === 'write' && key.startsWith(entriesFolder),
+    )
+  }
+
   cutOff(pods: readonly Pod[], others?: readonly Pod[]): void {
     this.world.cutOff(
       pods.map(({ replica }) => replica),

@@ -199,6 +199,20 @@ describe('an entry', () => {
     expect(deployment.entryKeys).not.toContain('replicas/50-1')
   })
 
+  test('of a lost member that arrives late delays its replacement only until it expires', async () => {
+    const deployment = await deployed(1)
+    const { world, service, pods } = deployment
+    const { directoryId } = factsOf(pods[0]!)
+    service.lose(pods[0]!)
+    const next = await service.add()
+    await world.advance(23_000)
+    await deployment.plantEntry(pods[0]!.port, directoryId)
+    await world.advance(22_000)
+    expect(waitOf(next)).toContain('lets other replicas go first')
+
+    await replaced(deployment, 15_000)
+  })
+
   test('that is corrupt or cannot be read hides nobody', async () => {
     const deployment = await deployed(1)
     const { place } = deployment.bucket

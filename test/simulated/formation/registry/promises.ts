@@ -142,8 +142,9 @@ async function loseAll(deployment: Deployment): Promise<void> {
 async function expectTakeover(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
   const hindrance = world.pick(['none', 'watchdog', 'slow requests'])
-  // "A new replica may then wait a minute more, if it cannot tell whether a lost replica still runs."
-  const yieldMs = hindrance !== 'none' && deployment.entryKeys.length > 0 ? 60_000 : 0
+  // "A new replica may wait a minute more if it cannot tell whether a lost replica still runs."
+  const keepsEntry = hindrance !== 'none' && deployment.entryKeys.length > 0
+  const yieldMs = keepsEntry || deployment.hasLateEntry ? 60_000 : 0
   await world.advance(500)
   if (hindrance === 'watchdog')
     deployment.watchOver(service.running, world.random.integer(18_000, 28_000))
