@@ -91,6 +91,8 @@ const options: TrialOptions = {
 const wanted = [...allMutants, ...controls()].filter(
   ({ id }) => positionals.length === 0 || positionals.includes(id),
 )
+const unknown = positionals.find((name) => !wanted.some(({ id }) => id === name))
+if (unknown !== undefined) throw new Error(`there is no mutant ${unknown}`)
 const part = partOf(values.part)
 const trials: Trial[] = []
 const faults: string[] = []

@@ -31,8 +31,9 @@ const maxFailures = 3
 
 function numberOf(name: 'seeds' | 'first'): number {
   const number = Number(values[name])
-  if (Number.isSafeInteger(number) && number >= 0) return number
-  throw new Error(`--${name} must be a whole number from 0 on, but is "${values[name]}"`)
+  const least = name === 'first' ? 0 : 1
+  if (Number.isSafeInteger(number) && number >= least) return number
+  throw new Error(`--${name} must be a whole number from ${least} on, but is "${values[name]}"`)
 }
 
 const first = numberOf('first')

@@ -31,6 +31,7 @@ const { values } = parseArgs({
 })
 
 const frames = Number(values.frames)
+if (!(frames >= 1)) throw new Error(`--frames must be at least 1, but is "${values.frames}"`)
 const seed = Number(values.seed)
 const endMs = performance.now() + Number(values.seconds) * 1_000
 /** Simultaneous connections. */

@@ -27,8 +27,8 @@ const maxRuns = 8
 
 const [first, count] = [Number(values.first), Number(values.seeds)]
 const chosen = values.candidate as Release | undefined
-if (!Number.isSafeInteger(first + count))
-  throw new Error('--first and --seeds must be whole numbers')
+if (!Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1)
+  throw new Error('--first must be a whole number, and --seeds one above 0')
 if (chosen !== undefined && !releases.includes(chosen))
   throw new Error(`--candidate must be one of ${releases.join(', ')}`)
 // The programs observe what matters. Many of them close too late on purpose, and so cause warnings.
