@@ -89,11 +89,9 @@ needs() {
   printf 'missing: %s\n' "${missing[*]}"
   if ((EUID != 0)) || ! command -v apt-get >/dev/null; then return 0; fi
   # Two groups may install at the same time, and apt would refuse the second.
-  (
-    flock 9
-    apt-get update -qq
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
-  ) 9</etc/apt
+  local apt=(flock --close /etc/apt apt-get -qq)
+  "${apt[@]}" update
+  DEBIAN_FRONTEND=noninteractive "${apt[@]}" install -y --no-install-recommends "${missing[@]}"
 }
 export -f needs
 

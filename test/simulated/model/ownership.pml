@@ -11,7 +11,7 @@
  * - Only FIRST has a long session, closes the head, or renews its lease by pings. If a successor did the last, the replicas
  *   of FIRST would be new to it, and could become the second owner that bucketOutage=continue admits.
  * - Data exists only in the setting without clocks, where each ensemble makes one write.
- * - Time has whole ticks, and the shortest times that keep the inequalities of archive/timing.ts.
+ * - Time has whole ticks. The lease, the margin and a usual session take one each, and a long session two.
  *
  * Worst cases, each of which allows more than the code does
  * - Any member can lead FIRST at any time, as if further voters gave it a quorum. It inherits the whole lease.
