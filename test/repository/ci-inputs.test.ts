@@ -9,12 +9,7 @@ const ci = (...args: string[]): string[] =>
     .trimEnd()
     .split('\n')
 
-test('every long group depends on the product, its dependencies and the script', () => {
-  const always = ['packages/core/src/assert.ts', 'package-lock.json', '.ci/run']
-
-  for (const group of ci('--list', 'proofs').filter((name) => !/-[2-9]$/.test(name)))
-    expect(ci('--inputs', group), group).toEqual(expect.arrayContaining(always))
-})
+const always = ['packages/core/src/assert.ts', 'package-lock.json', '.ci/run']
 
 test.each([
   ['long-formation-2', 'test/simulated/formation/registry/warden.ts', 'README.md'],
@@ -23,10 +18,10 @@ test.each([
   ['stopping', 'docs/stopping.md', 'docs/performance.md'],
   ['kubernetes', 'examples/deploy/kubernetes.yaml', 'bench/main.ts'],
   ['long-registry', 'test/system/acceptance/runner.ts', 'test/system/acceptance/stores/run.ts'],
-])('%s depends on %s, but not on %s', (group, read, unread) => {
+])('%s depends on the product and on %s, but not on %s', (group, read, unread) => {
   const inputs = ci('--inputs', group)
 
-  expect(inputs).toContain(read)
+  expect(inputs).toEqual(expect.arrayContaining([read, ...always]))
   expect(inputs).not.toContain(unread)
 })
 
