@@ -1,6 +1,6 @@
 /*
  * Who owns the bucket: a model for Spin of the head, claims, the hold, the lease and saves, with the bucket as the registry.
- * packages/core/src/formation/archive is the code, docs/internals/PROTOCOL.md has the invariants, and run.ts the checks.
+ * packages/core/src/formation/archive is the code, docs/internals/PROTOCOL.md has the invariants, and checks.ts the checks.
  *
  * The FIRST ensemble owns the head at the start. Any replica can found a successor, and any leader can win the head back.
  * No step has to happen, so a partition (even a one-way one), an outage or a frozen process is a run that omits some steps.
@@ -20,11 +20,11 @@
  * - The hold of an automatic recovery (F14), and the wait before an expired lease is renewed by pings (U7), do not exist.
  *
  * Omitted: Zab, epochs and tokens (B4); changes of the members (U2); a long session that ends; a disowned claim that a
- * power failure brings back; replicas with different settings; clocks that drift or sleep; a head that is missing, copied
- * or set back; operators; liveness.
+ * power failure brings back; replicas with different settings; clocks that drift or sleep; operators; liveness.
+ * pair.pml has Zab with two voters, and a head that is lost, copied or set back.
  */
 
-/* The settings. run.ts overrides them. */
+/* The settings. checks.ts overrides them. */
 #ifndef REPLICAS
 #define REPLICAS 2
 #endif
