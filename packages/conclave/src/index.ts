@@ -37,6 +37,7 @@ export type {
   PeerEvents,
   PeerReport,
   BackupStatus,
+  PairStatus,
   Restart,
   Role,
   Status,

@@ -46,6 +46,7 @@ export {
   type MemberRole,
   type Membership,
 } from './ensemble/configuration.ts'
+export { causeOf } from './ensemble/cause.ts'
 export { addressFields, discoveryFields, memberTuple } from './ensemble/member-tuple.ts'
 export {
   failuresTolerated,

@@ -5,7 +5,6 @@
  */
 import {
   configPath,
-  failuresTolerated,
   zeroZxid,
   type Configuration,
   type CoordinationError,
@@ -35,19 +34,12 @@ import { hasDeparture, type PeerOptions } from '../options/options.ts'
 import { openSession, type SessionOpener } from '../session/local/session-opening.ts'
 import { lostSessionsIn, OtherPeers, type OwnReport } from './monitoring/other-peers.ts'
 import type { BackupChunks, PeerBackend } from './peer-backend.ts'
-import type {
-  BackupStatus,
-  Member,
-  PeerEvents,
-  PeerReport,
-  Restart,
-  Role,
-  Status,
-} from './api/peer.ts'
+import type { BackupStatus, PeerEvents, PeerReport, Restart, Role, Status } from './api/peer.ts'
 import { ReadyWaits } from './monitoring/ready-waits.ts'
 import { changeMembers, type Reconfigured, type ReconfigureOptions } from './api/reconfiguration.ts'
 import { closeTimeoutMs, type CloseBudget } from './close-budget.ts'
 import { RefusedLinks } from './monitoring/refused-links.ts'
+import { voterHealthOf } from './monitoring/voter-health.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
 /** The running parts of a peer. */
@@ -156,20 +148,15 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const isOver = this.#finalError !== undefined
     const listed = view.configuration?.members ?? this.#options.members
     const members = this.#addresses.shown(listed)
-    const alive = listed.filter(({ id }) =>
-      id === this.id ? !view.isDiskHung : this.#others.seemsSynced(id),
-    )
-    const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
+    const own = { id: this.id, isServing: !isOver && status.ready }
     const ready = !isOver && isReady(status)
     const reason = this.#finalError?.message ?? status.reason
     // While an automatic recovery is pending, the lost voters count as replaced: do not report them as unreachable.
     const isRecovering = (view.formation?.restart ?? null) !== null
-    const isSilent = ({ id, role }: Member): boolean =>
-      role === 'voter' && id !== this.id && !this.#others.isLinked(id)
     return {
       id: this.id,
       ensembleId: view.ensembleId,
-      failuresTolerated: !isOver && status.ready ? Math.max(0, tolerated) : 0,
+      ...voterHealthOf(view, listed, this.#others, own),
       waitsFor: ready ? undefined : reason,
       directoryId: view.formation?.directoryId,
       discoveryFailure: view.formation?.discoveryFailure ?? undefined,
@@ -197,7 +184,6 @@ export class LocalBackend implements PeerBackend, DriverListener {
       configurationZxid: this.#configurationZxid(),
       membership: status.membership,
       exceededQuotas: this.#exceededQuotas.paths,
-      silentVoters: members.filter(isSilent).map(({ id }) => id),
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
       ...this.#refusedLinks.status((peer) => isRecovering || this.#others.isLinked(peer)),

@@ -28,6 +28,7 @@ import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@con
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
 import { fingerprinter } from './archive/fingerprints.ts'
+import { originOf } from './archive/origin.ts'
 import { Registrar, type Whereabouts } from './archive/registrar.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
@@ -120,7 +121,7 @@ export async function startPeer<S extends Store<Replica>>(
       archive:
         options.archive === null
           ? undefined
-          : archiveOptions(options, options.archive, await store.readWatch()),
+          : archiveOptions(options, options.archive, dependencies, await store.readWatch()),
     }
     const core = new PeerCore(
       { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
@@ -214,11 +215,13 @@ function formationOptions(
 function archiveOptions(
   { discovery, network, ignoredSecrets }: PeerOptions,
   archive: ArchiveLocation,
+  { archive: host }: Dependencies,
   watched: WatchRecord | undefined,
 ): ArchiveOptions {
   const isStandalone = network === null
   return {
     label: archive.label,
+    origin: host?.origin ?? originOf(archive),
     formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
     isRegistry: discovery?.source.type === 'registry',

@@ -54,7 +54,7 @@ export interface Configuration {
   /** 1 when founded, plus one for every change. */
   readonly version: number
   readonly members: readonly Member[]
-  /** With discovery: what has changed since the version before, and why. */
+  /** With discovery: what has changed since the version before, and why. Read it with `causeOf`. */
   readonly cause?: string
   /** With discovery: the ensembles that this one was recovered from, the latest last. */
   readonly supersedes?: readonly EnsembleId[]

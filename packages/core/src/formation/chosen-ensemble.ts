@@ -2,6 +2,7 @@
  * The ensemble that a peer with discovery belongs to, or wants to join: what its other peers announce, and the
  * configurations that this peer adopts from them. membership/search.ts makes the choice for a peer without data.
  */
+import { causeOf } from '../ensemble/cause.ts'
 import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
 import type { DirectoryId, EnsembleId } from '../ids.ts'
 import type { ZabState } from '../zab/state.ts'
@@ -86,7 +87,7 @@ export class ChosenEnsemble {
     const isNew = committed?.version !== this.lastCommitted?.version
     this.lastCommitted = committed
     if (committed?.cause === undefined || !isNew) return
-    const change = { version: committed.version, atMs: wallMs, cause: committed.cause }
+    const change = { version: committed.version, atMs: wallMs, cause: causeOf(committed).text }
     this.changes = [change, ...this.changes].slice(0, maxChanges)
   }
 

@@ -48,6 +48,7 @@ import { OwnAddress } from './discovery/own-address.ts'
 import { RegisteredAddress } from './discovery/registered-address.ts'
 import { bootstrapCause, hasOtherName, dataLostCause } from './membership/bootstrap.ts'
 import { Departure, departureResultOf } from './membership/departure.ts'
+import { PairBackoff } from './membership/pair-backoff.ts'
 import { defaultVoterCount } from './membership/policy.ts'
 import { joiningObstacle, leaderObstacle } from './membership/readiness.ts'
 import { Reconciler } from './membership/reconciler.ts'
@@ -109,6 +110,7 @@ export class Formation {
   /** Whether the peer is synced, and when that last changed. */
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
+  readonly #pairBackoff = new PairBackoff()
   #isInOvertime = false
   #bootstrappedAtMs = 0
 
@@ -247,6 +249,8 @@ export class Formation {
     const grantedMs = this.#options.shrink ? overtimeMs : 0
     const departure = new Departure(this.#state.nowMs, withinMs, grantedMs)
     this.#phase = { type: 'leaving', departure, hasJoined: this.#hasJoined }
+    const votes = this.#parts.archiver?.pair?.votes
+    if (votes !== undefined) votes.isLeaving = true
     this.#nextDecisionMs = 0
   }
 
@@ -376,7 +380,10 @@ export class Formation {
   #stepRecovery(): void {
     const { type } = this.#phase
     if (this.#autoRecovery === null || type === 'left' || type === 'stopped') return
-    const wanted = this.#autoRecovery.step(this.announcement, this.#wallMs)
+    const isForked = type !== 'leaving' && this.#parts.archiver?.pair?.fork.isProven === true
+    const wanted = isForked
+      ? ({ type: 'set-aside', successorId: this.#state.ensembleId } as const)
+      : this.#autoRecovery.step(this.announcement, this.#wallMs)
     const action =
       wanted && (this.#archive ? this.#archive.clear(wanted, type === 'leaving') : wanted)
     if (action === null) return
@@ -464,6 +471,7 @@ export class Formation {
         ...this.#options,
         discovered: this.#discovered,
         neighbours: this.#neighbours,
+        pairBackoff: this.#pairBackoff,
       })
     }
     this.#reconciler.step(this.announcement, learners)

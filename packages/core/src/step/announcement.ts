@@ -92,6 +92,8 @@ export interface Ownership {
   readonly hasLostClaim: boolean
   /** True if a write of the head has renewed that lease, and not a round of pings. Peers of 0.7.0 do not say. */
   readonly isByHead?: boolean
+  /** True if the sender's last request for the head has failed. Peers of 0.8.0 do not say. */
+  readonly isHeadFailing?: boolean
 }
 
 /** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */

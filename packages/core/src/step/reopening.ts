@@ -20,7 +20,7 @@ export type Reopening =
   | { readonly type: 'restore'; readonly hasData: boolean }
   /**
    * Move the store's files aside, and restart empty in order to join the ensemble `successorId`. The new directory is
-   * marked `hasSeenData`.
+   * marked `hasSeenData`. That is the peer's own ensemble if it has run twice (U14).
    */
   | { readonly type: 'set-aside'; readonly successorId: EnsembleId }
   /** Undo `set-aside`: discard the new directory, which is still empty, and restore the old files. */

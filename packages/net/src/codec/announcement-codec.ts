@@ -69,6 +69,7 @@ function laterFields({
           ownership.sessionMs,
           ownership.hasLostClaim,
           ownership.isByHead === true,
+          ...(ownership.isHeadFailing === true ? [true] : []),
         ],
       ]
     : []
@@ -123,6 +124,7 @@ function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
     sessionMs: tuple.count('sessionMs'),
     hasLostClaim: tuple.boolean('hasLostClaim'),
     ...(tuple.more && tuple.boolean('isByHead') && { isByHead: true }),
+    ...(tuple.more && tuple.boolean('isHeadFailing') && { isHeadFailing: true }),
   }
 }
 

@@ -40,8 +40,27 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
   }
   if (format !== headFormat || !isHead(head)) throw new CorruptHead(version)
   // The profile only shortens or lengthens waits, so a head is usable without it.
-  const { profile, ...rest } = head
-  return isProfile(profile) ? head : rest
+  // Without the pairing, it gives no casting vote until a leader has drawn a new nonce.
+  const { profile, pairing, ...rest } = head
+  return { ...rest, ...(isProfile(profile) && { profile }), ...(isPairing(pairing) && { pairing }) }
+}
+
+function isPairing(pairing: unknown): boolean {
+  if (!isRecord(pairing)) return false
+  const { ensembleId, nonce, vote, alias } = pairing
+  const isVote = (one: unknown): boolean =>
+    isRecord(one) &&
+    [one['from'], one['upTo']].every(Number.isSafeInteger) &&
+    [one['headId'], one['directoryId']].every((text) => typeof text === 'string')
+  const isAlias = (one: unknown): boolean =>
+    isRecord(one) &&
+    Number.isSafeInteger(one['version']) &&
+    /^\w{1,32}$/.test(String(one['origin']))
+  return (
+    [ensembleId, nonce].every(Number.isSafeInteger) &&
+    (vote === undefined || isVote(vote)) &&
+    (alias === undefined || isAlias(alias))
+  )
 }
 
 function isProfile(profile: unknown): boolean {

@@ -80,6 +80,12 @@ export interface BackupStatus {
   readonly votersWithout: readonly number[]
 }
 
+/** The state of two voters that share a casting vote. */
+export interface PairStatus {
+  /** Why this peer could not get the casting vote now. `failuresTolerated` is 0 then. */
+  readonly failure: string | undefined
+}
+
 /** Another ensemble that answers among the discovered replicas. */
 export interface OtherEnsemble {
   /** Its id. */
@@ -210,6 +216,13 @@ export interface Status {
   readonly exceededQuotas: readonly string[]
   /** The ids of the voters that this peer has no link to. */
   readonly silentVoters: readonly number[]
+  /**
+   * Set if voters are missing: this peer has no link to them, and they have not left in order. One that has lost its vote for
+   * its silence still counts, until it returns or another replica gets the vote.
+   */
+  readonly missingVoters?: readonly number[] | undefined
+  /** Set while two replicas with a bucket as their `ensemble` both vote. If one is lost, the other takes the casting vote, and continues. */
+  readonly pair?: PairStatus | undefined
   /** The latest status report of each member, including this peer. */
   readonly peers: readonly PeerReport[]
   /**

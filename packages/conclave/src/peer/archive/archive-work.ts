@@ -40,6 +40,8 @@ export interface PreparedRestore {
 /** What the host of a peer provides for the option `backup`. */
 export interface ArchiveHost {
   readonly archive: Archive
+  /** For simulations, whose buckets share one URL. Default: that of the option. */
+  readonly origin?: string
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */
   readonly prepareStore: (restore: PreparedRestore) => Promise<void>
 }

@@ -137,9 +137,8 @@ const ofEnsemble: readonly ReadMetric[] = [
   gauge(
     'conclave.missing_voters',
     '{voter}',
-    'Voters that this peer has no link to, except those that have left in order.',
-    ({ status: { members, silentVoters } }) =>
-      members.filter(({ id, hasLeft }) => hasLeft !== true && silentVoters.includes(id)).length,
+    'Voters that this peer has no link to, except those that have left in order. Also those that have lost their vote for that.',
+    ({ status }) => status.missingVoters?.length ?? 0,
   ),
   gauge(
     'conclave.zxid.applied',

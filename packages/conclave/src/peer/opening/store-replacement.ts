@@ -193,8 +193,12 @@ export class StoreReplacement {
   /** Returns a change that sets this peer's data aside, so that it can join the ensemble `successorId`. */
   #setAside(successorId: number): Change<void> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
+    const why =
+      successorId === ensembleId
+        ? 'another replica leads it too, as after the restore of an earlier head or disk'
+        : `ensemble ${String(successorId)} has replaced that`
     const restart = noteOf(
-      `this replica has given up the data of ensemble ${String(ensembleId)}, because ensemble ${String(successorId)} has replaced that. Its writes up to zxid ${formatZxid(lastLogged)} are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
+      `this replica has given up the data of ensemble ${String(ensembleId)}, because ${why}. Its writes up to zxid ${formatZxid(lastLogged)} are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
     )
     return async (directory) => {
       const next = { directoryId: newDirectoryId(systemEntropy), restart }

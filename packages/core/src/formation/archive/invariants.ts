@@ -3,11 +3,14 @@
  * owners apart. Each states what must hold when the peer acts, apart from the code that decides when.
  *
  * Invariants: B3 a claim follows the hold; B12 a saved write is in the ensemble's own head; U1 a leader serves only under a
- * lease, which every claimant outwaits; U8 with `bucketOutage=stop`, that lease is from the head; U9 an echo follows no hold.
+ * lease, which every claimant outwaits; U8 with `bucketOutage=stop`, that lease is from the head; U9 an echo follows no hold;
+ * U12 a version has one holder of the casting vote; U13 that vote is from the pair's own head.
  */
 import { assert } from '../../assert.ts'
+import type { Configurations } from '../../ensemble/configurations.ts'
+import { countsIn, type CastingVote } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
-import type { ArchiveOptions, HeadReading, WatchRecord } from '../../step/archive.ts'
+import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../step/archive.ts'
 import type { Lease } from './lease.ts'
 import { headHoldMs, leaseMs, usualSessionMs } from './timing.ts'
 
@@ -41,6 +44,18 @@ export function assertMayServe(lease: Lease, sessionMs: number, options: Archive
 /** For a peer that echoes a round of pings, or renews the lease by one. */
 export function assertMayEcho({ unchangedMs }: WatchRecord): void {
   assert(unchangedMs === 0, 'U9: a peer echoes a ping only without a hold')
+}
+
+/** For a swap that would replace the record in `head` by `vote`. */
+export function assertMayTakeVote(
+  { pairing }: Head,
+  vote: CastingVote,
+  { before, inForce }: Configurations,
+): void {
+  const { upTo = 0, directoryId } = pairing?.vote ?? {}
+  const hasOneHolder = upTo < vote.from || (directoryId === vote.directoryId && upTo <= vote.upTo)
+  assert(hasOneHolder, 'U12: a version has one holder of the casting vote')
+  assert(countsIn(vote, before) || countsIn(vote, inForce), 'U13: the pair names this head')
 }
 
 /** For a write that begins to count as saved. `reading` is the last one of the head. */

@@ -79,3 +79,20 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     }
   }
 }
+
+/** What decides whether a voter of a pair could get the casting vote. */
+interface PairFacts {
+  readonly failure: string | undefined
+  readonly isLeaderFailing: boolean
+  readonly isNamed: boolean
+  readonly isSpent: boolean
+}
+
+/** Returns why it could not, or `undefined` if it could. */
+export function describePairFailure(facts: PairFacts, label: string): string | undefined {
+  if (facts.failure !== undefined) return `this replica cannot use ${label}: ${facts.failure}`
+  if (facts.isLeaderFailing) return `the leader cannot use ${label}; its status has the failure`
+  if (!facts.isNamed)
+    return `the two voters are not known to share ${label}. If that lasts, give both the same URL and version`
+  return facts.isSpent ? 'one voter has taken it, and the pair is about to end' : undefined
+}

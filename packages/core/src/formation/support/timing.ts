@@ -79,6 +79,8 @@ export const registeredMs = leaderlessMs + 5 * lookupMs.searching
 export const unreachedMs = 2 * reachMs
 /** To move a vote to another zone, the observer must be synced for this long, and the last move at least this old. */
 export const stabilizationMs = 60_000
+/** How long a process that has lost its vote in a pair waits for the next, and when earlier losses no longer count. */
+export const pairBackoffMs = { first: 2_000, max: 120_000, forgotten: 600_000 }
 
 // Leaving.
 

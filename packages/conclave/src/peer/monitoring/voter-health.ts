@@ -1,0 +1,33 @@
+/** Says in `status()` which voters are missing, and how many more may fail. */
+import { causeOf, failuresTolerated, type CoreView, type Member } from '@conclave/core/internal'
+import type { Status } from '../api/peer.ts'
+import type { OtherPeers } from './other-peers.ts'
+
+type VoterHealth = Pick<Status, 'failuresTolerated' | 'silentVoters' | 'missingVoters' | 'pair'>
+
+/** `members` are those in force, and `isServing` is false for a peer that has stopped, or has no leader. */
+export function voterHealthOf(
+  view: CoreView,
+  members: readonly Member[],
+  others: OtherPeers,
+  { id: ownId, isServing }: { readonly id: number; readonly isServing: boolean },
+): VoterHealth {
+  const isAlive = (id: number): boolean =>
+    id === ownId ? !view.isDiskHung : others.seemsSynced(id)
+  const isSilent = (id: number): boolean => id !== ownId && !others.isLinked(id)
+  const silent = members.filter(({ id, role }) => role === 'voter' && isSilent(id))
+  const missingVoters = [
+    ...causeOf(view.configuration).missing.filter(isSilent),
+    ...silent.filter(({ hasLeft }) => hasLeft !== true).map(({ id }) => id),
+  ]
+  const alive = new Set(members.map(({ id }) => id).filter(isAlive))
+  const pair = view.archive?.pair
+  const castingVoteCount = pair !== undefined && pair.failure === undefined ? 1 : 0
+  const tolerated = failuresTolerated(members, alive) + castingVoteCount
+  return {
+    failuresTolerated: isServing ? Math.max(0, tolerated) : 0,
+    silentVoters: silent.map(({ id }) => id),
+    ...(missingVoters.length > 0 && { missingVoters }),
+    ...(pair && { pair }),
+  }
+}
