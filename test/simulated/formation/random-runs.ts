@@ -28,7 +28,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
  * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
- * `registry`: that bucket is also its discovery, and it has any number of replicas. Even seeds have `bucketOutage=stop`.
+ * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas. Even seeds have `bucketOutage=stop`.
  */
 export const runKinds = [
   'faults',
@@ -54,7 +54,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     interruptions,
     setbacks,
     backup: seed % 4 === 0 ? upheavals : losses,
-    registry: () => mishaps(world, seed % 2 === 0 ? 'stop' : 'continue'),
+    registry: () => mishaps(world, seed % 2 === 0 ? 'stop' : 'continue', seed % 4 < 2),
   }
   try {
     const ending = await runs[kind](world)

@@ -24,6 +24,10 @@ const expected: Record<RunKind, readonly string[]> = {
     'a claim of a new replica',
     'a second owner',
     'a partition under a long session',
+    'a casting vote',
+    'an alias',
+    'a copied head',
+    'a deleted head',
   ],
 }
 

@@ -285,12 +285,13 @@ export class World {
       const statuses = this.runningOf(service).map(({ peer }) => peer.status())
       const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
       return statuses.every(
-        ({ id, ready, members, failuresTolerated, ensembleId }) =>
+        ({ id, ready, members, failuresTolerated, ensembleId, pair }) =>
           ready &&
           members.some((one) => one.id === id && !one.hasLeft) &&
           members.filter((one) => !ignoredIds.includes(one.id)).length <=
             Math.max(statuses.length, voterCount) &&
-          failuresTolerated === tolerated &&
+          failuresTolerated ===
+            (pair && statuses.length === 2 ? Number(!pair.failure) : tolerated) &&
           ensembleId === statuses[0]?.ensembleId,
       )
     })
@@ -312,7 +313,7 @@ export class World {
 
   /** Throws unless one tree explains all results of each service. That needs no quorum, but one ensemble for each. */
   checkHistories(): void {
-    if (this.oracle.ensembles.size > this.#recorders.size) return
+    if (this.oracle.ensembles.size > this.#recorders.size || this.oracle.hasForked) return
     for (const { entries } of this.#recorders.values()) checkHistory(entries)
   }
 

@@ -5,6 +5,7 @@ import { archiveMutants } from './catalogue/archive.ts'
 import { assertionMutants } from './catalogue/assertions.ts'
 import { saveMutants } from './catalogue/saves.ts'
 import { ownerMutants } from './catalogue/owners.ts'
+import { pairMutants } from './catalogue/pairs.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
@@ -58,6 +59,7 @@ export const allMutants: readonly Mutant[] = [
   ...archiveMutants,
   ...registryMutants,
   ...ownerMutants,
+  ...pairMutants,
   ...saveMutants,
   ...assertionMutants,
   ...jobMutants,

@@ -52,8 +52,8 @@ export interface EnsembleDiscovery {
    */
   readonly name?: string | undefined
   /**
-   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. Default: 3, or as many
-   * as the ensemble has if that is more.
+   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. With a bucket, two
+   * replicas both vote unless this is 1. Default: 3, or as many as the ensemble has if that is more.
    */
   readonly voters?: number | undefined
   /**

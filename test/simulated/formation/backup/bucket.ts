@@ -2,7 +2,11 @@
 import type { Head } from '@conclave/core/internal'
 import { Random } from '@conclave/sim'
 import { MemoryPlace, type Place } from '@conclave/storage'
-import { decodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import {
+  decodeHead,
+  encodeHead,
+  headKey,
+} from '../../../../packages/storage/src/archive/head-file.ts'
 import type { Pod } from '../healing/service.ts'
 import type { World } from '../world.ts'
 
@@ -11,6 +15,8 @@ export type Outage = 'refuses' | 'hangs' | 'read-only'
 
 export class Bucket {
   readonly place = new MemoryPlace()
+  /** Stands for the URL with which a pod starts. `copy` leads to the result of `makeCopy`, which no hook watches, and all others to `place`. */
+  originOf: (pod: Pod) => string = () => 'bucket'
   /** The longest time that a request takes to arrive, and its answer to return. */
   maxDelayMs = 20
   /** How much longer an object of a chain takes to arrive. */
@@ -29,6 +35,7 @@ export class Bucket {
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
+  readonly #copy = new MemoryPlace()
   readonly #world: World
   readonly #random: Random
 
@@ -42,9 +49,27 @@ export class Bucket {
     return found === undefined ? null : decodeHead(found.bytes, found.version)
   }
 
+  makeCopy(): void {
+    this.#world.note('the bucket is copied')
+    this.#copy.objects.clear()
+    for (const [key, { bytes }] of this.place.objects) void this.#copy.put(key, bytes)
+  }
+
+  empty(): void {
+    this.#world.note('the bucket is emptied')
+    this.place.objects.clear()
+  }
+
+  /** Restores an earlier version of the head. */
+  setBack(head: Head): void {
+    this.#world.note(`the head is set back to ${head.counter}`)
+    void this.place.put(headKey, encodeHead(head))
+  }
+
   /** Returns the connection of one run of the pod's peer. */
   connect(pod: Pod): Place {
-    const { place } = this
+    const isWatched = this.originOf(pod) !== 'copy'
+    const place = isWatched ? this.place : this.#copy
     return {
       get: (key) => this.#request(pod, key, 'read', () => place.get(key)),
       list: (folder) => this.#request(pod, folder, 'read', () => place.list(folder)),
@@ -59,14 +84,15 @@ export class Bucket {
       },
       getVersioned: async (key, signal) => {
         const found = await this.#request(pod, key, 'read', () => place.getVersioned(key))
-        if (found && !signal?.aborted) this.onRead(decodeHead(found.bytes, found.version), pod)
+        if (found && isWatched && !signal?.aborted)
+          this.onRead(decodeHead(found.bytes, found.version), pod)
         return found
       },
       swap: (key, bytes, version) =>
         this.#request(pod, key, 'write', async () => {
           const before = this.head
           const next = await place.swap(key, bytes, version)
-          if (key === headKey && next !== null) this.onHead(this.head!, before, pod)
+          if (key === headKey && isWatched && next !== null) this.onHead(this.head!, before, pod)
           return next
         }),
       close: () => undefined,

@@ -10,7 +10,8 @@ const skippedEpochs = 20
 
 export const factsOf = ({ replica }: Pick<Pod, 'replica'>): Announcement =>
   replica.inside.started.core.announce()
-export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.backend.isClosing
+export const isClosing = ({ replica }: Pick<Pod, 'replica'>): boolean =>
+  replica.inside.started.backend.isClosing
 export const hasIntactData = (pod: Pod): boolean =>
   factsOf(pod).hasData && factsOf(pod).healing?.isDamaged !== true
 const hasFiles = (pod: Pod): boolean => pod.disk.hasSetAside || hasIntactData(pod)
@@ -98,6 +99,10 @@ export class Referee {
       this.#onRecovery(pod, own, reopening.epoch)
     if (reopening.type === 'take-back' && own.hasData) this.fail('F15: a synced store is dropped')
     if (reopening.type !== 'set-aside') return
+    if (reopening.successorId === own.ensembleId) {
+      if (!this.#service.world.oracle.isForked) this.fail('U14: files are set aside without a fork')
+      return
+    }
     const epochs = this.#service.pods
       .map(factsOf)
       .filter((one) => lineageOf(one).includes(reopening.successorId))

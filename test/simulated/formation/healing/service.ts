@@ -238,6 +238,7 @@ export class Service {
       }),
       archive: this.bucket && {
         archive: archiveIn(this.bucket.connect(pod), given),
+        origin: this.bucket.originOf(pod),
         prepareStore: (restore) => pod.disk.prepare(restore),
       },
       // After the step that has asked for it.

@@ -1,11 +1,14 @@
 /** A service whose option `ensemble` is the URL of its bucket, and what its scenarios and random runs do to it. */
+import type { Head } from '@conclave/core/internal'
 import { entriesFolder } from '@conclave/storage'
 import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { Auditor } from '../backup/auditor.ts'
 import { Bucket, type Outage } from '../backup/bucket.ts'
+import { DurableWork } from '../backup/durable-work.ts'
 import { Service, type Pod } from '../healing/service.ts'
 import type { Policy, Replica, World } from '../world.ts'
+import { PairWarden } from './pair-warden.ts'
 import { Warden } from './warden.ts'
 
 export class Deployment {
@@ -16,14 +19,19 @@ export class Deployment {
   readonly warden: Warden
   /** True with `bucketOutage=stop`. */
   readonly stops: boolean
+  readonly #voterCount: number
+  readonly #pairWarden: PairWarden
+  #durableWork: DurableWork | undefined
 
   constructor(world: World, policy: Policy = {}) {
     Object.assign(world, { writeMs: 1_000, lookMs: 250 })
     this.world = world
+    this.#voterCount = policy.voters ?? 3
     this.bucket = new Bucket(world)
     this.service = new Service(world, { discover: memoryBackup, ...policy }, this.bucket)
     this.auditor = new Auditor(this.service, this.bucket)
     this.warden = new Warden(this.service, this.bucket)
+    this.#pairWarden = new PairWarden(this.service, this.bucket)
     this.stops = this.warden.isStrict = policy.bucketOutage === 'stop'
   }
 
@@ -44,6 +52,57 @@ export class Deployment {
     return [...this.bucket.lateRequests].some(
       ({ key, kind }) => kind === 'write' && key.startsWith(entriesFolder),
     )
+  }
+
+  /** True if two pods run, and either may fail. */
+  get isPair(): boolean {
+    const { statuses } = this.world
+    return statuses.length === 2 && statuses.every((one) => one.pair && one.failuresTolerated === 1)
+  }
+
+  beginDurableWork(): void {
+    this.#durableWork = new DurableWork(this.service, this.auditor)
+  }
+
+  /** For an operator's action that voids its promise. */
+  endDurableWork(): void {
+    if (this.#durableWork !== undefined) this.#durableWork.isOver = true
+  }
+
+  /** Scales the service to two pods, and waits until either may fail. */
+  async becomePair(): Promise<void> {
+    this.calmDown()
+    await this.settle()
+    await this.retire(this.world.shuffled(this.pods).slice(2))
+    if (this.pods.length < 2) await this.service.add()
+    await this.settle()
+    await this.world.until('a pair', () => this.isPair, 130_000)
+  }
+
+  /** Restores an earlier head, which may give a casting vote again. `settleAfterFork` must follow. */
+  setHeadBack(earlier: Head): void {
+    const { world } = this
+    this.endDurableWork()
+    this.auditor.forgive()
+    this.bucket.setBack(earlier)
+    this.#pairWarden.onSecondVote = () => {
+      world.covered.push('a second casting vote')
+      world.oracle.beginFork()
+    }
+  }
+
+  /** Waits until all pods have one history again. */
+  async settleAfterFork(withinMs = 130_000): Promise<void> {
+    const { world, bucket, auditor } = this
+    const isMerged = (): boolean =>
+      this.isPair && new Set(world.statuses.map(({ digest }) => digest)).size === 1
+    await world.until('one history', isMerged, withinMs)
+    this.#pairWarden.onSecondVote = undefined
+    if (world.oracle.isForked) {
+      world.oracle.endFork()
+      auditor.forgive(bucket.head?.lineage.at(-1))
+    }
+    await this.settle()
   }
 
   cutOff(pods: readonly Pod[], others?: readonly Pod[]): void {
@@ -190,10 +249,12 @@ export class Deployment {
     const isOwner = ({ replica }: Pod): boolean =>
       replica.isReady && replica.peer.status().ensembleId === bucket.head?.lineage.at(-1)
     const isServing = (): boolean =>
-      service.running.length > 0 && service.running.every(isOwner) && world.isSettled(3, deadIds)
+      service.running.length > 0 &&
+      service.running.every(isOwner) &&
+      world.isSettled(this.#voterCount, deadIds)
     await world.until('one ensemble, which owns the head', isServing, withinMs)
     if (deadIds.length > 0) await world.until('no dead member', () => world.isSettled(), 130_000)
-    await world.settle()
+    await world.settle(this.#voterCount)
     for (const pod of service.running) auditor.check(pod)
   }
 }

@@ -6,7 +6,7 @@ import { factsOf } from '../healing/referee.ts'
 import { create, has, reopeningsIn } from '../healing/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
+import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
 
 const dns = { discover: () => [] }
 
@@ -237,7 +237,7 @@ describe('an entry', () => {
   })
 
   test('is swept by an idle service, which makes fewer than 10 requests a minute', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { world, bucket } = deployment
     world.writeMs = 1_000_000
     await world.advance(12_000)
@@ -283,7 +283,7 @@ describe('an empty replica', () => {
   })
 
   test('does not beat a survivor that it cannot reach', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, pods } = deployment
     service.lose(pods[0]!)
     deployment.cutOff([await service.add()])
@@ -293,7 +293,7 @@ describe('an empty replica', () => {
   })
 
   test('without the bucket does not delay a survivor', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, world, pods } = deployment
     service.lose(pods[0]!)
     const empty = await service.add()
@@ -306,7 +306,7 @@ describe('an empty replica', () => {
 })
 
 test('a replaced replica keeps its files aside while it cannot read the registry', async () => {
-  const deployment = await deployed(2)
+  const deployment = await deployedWithObserver()
   const { service, world, pods } = deployment
   service.crash(pods[0]!)
   await replaced(deployment)
@@ -325,7 +325,7 @@ test('a replaced replica keeps its files aside while it cannot read the registry
 
 describe('an ensemble that has lost its claim joins the owner', () => {
   test('although it was recovered from that', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, world, pods } = deployment
     service.onReopening = (_, { type }) => type !== 'recover'
     deployment.cutOff([pods[0]!])

@@ -4,7 +4,7 @@ import { factsOf } from '../healing/referee.ts'
 import type { Pod } from '../healing/service.ts'
 import { create, has } from '../healing/steps.ts'
 import type { Deployment } from './deployment.ts'
-import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
+import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
 
 /** All but the last pod lose both that pod and the bucket. Returns the leader. */
 function isolateVoters(deployment: Deployment): Pod {
@@ -35,7 +35,7 @@ describe('isolated voters stop before the other member continues', () => {
   })
 
   test('although they restart after the time for its removal', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const leader = isolateVoters(deployment)
     await deployment.world.advance(25_000)
     await deployment.restart(leader)
@@ -45,7 +45,7 @@ describe('isolated voters stop before the other member continues', () => {
   })
 
   test('although its last pongs have waited for a frozen leader', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const leader = deployment.pods[0]!
     leader.replica.pause()
     await deployment.world.advance(500)
@@ -67,7 +67,7 @@ describe('isolated voters stop before the other member continues', () => {
   })
 
   test('although a long session begins after the cut', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const leader = isolateVoters(deployment)
     deployment.useLongSession(leader)
     await replaced(deployment)
@@ -76,7 +76,7 @@ describe('isolated voters stop before the other member continues', () => {
   })
 
   test('although a long session is only in the logs', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { world, pods } = deployment
     deployment.denyBucket([pods[0]!], 'refuses')
     await create(pods[0]!, '/served', 45_000)
@@ -127,7 +127,7 @@ describe('isolated voters stop before the other member continues', () => {
   )
 
   test('at once if their machine has slept', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const leader = isolateVoters(deployment)
     leader.clockErrorMs += 60_000
     await deployment.world.advance(1_500)
@@ -184,7 +184,7 @@ describe('the service continues', () => {
   })
 
   test('without a member, and later without the bucket once the head omits that', async () => {
-    const deployment = await deployed(2, { replaceAfterMs: 25_000 })
+    const deployment = await deployedWithObserver({ replaceAfterMs: 25_000 })
     deployment.service.lose(deployment.pods[1]!)
     await expectSteadyWrites(deployment, 30_000)
     deployment.denyBucket(deployment.pods)
@@ -257,7 +257,7 @@ describe('the service continues', () => {
 })
 
 test('a member that is stopped behind a partition does not recover without a claim', async () => {
-  const deployment = await deployed(2)
+  const deployment = await deployedWithObserver()
   const { pods, world, service } = deployment
   deployment.cutOff([pods[1]!])
   deployment.denyBucket([pods[1]!], 'read-only')

@@ -3,11 +3,11 @@
  * ensemble. The warden and the auditor watch throughout.
  */
 import type { Outage } from '../backup/bucket.ts'
-import { DurableWork } from '../backup/durable-work.ts'
 import { factsOf } from '../healing/referee.ts'
 import type { Pod } from '../healing/service.ts'
 import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
+import { pairMishaps } from './pair-mishaps.ts'
 import { keepPromise } from './promises.ts'
 
 const outages: readonly Outage[] = ['refuses', 'hangs', 'hangs', 'read-only']
@@ -16,18 +16,21 @@ const clockErrorsMs = [0, 0, 0, 45_000, -45_000, -200 * 86_400_000, 3_000 * 86_4
 export async function mishaps(
   world: World,
   bucketOutage: 'continue' | 'stop',
+  isPair: boolean,
 ): Promise<'restored'> {
   const deployment = new Deployment(world, {
     bucketOutage,
     replaceAfterMs: world.pick([3_000, 15_000]),
   })
   const { bucket, service } = deployment
-  if (world.pick([true, false])) new DurableWork(service, deployment.auditor)
+  if (world.pick([true, false])) deployment.beginDurableWork()
   world.delays.maxLagMs = world.pick([0, 0, 100])
   // Beside its own port, a pod may publish one that leads nowhere, or to the first pod.
   const others = world.pick([[], [], [90], [1]])
   service.portsOf = ({ port }) => [...new Set([...others, port])]
-  await firstStart(deployment)
+  // Each pod may reach the bucket through a proxy of its own.
+  if (world.pick([true, false, false])) bucket.originOf = ({ port }) => `proxy${port}`
+  await firstStart(deployment, isPair ? 2 : world.pick([1, 3, 3, 3, 3, 5]))
   for (let count = world.pick([1, 1, 2]); count > 0; count -= 1) {
     Object.assign(bucket, {
       maxDelayMs: world.pick([20, 20, 400]),
@@ -45,11 +48,13 @@ export async function mishaps(
       keepPromise,
       keepPromise,
       keepPromise,
+      ...(isPair ? [...pairMishaps, ...pairMishaps] : []),
     ])
     await mishap(deployment)
   }
   deployment.calmDown()
   await deployment.settle()
+  if (deployment.pods.length === 2) await world.until('a pair', () => deployment.isPair, 130_000)
   return 'restored'
 }
 
@@ -58,15 +63,14 @@ function add({ world, service }: Deployment, port?: number): Promise<Pod> {
 }
 
 /** All start at once, beside stale entries. Some may not reach the others, or restart at the worst moment. */
-async function firstStart(deployment: Deployment): Promise<void> {
+async function firstStart(deployment: Deployment, podCount: number): Promise<void> {
   const { world, bucket } = deployment
   for (const port of world.pick([[], [1], [2, 91]])) await deployment.plantEntry(port)
   Object.assign(bucket, {
     maxDelayMs: world.pick([20, 200]),
     lossRate: world.pick([0, 0, 0, 0.05]),
   })
-  for (let count = world.pick([1, 2, 2, 3, 3, 3, 3, 5]); count > 0; count -= 1)
-    await add(deployment)
+  for (let count = podCount; count > 0; count -= 1) await add(deployment)
   if (world.pick([true, false, false])) deployment.cutOff(deployment.some())
   await world.reaches(() => bucket.head !== null, 5_000)
   if (world.pick([true, false, false, false])) await deployment.restart(world.pick(deployment.pods))

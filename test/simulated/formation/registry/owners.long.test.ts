@@ -3,13 +3,13 @@ import { entriesFolder } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
 import { factsOf } from '../healing/referee.ts'
 import type { Pod } from '../healing/service.ts'
-import { deployed, replaced, waitOf } from './steps.ts'
+import { deployed, deployedWithObserver, replaced, waitOf } from './steps.ts'
 
 const memberCountOf = (pod: Pod): number | undefined => factsOf(pod).configuration?.members.length
 
 describe('a silent member', () => {
   test('stays while it has an entry, so a later loss of the bucket stops the leader', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { world, pods } = deployment
     deployment.cutOff([pods[0]!])
     await world.advance(130_000)
@@ -20,7 +20,7 @@ describe('a silent member', () => {
   })
 
   test('stays while its entry cannot be read', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { world, bucket, pods } = deployment
     bucket.outageOf = (pod, key = '') =>
       pod === pods[0] && /^replicas\/./.test(key) ? 'refuses' : undefined
@@ -31,7 +31,7 @@ describe('a silent member', () => {
   })
 
   test('stays after a failed renewal of its entry, and goes once that has expired', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { world, bucket, service, pods } = deployment
     deployment.cutOff([pods[0]!])
     await world.advance(7_000)

@@ -1,7 +1,8 @@
 /**
  * The rows of the table of failures in docs/deploy.md. Each causes its event in a healthy service, and throws if writes
- * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9 and U10.
+ * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10 and U12.
  */
+import type { Pod } from '../healing/service.ts'
 import { viewOf } from '../oracle.ts'
 import type { Deployment } from './deployment.ts'
 
@@ -15,7 +16,9 @@ export const promises = {
   'all replicas stop in order, as in scaling to zero': stopInOrder,
   'an uncaught exception or `process.exit()`': exit,
   'one of three or more replicas is killed': killOne,
-  'two of three voters are lost, or a voter of two replicas': loseVoters,
+  'one of two replicas is killed': killOneOfTwo,
+  'one of two replicas freezes, or is cut off': silenceOneOfTwo,
+  'two of three voters are lost at once': loseVoters,
   'all replicas, or the only one, are killed and lose their disks': loseAll,
   'only the leader loses the bucket': denyLeader,
   'the bucket is down': denyAll,
@@ -119,12 +122,58 @@ async function killOne(deployment: Deployment): Promise<void> {
   await expectWrites(deployment, 5_000)
 }
 
+/** Throws unless a session of the pod, which it had before `fail`, writes within this time and stays alive. */
+async function expectToContinue(
+  deployment: Deployment,
+  { replica }: Pod,
+  withinMs: number,
+  fail: () => void,
+): Promise<void> {
+  const { world, auditor } = deployment
+  const session = await replica.inside.started.peer.session()
+  let hasWritten = false
+  fail()
+  auditor.require()
+  world.oracle.record(replica, session).then(
+    () => (hasWritten = true),
+    () => undefined,
+  )
+  await world.until('a write of the other replica', () => hasWritten, withinMs)
+  if (await world.reaches(() => session.state !== 'connected', 4_000))
+    throw new Error('U12: the other replica has not kept its session')
+  await session.close()
+}
+
+/** The pair may come from a rollout, or be what a kill has left of three. */
+async function killOneOfTwo(deployment: Deployment): Promise<void> {
+  const { world, service } = deployment
+  if (deployment.pods.length === 3) service.lose(world.pick(deployment.pods))
+  await deployment.becomePair()
+  if (world.pick([true, false]) && (await deployment.rollOut()))
+    await world.until('a pair', () => deployment.isPair, 2 * brieflyMs + 3_000)
+  const [victim, survivor] = world.shuffled(deployment.pods) as [Pod, Pod]
+  await expectToContinue(deployment, survivor, 3_000, () => service.lose(victim))
+}
+
+async function silenceOneOfTwo(deployment: Deployment): Promise<void> {
+  const { world } = deployment
+  await deployment.becomePair()
+  const [victim, survivor] = world.shuffled(deployment.pods) as [Pod, Pod]
+  const isFrozen = world.pick([true, false])
+  await expectToContinue(deployment, survivor, 6_000, () => {
+    if (isFrozen) return victim.replica.pause()
+    deployment.cutOff([victim])
+    deployment.denyBucket([victim])
+  })
+  if (isFrozen) victim.replica.resume()
+}
+
 async function loseVoters(deployment: Deployment): Promise<void> {
-  await scaleTo(deployment, 2)
+  await scaleTo(deployment, 3)
   const { world, service, auditor, pods } = deployment
   const { voters } = world
   const victims = world.shuffled(pods.filter(({ replica }) => voters.includes(replica)))
-  for (const pod of victims.slice(0, pods.length > 2 ? 2 : 1)) service.lose(pod)
+  for (const pod of victims.slice(0, 2)) service.lose(pod)
   const keptUpTo = Math.max(...service.running.map(({ replica }) => viewOf(replica).lastDurable))
   auditor.require(({ zxid }) => zxid <= keptUpTo)
   await expectTakeover(deployment)
@@ -172,7 +221,7 @@ async function denyLeader(deployment: Deployment): Promise<void> {
 async function denyAll(deployment: Deployment): Promise<void> {
   const { world, service, auditor, pods, stops } = deployment
   const { members } = world.leader!.peer.status()
-  // "Replace a dead voter: until then, an outage of the bucket stops writes."
+  // "If a member is missing too, and has not left in order, writes stop within 18 s."
   const isWhole = members.filter(({ hasLeft }) => !hasLeft).length === pods.length
   deployment.denyBucket(pods, world.pick(['refuses', 'hangs', 'read-only'] as const))
   if (isWhole && !stops) await expectWrites(deployment, 25_000)

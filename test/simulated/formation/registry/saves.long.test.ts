@@ -9,7 +9,7 @@ import { create, has } from '../healing/steps.ts'
 import { viewOf } from '../oracle.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, ownersIn, replaced } from './steps.ts'
+import { deployed, deployedWithObserver, ownersIn, replaced } from './steps.ts'
 
 const sessionOn = ({ replica }: Pod): Promise<Session> => replica.peer.session()
 const rolesIn = (pod: Pod): unknown => factsOf(pod).configuration?.members.map(({ role }) => role)
@@ -264,7 +264,7 @@ describe('an exit', () => {
   })
 
   test('without a quorum says that its writes are not saved', async () => {
-    const { service, world, pods } = await deployed(2)
+    const { service, world, pods } = await deployedWithObserver()
     service.lose(pods[0]!)
     await world.advance(5_000)
     const exiting = pods[1]!.replica.inside.started.driver.prepareExit()

@@ -13,6 +13,10 @@ export async function deployed(count: number, policy?: Policy): Promise<Deployme
   return deployment
 }
 
+/** One voter and one observer, which can take over only after the hold. */
+export const deployedWithObserver = (policy?: Policy): Promise<Deployment> =>
+  deployed(2, { voters: 1, ...policy })
+
 export const waitOf = ({ replica }: Pod): string | undefined => replica.peer.status().waitsFor
 export const ownersIn = ({ bucket }: Deployment): readonly number[] => bucket.head?.lineage ?? []
 

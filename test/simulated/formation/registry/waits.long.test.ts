@@ -4,11 +4,11 @@ import { encodeHead, headKey } from '../../../../packages/storage/src/archive/he
 import { create, epochIn, has } from '../healing/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, ownersIn, replaced, waitOf } from './steps.ts'
+import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
 
 describe('the hold of a survivor', () => {
   test('outlasts its restarts', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, pods } = deployment
     await create(pods[1]!, '/last', 20_000)
     service.lose(pods[0]!)
@@ -19,7 +19,7 @@ describe('the hold of a survivor', () => {
   })
 
   test('outlasts a brief failure, but ends only after 10 s without one', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, world, bucket, pods } = deployment
     service.lose(pods[0]!)
     await world.advance(30_000)
@@ -33,7 +33,7 @@ describe('the hold of a survivor', () => {
   })
 
   test('begins again after an outage', async () => {
-    const deployment = await deployed(2)
+    const deployment = await deployedWithObserver()
     const { service, world, pods } = deployment
     service.lose(pods[0]!)
     await world.advance(28_000)
@@ -47,7 +47,7 @@ describe('the hold of a survivor', () => {
   test.each(['quick', 'slow'])(
     '%s disk: no power failure brings it back after an echo',
     async (disk) => {
-      const deployment = await deployed(2)
+      const deployment = await deployedWithObserver()
       const { service, world, pods } = deployment
       service.adapt = (_, given) => ({
         ...given,
@@ -178,7 +178,7 @@ describe('a leader whose uploads fail', () => {
 })
 
 test('a replica that waits for long makes fewer requests, and takes over as quickly', async () => {
-  const deployment = await deployed(2)
+  const deployment = await deployedWithObserver()
   const { service, world, bucket, pods } = deployment
   deployment.cutOff([pods[0]!])
   await world.advance(70_000)
