@@ -14,7 +14,7 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: configurations,
-        from: 'before === null ? after : new JointQuorum(quorumOf(before.members), after)',
+        from: 'before === null ? after : new JointQuorum(quorumOf(weighed(before, vote)), after)',
         to: 'after',
       },
     ],
@@ -28,8 +28,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: configurations,
-        from: 'before === null ? after : new JointQuorum(quorumOf(before.members), after)',
-        to: 'before === null ? after : quorumOf(before.members)',
+        from: 'before === null ? after : new JointQuorum(quorumOf(weighed(before, vote)), after)',
+        to: 'before === null ? after : quorumOf(weighed(before, vote))',
       },
     ],
     found: scenario('changing-members', 15),

@@ -116,7 +116,7 @@ const rows: readonly Row[] = [
   [
     'U14',
     'ONE_LEADER: two leaders of one epoch take turns at the head',
-    'second owner in the same epoch',
+    'no lasting second owner',
     [[tenure, ' || this.#isRivals(head)', '']],
   ],
   [
@@ -129,7 +129,7 @@ const rows: readonly Row[] = [
   [
     'U14',
     'a second owner stays displaced for ever',
-    'second owner in an earlier epoch',
+    'no lasting second owner',
     [
       [
         'core/src/formation/archive/fork',
@@ -159,7 +159,7 @@ const rows: readonly Row[] = [
   [
     'U12',
     'a leader waits for a follower whose disk hangs',
-    'the disk of the other hangs',
+    'while the disk of the',
     [[votes, 'return isStalled || ', 'return ']],
   ],
   ['U12', 'a spent pair stays', 'in a partition', [[policy, '  plan.endSpentPair()\n', '']]],
@@ -190,7 +190,7 @@ const rows: readonly Row[] = [
   [
     'F10',
     'the second of three that stop together leaves all votes to the third',
-    'any two of three that stop together restart: not 0',
+    'any two of three that stop together',
     [[reconciler, 'state.nowMs - this.#largerMs < fullStopMs', 'false']],
   ],
 ]
