@@ -111,7 +111,7 @@ async function deleteHead(deployment: Deployment): Promise<void> {
 
 /** U14: a second vote makes two owners, which must become one without an operator. */
 async function setHeadBack(deployment: Deployment): Promise<void> {
-  const { world, bucket } = deployment
+  const { bucket } = deployment
   await deployment.becomePair()
   const earlier = bucket.head!
   await failInSuccession(deployment, () => deployment.setHeadBack(earlier))

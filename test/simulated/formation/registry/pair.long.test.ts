@@ -36,8 +36,11 @@ async function writes({ world }: Deployment, pod: Pod, withinMs: number): Promis
 }
 
 /** Freezes the follower until the leader has continued alone. No upload shows that the follower is behind. */
-async function leaveBehind({ world, bucket, service, other }: Pair): Promise<void> {
+async function leaveBehind(pair: Pair): Promise<void> {
+  const { world, bucket, service, other } = pair
   bucket.uploadMs = 50_000
+  // A frozen peer would still hear the leader's probes, and so learn of its demotion.
+  pair.cutOff([other])
   other.replica.pause()
   await world.advance(1_000)
   await service.timeToWrite(3_000)
@@ -179,7 +182,6 @@ describe('U12: a replica that has missed writes does not continue', () => {
     const pair = await paired()
     const { world, service, leader, other } = pair
     await leaveBehind(pair)
-    pair.cutOff([other])
     const third = await service.add()
     pair.cutOff([other])
     await world.until('a vote', () => statusOf(leader.replica).pair !== undefined)
@@ -258,7 +260,10 @@ describe('the votes of two replicas', () => {
   test('stay with one of them with voters=1', async () => {
     const { world } = await deployedWithObserver()
 
-    expect(world.voters).toEqual([world.leader])
+    expect(statusOf(world.leader!).changes.map(({ cause }) => cause)).toEqual([
+      'peer 2 joins',
+      'bootstrap',
+    ])
   })
 })
 
@@ -289,7 +294,7 @@ describe('U13: a pair belongs to one head', () => {
     const { world, bucket, leader, other } = pair
     bucket.makeCopy()
     bucket.originOf = (pod) => (pod === leader ? 'copy' : `proxy${pod.port}`)
-    pair.denyBucket([other])
+    pair.denyBucket(pair.pods, 'refuses')
     await pair.restart(leader)
     await world.until('a leader', () => world.statuses.every(({ ready }) => ready))
     if (world.leader !== leader.replica) await other.replica.peer.handOver()
@@ -319,6 +324,7 @@ describe('U14: a head that is set back', () => {
     const pair = await paired()
     const { world, bucket, service, leader, other } = pair
     const earlier = bucket.head!
+    pair.cutOff([other])
     other.replica.pause()
     await world.advance(3_000)
     bucket.setBack(earlier)
