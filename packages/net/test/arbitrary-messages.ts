@@ -160,6 +160,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     behind: fc.option(count, { nil: null }),
     loopDelayMs: durationMs,
     capacityBytes: count,
+    hostname: fc.string(),
   }),
   'follower-info': message('follower-info', {
     acceptedEpoch: epoch,

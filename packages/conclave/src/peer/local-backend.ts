@@ -47,6 +47,7 @@ export interface PeerParts {
   readonly driver: Driver
   readonly core: PeerCore
   readonly transport: Transport | null
+  readonly hostname?: string | undefined
   /** Closes the store and releases the data directory. */
   readonly closeStore: () => Promise<void>
 }
@@ -456,7 +457,9 @@ export class LocalBackend implements PeerBackend, DriverListener {
     // Peers of every version count a `looking` voter as failed.
     const role = isDiskHung ? 'looking' : this.role
     const loopDelayMs = this.#parts?.driver.measured.longestLoopDelay.value
-    return { id: this.id, linked: true, role, behind: behind ?? undefined, loopDelayMs }
+    const hostname = this.#parts?.hostname
+    const report = { id: this.id, linked: true, role, behind: behind ?? undefined, loopDelayMs }
+    return hostname === undefined ? report : { ...report, hostname }
   }
 
   #emit<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {

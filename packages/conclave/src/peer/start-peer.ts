@@ -69,6 +69,8 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   discover(): Promise<readonly MemberAddress[]>
   /** With a registry: returns where this peer listens now. */
   readonly locate?: () => Whereabouts
+  /** The name of this machine or pod, for the reports to other peers. */
+  readonly hostname?: string | undefined
   readonly warn?: Warn | undefined
   /** Called again and again while a snapshot is loaded, with the footprint of the tree so far. */
   readonly onLoading?: (treeBytes: number) => void
@@ -96,7 +98,7 @@ export async function startPeer<S extends Store<Replica>>(
   dependencies: Dependencies<S>,
 ): Promise<StartedPeer<S>> {
   const { id, members, limits, timing, maxSilentPeerMs, minEpoch, discovery } = options
-  const { clock, entropy } = dependencies
+  const { clock, entropy, hostname } = dependencies
   const backend = new LocalBackend(options, clock, entropy)
   const peer = new ApplicationPeer(backend, options, clock, entropy)
   const driver = new Driver(clock, limits, timing, backend, dependencies.guests)
@@ -132,7 +134,7 @@ export async function startPeer<S extends Store<Replica>>(
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
     const announce = formation && (() => core.announce(clock.nowMs()))
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
-    backend.start({ driver, core, transport, closeStore: () => store.close() })
+    backend.start({ driver, core, transport, hostname, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
     const registrar = formation && registrarOf(options, dependencies, formation.directoryId)
     const form = formationWork({

@@ -1,4 +1,5 @@
 /** The first page of a replica with discovery. */
+import { hostname } from 'node:os'
 import { dashboard, type Dashboard } from 'conclave/dashboard'
 import { expect, test, vi } from 'vitest'
 import { mainPart } from '../../src/admin/dashboard/frame.ts'
@@ -25,11 +26,16 @@ test('the page says what a replica waits for, then who votes and why, and a seco
 
   const [leaving] = await replicas.add(2)
   await vi.waitFor(async () => expect(await textOf(pages)).toContain('one may fail'), patience)
+  await vi.waitFor(
+    async () => expect((await textOf(pages)).split(` on ${hostname()} `)).toHaveLength(4),
+    patience,
+  )
   await replicas.remove(leaving!)
   await vi.waitFor(async () => {
     const page = await textOf(pages)
     expect(page).toMatch(/no other may fail.*Changes of the peers.*without a successor.*Bootstrap/)
     expect(page).toMatch(/Peer \d has left \S+, voter /)
+    expect(page.split(` on ${hostname()} `), 'also of the one that has left').toHaveLength(4)
     expect(page).toContain(', voter in north ')
     expect(page).toContain('No process has a lock')
   }, patience)

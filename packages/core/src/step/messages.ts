@@ -106,6 +106,8 @@ export type LivenessMessage =
       readonly loopDelayMs: number
       /** The footprint of the largest tree that fits into the sender's container, if that has a limit. Since version 6. */
       readonly capacityBytes?: number
+      /** The name of the sender's machine or pod. Since version 8. */
+      readonly hostname?: string | undefined
     }
 
 /**

@@ -113,6 +113,8 @@ export class Codec {
         const { type, role, behind, loopDelayMs } = message
         return writeMessage({ type, role, behind, loopDelayMs })
       }
+      if (message.type === 'report' && version < 8)
+        return writeMessage({ ...message, hostname: undefined })
       if (laneOf(message) === 'liveness') return writeMessage(message as TupleMessage)
       throw new ProtocolError(
         'MESSAGE_MALFORMED',

@@ -7,6 +7,7 @@
  */
 import {
   maxFailureLength,
+  maxHostLength,
   maxPeerId,
   type Message,
   type PageEnd,
@@ -129,18 +130,13 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     report: {
       number: 6,
-      write: (m) => [
-        roles.indexOf(m.role),
-        m.behind,
-        m.loopDelayMs,
-        ...(m.capacityBytes === undefined ? [] : [m.capacityBytes]),
-      ],
+      write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...laterReportFields(m)],
       read: (tuple) => ({
         type: 'report',
         role: tuple.choice('role', roles),
         behind: tuple.countOrNull('behind'),
         loopDelayMs: tuple.durationMs('loopDelayMs'),
-        ...(tuple.more ? { capacityBytes: tuple.count('capacityBytes') } : {}),
+        ...readLaterReportFields(tuple),
       }),
     },
     'follower-info': {
@@ -327,6 +323,22 @@ export function readMessage(value: unknown): TupleMessage {
   const message = shapes[type].read(tuple)
   tuple.end()
   return message
+}
+
+type LaterReportFields = Pick<Message & { readonly type: 'report' }, 'capacityBytes' | 'hostname'>
+
+/** Writes `null` for the capacity only before a host name, because versions before 8 refuse it. */
+function laterReportFields({ capacityBytes, hostname }: LaterReportFields): unknown[] {
+  if (hostname !== undefined) return [capacityBytes ?? null, hostname.slice(0, maxHostLength)]
+  return capacityBytes === undefined ? [] : [capacityBytes]
+}
+
+function readLaterReportFields(tuple: Tuple): LaterReportFields {
+  const capacityBytes = tuple.more ? tuple.countOrNull('capacityBytes') : null
+  return {
+    ...(capacityBytes !== null && { capacityBytes }),
+    ...(tuple.more && { hostname: tuple.string('hostname', maxHostLength) }),
+  }
 }
 
 function bounded<T>(what: string, list: readonly T[]): readonly T[] {

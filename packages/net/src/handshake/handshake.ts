@@ -36,9 +36,10 @@ import type { Identity } from '../transport.ts'
  * The versions of the peers' protocol that this code supports. Since version 2, a leader can name its successor in
  * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
  * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
- * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients.
+ * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients. Since version 8, a `report`
+ * has the sender's host name.
  */
-export const protocolVersions: VersionRange = { min: 1, max: 7 }
+export const protocolVersions: VersionRange = { min: 1, max: 8 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {

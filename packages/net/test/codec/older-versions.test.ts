@@ -42,3 +42,17 @@ test('a peer with version 5 of the protocol receives a report without the capaci
 
   expect(received).toEqual([[older], [report]])
 })
+
+test('a peer with version 7 of the protocol receives a report without the host name', () => {
+  const older = { type: 'report', role: 'leader', behind: 0, loopDelayMs: 1 } as const
+  const report = { ...older, hostname: 'shop-7d9f' }
+  const received = [7, 8].map((version) => {
+    const bytes = codec.encodeLiveness({ sent: 0, received: 0 }, [report], version)
+    return codec.decodeLiveness(frameIn(bytes)).messages
+  })
+
+  expect(received).toEqual([[older], [report]])
+  expect(codec.encodeLiveness({ sent: 0, received: 0 }, [report], 7)).toEqual(
+    codec.encodeLiveness({ sent: 0, received: 0 }, [older], 5),
+  )
+})

@@ -1,4 +1,4 @@
-/** Renders the dashboard's card for each peer: its role, its lag behind the leader, and its event loop delay. */
+/** Renders the dashboard's card for each peer: its role, its host, its lag behind the leader, and its event loop delay. */
 import type { Member, PeerReport, Status } from '../../peer/api/peer.ts'
 import { html, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
@@ -32,6 +32,7 @@ function peerCard(member: Member, { id: ownId, peers, leader, backup }: Status):
     <p class="dim">
       ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member)}
     </p>
+    ${report?.hostname !== undefined && html`<p class="dim">on ${report.hostname}</p>`}
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
     ${isLeader && backup !== undefined && html`<p class="dim">${describeBackup(backup, id === ownId)}</p>`}
   </article>`

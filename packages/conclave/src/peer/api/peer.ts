@@ -120,6 +120,11 @@ export interface PeerReport {
    * An idle peer can underestimate it by up to a second. A stall longer than a session's timeout expires that session.
    */
   readonly loopDelayMs: number | undefined
+  /**
+   * The name of its machine or pod, as last reported, even if the link is down now. A standalone peer, and one of
+   * 0.8.0 or earlier, reports none.
+   */
+  readonly hostname?: string | undefined
 }
 
 /** A session of the ensemble that has ended without being closed by its client. */

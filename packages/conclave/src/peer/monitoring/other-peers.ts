@@ -24,6 +24,8 @@ export class OtherPeers {
     number,
     { readonly report: ReportMessage; readonly atMs: number } | undefined
   >()
+  /** The last host name of each server id. It outlasts the link, so that an operator can find a silent peer. */
+  readonly #hostnames = new Map<number, string>()
   #cancel: (() => void) | undefined
 
   constructor(clock: Clock) {
@@ -41,7 +43,8 @@ export class OtherPeers {
   tell(transport: Transport, own: OwnReport): void {
     const { role = 'looking', behind = null, loopDelayMs = 0, capacityBytes = Infinity } = own
     const capacity = capacityBytes === Infinity ? {} : { capacityBytes }
-    const report = { type: 'report', role, behind, loopDelayMs, ...capacity } as const
+    const { hostname } = own
+    const report = { type: 'report', role, behind, loopDelayMs, ...capacity, hostname } as const
     for (const peer of this.#links.keys()) transport.send(peer, [report])
   }
 
@@ -51,12 +54,16 @@ export class OtherPeers {
   }
 
   onLink(peer: number, isUp: boolean): void {
-    if (isUp) this.#links.set(peer, undefined)
-    else this.#links.delete(peer)
+    if (!isUp) return void this.#links.delete(peer)
+    this.#links.set(peer, undefined)
+    // The peer may have moved, or be another one with the same id.
+    this.#hostnames.delete(peer)
   }
 
   onReport(peer: number, report: ReportMessage): void {
-    if (this.#links.has(peer)) this.#links.set(peer, { report, atMs: this.#clock.nowMs() })
+    if (!this.#links.has(peer)) return
+    this.#links.set(peer, { report, atMs: this.#clock.nowMs() })
+    if (report.hostname !== undefined) this.#hostnames.set(peer, report.hostname)
   }
 
   isLinked(peer: number): boolean {
@@ -103,7 +110,15 @@ export class OtherPeers {
 
   #reportOf(id: number): PeerReport {
     const { role, behind, loopDelayMs } = this.#recentReport(id) ?? unknown
-    return { id, linked: this.#links.has(id), role, behind: behind ?? undefined, loopDelayMs }
+    const hostname = this.#hostnames.get(id)
+    const report = {
+      id,
+      linked: this.#links.has(id),
+      role,
+      behind: behind ?? undefined,
+      loopDelayMs,
+    }
+    return hostname === undefined ? report : { ...report, hostname }
   }
 }
 

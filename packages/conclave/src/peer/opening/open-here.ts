@@ -1,5 +1,6 @@
 /** Opens a peer on this thread's event loop, with a directory on disk, TCP links and the system's clock. */
 import type { RequestListener } from 'node:http'
+import { hostname } from 'node:os'
 import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
 import { freeBytesOf, openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
@@ -123,7 +124,7 @@ function networkOf(
   { network, discovery, timing, limits }: PeerOptions,
   find: () => Promise<readonly MemberAddress[]>,
   clients: PeerPortClients,
-): Pick<Dependencies, 'openTransport' | 'discover' | 'locate'> {
+): Pick<Dependencies, 'openTransport' | 'discover' | 'locate' | 'hostname'> {
   let transport: ListeningTransport | undefined
   const listen = async (discovered: readonly MemberAddress[]): Promise<void> =>
     transport?.listenOn(listenCandidates(network?.listen ?? {}, discovered))
@@ -156,6 +157,7 @@ function networkOf(
       transport.setPeers(network.addresses)
       return transport
     },
+    hostname: network === null ? undefined : hostname(),
     locate: () => whereaboutsOf(discovery?.address, transport?.listening),
     async discover() {
       const addresses = await find()
