@@ -48,7 +48,7 @@ const slow = [
   'packages/conclave/test/recipes/mistakes',
   'packages/conclave/test/remote/{connect,large-subtree,one-shot-watches,reconnection}',
   'packages/conclave/test/session/session-quotas',
-  'packages/conclave/test/testing/{closing-leader,freed,history,long-times,misuse,replace-all}',
+  'packages/conclave/test/testing/{bucket,closing-leader,freed,history,long-times,misuse,replace-all}',
   'packages/conclave/test/testing/{service,standstill,verbs,virtual-time}',
   'packages/core/test/access/long-lists',
   'packages/core/test/state/{replica-builder,replica-model,walks}',

@@ -17,6 +17,7 @@ import { readCode, readText, root } from '../support/source-files.ts'
 const reportJob = 'examples/report-job.ts'
 const firstSteps = 'examples/first-steps.ts'
 const failoverTest = 'examples/failover.test.ts'
+const pairTest = 'examples/pair.test.ts'
 const rolloutTest = 'examples/rollout.test.ts'
 
 /** Runs TypeScript, and the sources of this repository in place of built packages. */
@@ -42,7 +43,9 @@ async function run(args: readonly string[], cwd: string): Promise<string> {
 test('the examples of the README and the manual are the programs that run here', () => {
   expect(readCode('README.md', 'ts')[0]).toBe(readText(reportJob))
   expect(readCode('docs/sessions.md', 'ts')[0]).toBe(readText(firstSteps))
-  expect(readCode('docs/testing.md', 'ts')).toEqual([failoverTest, rolloutTest].map(readText))
+  expect(readCode('docs/testing.md', 'ts')).toEqual(
+    [failoverTest, pairTest, rolloutTest].map(readText),
+  )
 })
 
 /** Starts the README's job in this folder, every second in place of every fifth. */
@@ -122,8 +125,10 @@ test('the test of a service passes under node:test', async () => {
   expect(report).toMatch(/^# fail 0$/m)
 })
 
-test('the test of a deploy passes under node:test', async () => {
-  expect(await run(['--test', '--test-reporter=tap', rolloutTest], root)).toMatch(/^# pass 1$/m)
+test('the tests of two replicas and of a deploy pass under node:test', async () => {
+  expect(await run(['--test', '--test-reporter=tap', pairTest, rolloutTest], root)).toMatch(
+    /^# pass 2$/m,
+  )
 })
 
 /** The lines that several processes print. */

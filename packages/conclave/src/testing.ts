@@ -4,6 +4,7 @@
  *
  * @module conclave/testing
  */
+import type { Peer } from './peer/api/peer.ts'
 import { resolveEnsembleOptions, type EnsembleOptions } from './testing/ensemble-options.ts'
 import { TestEnsemble } from './testing/test-ensemble.ts'
 
@@ -34,7 +35,11 @@ export type { EnsembleOptions, TestEnsemble }
  * Rejects with `BAD_OPTION` for an invalid option.
  */
 export async function ensemble(options?: EnsembleOptions): Promise<TestEnsemble> {
-  const test = new TestEnsemble(resolveEnsembleOptions(options))
+  const settings = resolveEnsembleOptions(options)
+  const test = new TestEnsemble(settings)
   await test.start()
+  const isTolerant = (peer: Peer): boolean =>
+    peer.status().failuresTolerated >= settings.toleratedCount
+  if (settings.toleratedCount > 0) await test.until(() => test.peers.every(isTolerant))
   return test
 }

@@ -19,7 +19,7 @@ export {
   type RestoredStoreOptions,
 } from './backup/restored-store.ts'
 export { seedStore } from './backup/seed-store.ts'
-export { fillStore, type SeedOfStore } from './backup/restored-store.ts'
+export { endSessions, fillStore, type SeedOfStore } from './backup/restored-store.ts'
 export {
   prepareStore,
   pruneKeptStores,

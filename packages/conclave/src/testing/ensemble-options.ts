@@ -1,6 +1,6 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
 import { isDate } from 'node:util/types'
-import type { Limits, Timing } from '@conclave/core/internal'
+import { defaultVoterCount, type Limits, type Timing } from '@conclave/core/internal'
 import {
   badOption,
   flagOption,
@@ -15,8 +15,13 @@ import { defaultStartMs } from './virtual-time.ts'
 
 /** Options of `ensemble`. */
 export interface EnsembleOptions {
-  /** Number of peers, from 1 to 9. Without `discovery`, all are voters, with the ids 1, 2 and so on. Default: 3. */
+  /** Number of peers, from 1 to 9. Without `bucket` and `discovery`, all are voters, with the ids 1, 2 and so on. Default: 3. */
   readonly peers?: number | undefined
+  /**
+   * Makes the peers identical replicas whose `ensemble` is a bucket in memory. They recover by themselves, as in
+   * production. Implies `discovery` and `backup`. Default: false, but true with `backup` and fewer peers than voters.
+   */
+  readonly bucket?: boolean | undefined
   /**
    * Makes the peers identical replicas that discover each other, with these options of `ensemble`. The test can then
    * `add` and `replace` replicas. Default: false.
@@ -50,6 +55,8 @@ export interface EnsembleSettings {
   readonly startMs: number
   readonly isRealTime: boolean
   readonly peers: readonly PeerOptions[]
+  /** `ensemble()` waits until each peer reports this `failuresTolerated`. */
+  readonly toleratedCount: number
 }
 
 /** The host of every peer. */
@@ -63,6 +70,7 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
   const bag = requireBag(given, 'the argument of ensemble()')
   refuseUnknownKeys(bag, [
     'peers',
+    'bucket',
     'discovery',
     'backup',
     'seed',
@@ -71,18 +79,13 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
     'timing',
     'limits',
   ])
-  const { peers = 3, discovery = false, seed = 1, timing, limits } = given
-  const policy = typeof discovery === 'boolean' ? {} : requireBag(discovery, 'option discovery')
-  refuseUnknownKeys(policy, ['voters', 'replaceAfterMs'], 'discovery.')
-  const backup = flagOption(given.backup, 'backup') ? memoryBackup : undefined
-  if (backup !== undefined && discovery === false)
-    throw badOption('backup', true, 'it needs discovery: true')
-  const replica = discovery === false ? null : replicaOptions(policy, { timing, limits, backup })
+  const { peers = 3, seed = 1, timing, limits } = given
   const count = integerOption(peers, 'peers', {
-    min: replica === null ? 1 : (replica.discovery?.voters ?? 3),
+    min: 1,
     max: maxPeers,
-    what: replica === null ? 'the number of peers' : 'at least as many peers as voters',
+    what: 'the number of peers',
   })
+  const replica = replicaOf(given, count)
   integerOption(seed, 'seed', { min: 0, max: Number.MAX_SAFE_INTEGER, what: 'a seed' })
   const ids = Array.from({ length: count }, (_, index) => index + 1)
   const ensemble = ids.map((id) => ({ id, host: memoryHost, port: id }))
@@ -96,7 +99,38 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
     ),
     isRealTime: flagOption(given.realTime, 'realTime'),
     peers: ids.map((id) => replica ?? inMemory({ id, ensemble, timing, limits })),
+    toleratedCount: toleratedCountOf(replica, count),
   }
+}
+
+/** The first replica of a bucket begins alone, so the others are ready shortly before they can continue without it. */
+function toleratedCountOf(replica: PeerOptions | null, count: number): number {
+  if (replica?.discovery?.source.type !== 'registry') return 0
+  const voterCount = Math.min(count, replica.discovery.voters ?? defaultVoterCount)
+  return voterCount === 2 ? 1 : Math.floor((voterCount - 1) / 2)
+}
+
+/** Returns the options that all `count` peers share as replicas, or `null` if the peers are listed. */
+function replicaOf(given: EnsembleOptions, count: number): PeerOptions | null {
+  const isBucket = flagOption(given.bucket, 'bucket')
+  const { discovery = isBucket, timing, limits } = given
+  const policy = typeof discovery === 'boolean' ? {} : requireBag(discovery, 'option discovery')
+  refuseUnknownKeys(policy, ['voters', 'replaceAfterMs'], 'discovery.')
+  const backup = flagOption(given.backup, 'backup') ? memoryBackup : undefined
+  if (isBucket && (discovery === false || given.backup === false))
+    throw badOption('bucket', true, 'it implies discovery and backup; leave those out')
+  if (discovery === false) {
+    if (backup === undefined) return null
+    throw badOption('backup', true, 'it needs discovery: true')
+  }
+  const replica = replicaOptions(policy, { timing, limits, backup })
+  const isFew = count < (replica.discovery?.voters ?? defaultVoterCount)
+  // With enough peers, `backup` alone recovers no lost quorum: tests rely on an outage that lasts until they end it.
+  if (isBucket || (isFew && backup !== undefined && given.bucket === undefined))
+    return replicaOptions({ ...policy, discover: memoryBackup }, { timing, limits })
+  return isFew
+    ? replicaOptions({ ...policy, bootstrap: count }, { timing, limits, backup })
+    : replica
 }
 
 /** Returns the options of a replica. `discover` is a placeholder: the test ensemble supplies the addresses. */

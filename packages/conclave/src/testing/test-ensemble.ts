@@ -39,7 +39,7 @@ export class TestEnsemble implements AsyncDisposable {
    * The virtual clock, to pass to recipes as their option `clock`. Time passes while something waits in its `sleep`.
    */
   readonly clock: Clock
-  /** @internal The bucket of the option `backup`. */
+  /** @internal The bucket of the options `bucket` and `backup`. */
   readonly bucket: MemoryPlace = new MemoryPlace()
   readonly #time: VirtualTime
   readonly #idle = new IdleWatch()
@@ -80,7 +80,7 @@ export class TestEnsemble implements AsyncDisposable {
       network: this.#network,
       recorder: this.#recorder,
       discover,
-      bucket: this.bucket,
+      bucket: peers.some(({ archive }) => archive !== null) ? this.bucket : undefined,
     }
     this.#dependencies = dependencies
     this.#replica = peers.find(({ discovery }) => discovery !== null)
@@ -100,7 +100,7 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   /**
-   * Starts one more replica with an empty disk, and returns its peer when it is ready. Needs the option `discovery`. To
+   * Starts one more replica with an empty disk, and returns its peer when it is ready. Needs the option `bucket` or `discovery`. To
    * scale down, `close()` a peer.
    */
   async add(options: { readonly zone?: string | undefined } = {}): Promise<Peer> {
@@ -119,7 +119,7 @@ export class TestEnsemble implements AsyncDisposable {
    */
   async replace(id: number): Promise<Peer> {
     this.#replicaOptions('replace()')
-    const member = this.#member(id)
+    const member = this.#stoppedOrRunning(id)
     const zone = member.inside.options.discovery?.zone
     if (member.isRunning) await member.peer.close()
     this.#members = this.#members.filter((one) => one !== member)
@@ -128,7 +128,7 @@ export class TestEnsemble implements AsyncDisposable {
 
   /**
    * Replaces all replicas at once, as `Recreate` does: closes the peers that run, deletes all disks, and starts as many
-   * new replicas. With the option `backup` they restore the data; `crash` the peers first to lose its last seconds,
+   * new replicas. With a bucket they restore the data; `crash` the peers first to lose its last seconds,
    * except what was `durable`.
    */
   async replaceAll(): Promise<readonly Peer[]> {
@@ -258,7 +258,7 @@ export class TestEnsemble implements AsyncDisposable {
   /** Starts a crashed or closed peer again, with the data on its disk. Returns the new peer. */
   async restart(id: number): Promise<Peer> {
     this.#refuseClosed('restart()')
-    const member = this.#member(id)
+    const member = this.#stoppedOrRunning(id)
     if (member.isRunning || member.isStarting) {
       throw misuse(`restart(${id}): peer ${id} is running; crash(${id}) or close() it first`)
     }
@@ -362,11 +362,20 @@ export class TestEnsemble implements AsyncDisposable {
     return leading
   }
 
+  /** Returns the member with this id. A recovery gives out ids again, so a member that serves goes first. */
   #member(id: number): TestMember {
-    const member = this.#members.findLast((one) => one.id === id)
+    const named = this.#members.filter((one) => one.id === id)
+    const member =
+      named.findLast((one) => one.isReady) ?? named.findLast((one) => one.isRunning) ?? named.at(-1)
     if (member !== undefined) return member
     const ids = this.#members.map((one) => one.id).join(', ')
     throw misuse(`there is no peer ${String(id)}; this ensemble has ${ids}`)
+  }
+
+  /** Like `#member`, but a member that has stopped goes first. */
+  #stoppedOrRunning(id: number): TestMember {
+    const isStopped = (one: TestMember): boolean => !one.isRunning && !one.isStarting
+    return this.#members.findLast((one) => one.id === id && isStopped(one)) ?? this.#member(id)
   }
 
   #running(id: number, verb: string): TestMember {
@@ -379,7 +388,9 @@ export class TestEnsemble implements AsyncDisposable {
   #replicaOptions(call: string): PeerOptions {
     this.#refuseClosed(call)
     if (this.#replica !== undefined) return this.#replica
-    throw misuse(`${call}: the peers of this ensemble are listed; create it with discovery: true`)
+    throw misuse(
+      `${call}: the peers of this ensemble are listed; create it with bucket: true or discovery: true`,
+    )
   }
 
   #refuseClosed(call: string): void {

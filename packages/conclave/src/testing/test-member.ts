@@ -6,20 +6,25 @@ import {
   CoordinationError,
   type MemberAddress,
   type PeerId,
-  type Replica,
+  type Reopening,
   type SessionId,
 } from '@conclave/core/internal'
 import type { MemoryNetwork } from '@conclave/net'
-import { fillStore, MemoryStore, pageCodec, type Place } from '@conclave/storage'
+import { pageCodec, type Place } from '@conclave/storage'
 import { hash, Random } from '@conclave/sim'
 import type { PeerOptions } from '../options/options.ts'
+import { ApplicationPeer } from '../peer/application-peer.ts'
+import type { PeerBackend } from '../peer/peer-backend.ts'
+import { Reopener } from '../peer/reopener.ts'
 import {
   startPeer,
   type ReplicaFactory,
   type StartedPeer,
   type Dependencies,
 } from '../peer/start-peer.ts'
+import { memoryHost } from './ensemble-options.ts'
 import { archiveIn } from './memory-archive.ts'
+import { MemoryDisk } from './memory-disk.ts'
 import { PeerClock } from './peer-clock.ts'
 import type { Recorder } from './recorder.ts'
 import { TestPeer } from './test-peer.ts'
@@ -39,8 +44,8 @@ export interface MemberDependencies {
   readonly recorder: Recorder
   /** With discovery: returns the addresses that this member finds. */
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
-  /** The bucket of the option `backup`. */
-  readonly bucket?: Place
+  /** The bucket, if the peers have one. They then reopen by themselves, as those of `open()` do. */
+  readonly bucket?: Place | undefined
   /** Default: no warnings, because a test causes bootstraps and stops on purpose. */
   readonly warn?: Dependencies['warn']
   /** Replaces parts of each start, for simulations with other disks or clocks. */
@@ -55,9 +60,11 @@ export interface Inside {
   readonly isRunning: boolean
 }
 
-/** One run of the member, from a start until it stops. */
+/** One run of the member on one store. A reopening begins another run, with the same parts as listed here. */
 interface Run extends StartedPeer {
   readonly clock: PeerClock
+  /** Like `peer`, but it continues after a reopening. */
+  readonly lastingPeer: ApplicationPeer
   readonly testPeer: TestPeer
 }
 
@@ -68,16 +75,15 @@ export class TestMember {
   readonly #number: number
   readonly #options: PeerOptions
   readonly #dependencies: MemberDependencies
-  readonly #newStore: () => MemoryStore<Replica>
-  #store: MemoryStore<Replica>
-  /** The start that follows a restore from the bucket. */
-  #restarting: Promise<unknown> | undefined
+  readonly #disk: MemoryDisk
   /** The factory of the peer that opened the store last. */
   #replicas: ReplicaFactory | undefined
   #run: Run | undefined
   #starts = 0
   #isStarting = false
   #isRunning = false
+  /** True from the stop for a new store until the peer runs on that store. */
+  #isReopening = false
 
   constructor(number: number, options: PeerOptions, dependencies: MemberDependencies) {
     this.place = number
@@ -86,14 +92,10 @@ export class TestMember {
     this.#dependencies = dependencies
     const { seed, time } = dependencies
     const random = new Random(seed, 'disk-sync', number)
-    this.#newStore = () =>
-      new MemoryStore({
-        sinkFactory: () => this.#replicaFactory().sinkFactory(),
-        emptyReplica: () => this.#replicaFactory().emptyReplica(),
-        endOf: (replica) => this.#replicaFactory().endOf(replica),
-        scheduleSync: (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
-      })
-    this.#store = this.#newStore()
+    this.#disk = new MemoryDisk(
+      (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
+      () => this.#replicaFactory().sinkFactory(),
+    )
   }
 
   /** The id of the running peer, or of the last one that ran. */
@@ -139,32 +141,30 @@ export class TestMember {
   async start(): Promise<TestPeer> {
     this.#isStarting = true
     try {
+      // A crash during a reopening is complete only after that reopening.
+      if (this.#isReopening) await this.peer.closed
       return await this.#start()
     } finally {
       this.#isStarting = false
     }
   }
 
-  /** Returns the peer when it is ready. That is another one if the member restores the backup meanwhile. */
+  /** Returns the peer when it is ready. */
   async ready(): Promise<TestPeer> {
-    const [{ peer }, before] = [this, this.#restarting]
-    try {
-      await peer.ready()
-      return peer
-    } catch (error) {
-      if (this.#restarting === before) throw error
-      await this.#dependencies.time.whileAwaited('a restore', this.#restarting ?? Promise.resolve())
-      return this.ready()
-    }
+    const { peer } = this
+    await peer.ready()
+    return peer
   }
 
   /** Stops the peer like a power failure. Data that was not synced is lost. */
   crash(): void {
+    this.#isRunning = false
+    // `#reopen` crashes the peer as soon as it has switched stores.
+    if (this.#isReopening) return
     const { backend, driver, clock } = this.#lastRun()
     this.#dependencies.network.crash(this.place)
-    this.#store.crash()
+    this.#disk.crash()
     clock.stop()
-    this.#isRunning = false
     const error = new CoordinationError('PEER_FAILED', `the test has crashed peer ${this.id}`, {
       outcome: 'unknown',
     })
@@ -182,11 +182,14 @@ export class TestMember {
 
   /** Closes the peer without handing over. Sessions end, and unanswered calls reject with `error`. */
   async close(error: CoordinationError): Promise<void> {
-    const { peer, driver, clock } = this.#lastRun()
+    const { lastingPeer, driver, clock } = this.#lastRun()
     for (const session of driver.sessions) session.close().catch(() => undefined)
     driver.stop(error)
     clock.stop()
-    await peer.close({ signal: AbortSignal.abort() })
+    const closing = lastingPeer.close({ signal: AbortSignal.abort() })
+    // A reopening needs virtual time, which may have ended.
+    if (this.#isReopening) closing.catch(() => undefined)
+    else await closing
   }
 
   /** True while the peer runs and is synced with a leader. */
@@ -216,7 +219,7 @@ export class TestMember {
       },
       openStore: (replicas, listener, newDirectoryId) => {
         this.#replicas = replicas
-        return this.#store.open(listener, newDirectoryId)
+        return this.#disk.open(listener, newDirectoryId)
       },
       discover: () => this.#dependencies.discover(this),
       warn: this.#dependencies.warn,
@@ -235,48 +238,74 @@ export class TestMember {
     }
   }
 
-  /** Adds the bucket. A restore switches to the new store by a restart. */
+  /** Adds the bucket, and what a peer with a bucket needs from its host. */
   #withBucket(given: Dependencies): Dependencies {
     const { bucket } = this.#dependencies
-    if (bucket === undefined || this.#options.archive === null) return given
-    let restored = this.#store
-    const restart = async (): Promise<void> => {
-      this.crash()
-      this.#store = restored
-      await this.start()
-    }
+    if (bucket === undefined) return given
     return {
       ...given,
+      locate: () => ({ addresses: [{ host: memoryHost, port: this.place }] }),
       archive: {
         archive: archiveIn(bucket, given),
-        prepareStore: async ({ backup, seed }) => {
-          const store = this.#newStore()
-          await fillStore(backup, seed, (listener, newId) => store.open(listener, newId))
-          restored = store
-        },
+        prepareStore: (restore) => this.#disk.prepare(restore),
       },
-      // After the step that has asked for it.
-      reopen: () => void (this.#restarting = Promise.resolve().then(restart)),
+      reopen: (reopening) => this.#stopFor(reopening),
     }
   }
 
+  /** Stops the peer for a new store, like `StoreReplacement.perform`. The `Reopener` then opens it again. */
+  #stopFor(reopening: Reopening): void {
+    const { backend, driver, store } = this.#lastRun()
+    const message = 'this peer has stopped to replace its data, and opens again by itself'
+    const ending = new CoordinationError('PEER_CLOSED', message)
+    if (backend.isClosing && reopening.type !== 'recover') return driver.stop(ending)
+    this.#disk.order = reopening
+    this.#isReopening = true
+    void backend.endFor(ending, () => store.close())
+  }
+
   async #start(): Promise<TestPeer> {
-    const { time, recorder, seed, adapt } = this.#dependencies
-    this.#starts += 1
-    // A new random stream for each start, which does not depend on how much the last run used.
-    const stream =
-      this.#number + streamsPerStart * this.#starts + 2 ** 20 * Math.floor(this.#number / 256)
+    const { time, recorder, seed, bucket } = this.#dependencies
+    const stream = this.#nextStream()
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
-    const dependencies = this.#withBucket(this.#dependenciesOf(clock, stream))
-    const started = await startPeer(this.#options, adapt?.(dependencies) ?? dependencies)
-    const testPeer = new TestPeer(started.peer, time, recorder)
-    const run: Run = { ...started, clock, testPeer }
-    this.#run = run
+    const dependencies = this.#dependenciesOf(clock, stream)
+    const started = await this.#startPeer(dependencies)
+    const handsOverData = this.#options.discovery?.volumes === false
+    const reopening = { open: () => this.#reopen(), handsOverData, clock }
+    const lifecycle = bucket && new Reopener(started.backend, reopening)
+    const lastingPeer = lifecycle
+      ? new ApplicationPeer(lifecycle, this.#options, clock, dependencies.entropy)
+      : started.peer
+    const testPeer = new TestPeer(lastingPeer, time, recorder)
+    this.#run = { ...started, clock, lastingPeer, testPeer }
     this.#isRunning = true
-    void started.peer.closed.then(() => {
-      if (this.#run === run) this.#isRunning = false
+    void lastingPeer.closed.then(() => {
+      if (this.#run?.testPeer !== testPeer) return
+      this.#isRunning = false
+      this.#isReopening = false
     })
     return testPeer
+  }
+
+  /** Starts the next run of the same peer, on its new store. */
+  async #reopen(): Promise<PeerBackend> {
+    const run = this.#lastRun()
+    const next = await this.#startPeer(this.#dependenciesOf(run.clock, this.#nextStream()))
+    this.#run = { ...run, ...next }
+    this.#isReopening = false
+    if (!this.#isRunning) this.crash()
+    return next.backend
+  }
+
+  #startPeer(given: Dependencies): Promise<StartedPeer> {
+    const dependencies = this.#withBucket(given)
+    return startPeer(this.#options, this.#dependencies.adapt?.(dependencies) ?? dependencies)
+  }
+
+  /** Returns a new random stream for each start, which does not depend on how much the last run used. */
+  #nextStream(): number {
+    this.#starts += 1
+    return this.#number + streamsPerStart * this.#starts + 2 ** 20 * Math.floor(this.#number / 256)
   }
 
   #lastRun(): Run {

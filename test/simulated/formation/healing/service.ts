@@ -14,14 +14,14 @@ import {
   archiveIn,
   memoryBackup,
 } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { MemoryDisk } from '../../../../packages/conclave/src/testing/memory-disk.ts'
 import type { Bucket } from '../backup/bucket.ts'
 import type { Policy, Replica, World } from '../world.ts'
-import { Disk } from './disk.ts'
 import { factsOf, isClosing, Referee } from './referee.ts'
 
 export interface Pod {
   readonly port: number
-  readonly disk: Disk
+  readonly disk: MemoryDisk
   replica: Replica
   /** What its clock shows more than it should. */
   clockErrorMs: number
@@ -101,7 +101,7 @@ export class Service {
 
   async add(policy: Policy = {}, clockErrorMs = 0, port = (this.#portCount += 1)): Promise<Pod> {
     const { world } = this
-    const disk = new Disk((sync) => void world.sleep(0.5).then(sync, () => undefined))
+    const disk = new MemoryDisk((sync) => void world.sleep(0.5).then(sync, () => undefined))
     const pod = { port, disk, clockErrorMs, unlistedMs: Infinity } as Pod
     pod.replica = await world.add({ ...this.#policy, ...policy }, pod.port, (given) =>
       this.adapt(pod, this.#hostOf(pod, given)),
@@ -231,7 +231,7 @@ export class Service {
         after: (ms, callback) => clock.after(ms, callback),
         soon: (callback) => clock.soon(callback),
       },
-      openStore: (_, listener, newId) => pod.disk.open(listener, newId!),
+      openStore: (_, listener, newId) => pod.disk.open(listener, newId),
       locate: () => ({
         addresses: this.portsOf(pod).map((port) => ({ host: memoryHost, port })),
         hostname: `pod-${pod.port}`,

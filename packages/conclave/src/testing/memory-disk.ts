@@ -1,4 +1,7 @@
-/** The directory of a replica without volumes, in memory. It replaces its store as the host of a peer does on disk. */
+/**
+ * The directory of a peer, in memory. It replaces its store as store-replacement.ts does on disk. Only the simulation of
+ * formation uses corrupt stores and manual recoveries.
+ */
 import {
   recoveryCause,
   Replica,
@@ -8,33 +11,45 @@ import {
   type RecoveredState,
   type Reopening,
 } from '@conclave/core/internal'
-import { fillStore, MemoryStore, pageCodec, type LogListener, type Store } from '@conclave/storage'
-import type { PreparedRestore } from '../../../../packages/conclave/src/peer/archive/archive-work.ts'
-import { endSessions } from '../../../../packages/storage/src/backup/restored-store.ts'
+import {
+  endSessions,
+  fillStore,
+  MemoryStore,
+  pageCodec,
+  type LogListener,
+  type Store,
+} from '@conclave/storage'
+import type { PreparedRestore } from '../peer/archive/archive-work.ts'
+import type { ReplicaFactory } from '../peer/start-peer.ts'
 
 const noObserver = { onApplying: () => false, onChanged() {}, onApplied() {} }
 const deaf: LogListener = { onSynced() {}, onFailed() {}, onPurged() {} }
 
 /** A decision of the core, or an operator's `recover`. */
-export type Order = Reopening & {
+type Order = Reopening & {
   readonly isManual?: boolean
   /** The data has gone through a backup file, and this ensemble was restored from that. */
   readonly fileEnsembleId?: number
 }
 
-export class Disk {
+export class MemoryDisk {
   /** What the next start does first. To drop it is a crash before the switch of the stores. */
   order: Order | null = null
   /** Makes the next start find a corrupt store, which it quarantines. */
   isCorrupt = false
   readonly #scheduleSync: (sync: () => void) => void
+  readonly #sinkFactory: ReplicaFactory['sinkFactory']
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
   #prepared: MemoryStore<Replica> | null = null
   /** For the stores that replace a corrupt one: what the directory still knows of its ensemble. */
   readonly #remains = new WeakMap<object, Pick<RecoveredState, 'ensembleId' | 'configuration'>>()
 
-  constructor(scheduleSync: (sync: () => void) => void) {
+  constructor(
+    scheduleSync: (sync: () => void) => void,
+    sinkFactory: ReplicaFactory['sinkFactory'] = () => new ReplicaBuilder(),
+  ) {
+    this.#sinkFactory = sinkFactory
     this.#scheduleSync = scheduleSync
     this.#store = this.#newStore()
   }
@@ -51,13 +66,17 @@ export class Disk {
     this.#store.crash()
   }
 
+  /** Builds the store for the order `restore`. */
   async prepare({ backup, seed }: PreparedRestore): Promise<void> {
     const store = this.#newStore()
     await fillStore(backup, seed, (listener, newId) => store.open(listener, newId))
     this.#prepared = store
   }
 
-  async open(listener: LogListener, newId: DirectoryId): Promise<Store<Replica>> {
+  /** Performs the `order`, and opens the store. */
+  async open(listener: LogListener, newId: DirectoryId | undefined): Promise<Store<Replica>> {
+    // Only a peer with discovery has a directory id, and replaces its store.
+    if (newId === undefined) return this.#store.open(listener)
     if (this.isCorrupt) await this.#quarantine()
     const { order } = this
     this.order = null
@@ -69,17 +88,17 @@ export class Disk {
       this.#store = this.#newStore()
       await (await this.#store.open(deaf, newId)).mark('hasSeenData')
     } else if (order?.type === 'restore') {
-      this.#store = this.#prepared!
+      this.#store = required(this.#prepared, 'a prepared store')
       this.#kept = null
     } else if (order?.type === 'take-back') {
-      this.#store = this.#kept!
+      this.#store = required(this.#kept, 'a store that was set aside')
       this.#kept = null
     }
     const store = await this.#store.open(listener, newId)
     const remains = store.recovered.configuration === null && this.#remains.get(this.#store)
     return {
       ...store,
-      identity: { ...store.identity!, hasSetAside: this.hasSetAside },
+      identity: store.identity && { ...store.identity, hasSetAside: this.hasSetAside },
       recovered: { ...store.recovered, ...remains },
     }
   }
@@ -92,7 +111,7 @@ export class Disk {
     this.order = null
     this.#store = this.#newStore('a bad checksum')
     this.#remains.set(this.#store, { ensembleId, configuration })
-    await this.#store.open(deaf, identity!.directoryId)
+    await this.#store.open(deaf, identity?.directoryId)
   }
 
   async #seed(
@@ -106,7 +125,8 @@ export class Disk {
     directoryId: DirectoryId,
   ): Promise<MemoryStore<Replica>> {
     const former = await this.#store.open(deaf)
-    const { replica, history, configuration: last } = former.recovered
+    const { replica, history } = former.recovered
+    const last = required(former.recovered.configuration, 'a configuration')
     for (const page of history) replica.apply(page, pageCodec.decode(page), noObserver)
     const frozen = replica.freeze()
     const summary = { ...frozen.summary, configuration: null }
@@ -115,10 +135,11 @@ export class Disk {
       ensembleId,
       version: 1,
       members: [{ id: 1, role: 'voter', directoryId }],
-      cause: recoveryCause(last!.ensembleId, replica.end.last, isManual),
-      supersedes: fileEnsembleId
-        ? [fileEnsembleId]
-        : [...(last!.supersedes ?? []), last!.ensembleId],
+      cause: recoveryCause(last.ensembleId, replica.end.last, isManual),
+      supersedes:
+        fileEnsembleId !== undefined
+          ? [fileEnsembleId]
+          : [...(last.supersedes ?? []), last.ensembleId],
     }
     const seed = this.#newStore()
     let onSynced = (): void => undefined
@@ -146,10 +167,15 @@ export class Disk {
   #newStore(damaged?: string): MemoryStore<Replica> {
     return new MemoryStore({
       ...(damaged !== undefined && { damaged }),
-      sinkFactory: () => new ReplicaBuilder(),
+      sinkFactory: this.#sinkFactory,
       emptyReplica: () => Replica.empty(),
       endOf: (replica) => replica.end,
       scheduleSync: this.#scheduleSync,
     })
   }
+}
+
+function required<T>(value: T | null, what: string): T {
+  if (value === null) throw new Error(`the order needs ${what}, but the disk has none`)
+  return value
 }
