@@ -18,6 +18,11 @@ groups:
         for: 5m
         annotations:
           summary: Three or more replicas run, but the next failure stops writes.
+      - alert: ConclaveCastingVoteFailing
+        expr: max by (job) (conclave_casting_vote_failing and conclave_peer_ready == 1) == 1
+        for: 5m
+        annotations:
+          summary: Two replicas vote, and writes stop if either fails.
       - alert: ConclaveSecondEnsemble
         expr: max by (job) (conclave_other_ensembles) > 0
         annotations:

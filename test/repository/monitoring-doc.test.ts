@@ -42,8 +42,10 @@ async function application(): Promise<FastifyInstance> {
 test('the guide and the dashboard name metrics that /metrics or an app has', async () => {
   const app = await application()
   const registry = new Registry()
-  await using group = await ensemble({ peers: 1 })
+  await using group = await ensemble({ peers: 2, bucket: true })
   register(await joinApp(() => group.peer(1).session(), '/shop', { clock: group.clock }), registry)
+  // Only a pair has the metric of the casting vote.
+  register(group.peer(1), registry)
   const body = `${(await app.inject('/conclave/metrics')).body}${await registry.metrics()}`
   const known = new Set(
     Array.from(body.matchAll(/^(?:# TYPE )?(conclave_\w+)/gm), ([, name]) => name),

@@ -123,6 +123,9 @@ export async function alerts(fleet: Fleet, say: (line: string) => void): Promise
   await expect('one replica after a rollout', [], 1)
   await fleet.start()
   await expect('two replicas', [], 1)
+  const thawForPair = fleet.server.freeze()
+  await expect('the bucket of a pair is down', ['BackupBehind', 'CastingVoteFailing'])
+  thawForPair()
   await fleet.start()
   await fleet.settled()
   await expect('three replicas', [], 1)
@@ -130,18 +133,26 @@ export async function alerts(fleet: Fleet, say: (line: string) => void): Promise
   await expect('two replicas after a rollout', [], 1)
 
   await fleet.start()
-  const [leader = 0, follower = 0] = await fleet.settled()
+  const [, follower = 0] = await fleet.settled()
   fleet.subnet.cutOff(follower)
-  await expect('one of three is cut off', [
-    'VoterMissing',
-    'NoFailureTolerated',
-    'DiscoveryFailing',
-  ])
+  await expect('one of three is cut off', ['VoterMissing', 'DiscoveryFailing'])
   await fleet.lose([follower])
   await expect('one of three is lost', ['VoterMissing'])
-  await fleet.lose([leader])
+  await fleet.start()
+  const [first = 0, second = 0] = await fleet.settled()
+  await expect('a new replica has its vote', [])
+  const whole = await scrape(fleet)
+  await assertFiring(fleet, withFault(whole, { failures_tolerated: constant(0) }), [
+    'NoFailureTolerated',
+  ])
+  fired.add('NoFailureTolerated')
+  await fleet.lose([first, second])
   await expect('two of three are lost', ['VoterMissing', 'NoLeader'])
   await fleet.written()
   await expect('the survivor continues', ['Recovered'], 1)
+  await fleet.start()
+  await expect('a pair again', [])
+  await fleet.lose(fleet.ids.slice(0, 1))
+  await expect('one of two is lost', ['VoterMissing'])
   assert.deepEqual(fired, new Set((readText(rules) + jobRules).match(/(?<=alert: Conclave)\w+/g)))
 }

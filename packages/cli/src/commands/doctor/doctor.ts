@@ -17,6 +17,7 @@ import {
   forbiddenWrites,
   noWrites,
   roundTripTo,
+  voterFindings,
   writeFindings,
 } from './ensemble.ts'
 import { findingCells, findingJson, type Finding } from './finding.ts'
@@ -87,6 +88,7 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   const facts = await source.facts()
   const findings = [
     ...discoveryFindings(isRunning ? await source.alarms() : undefined),
+    ...voterFindings(facts),
     ...accessFindings(facts),
     ...uploadFindings(facts?.backup),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
@@ -109,9 +111,11 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   const others = members.flatMap(({ clients }) =>
     clients === undefined || known.has(addressText(clients)) ? [] : [clients],
   )
+  const facts = await source.facts()
   return [
     ...discoveryFindings(await source.alarms()),
-    ...accessFindings(await source.facts()),
+    ...voterFindings(facts),
+    ...accessFindings(facts),
     ...findings,
     ...(await roundTrips(others, limits)),
     ...(await writesOf(invocation)),

@@ -1,5 +1,6 @@
 /**
- * The ensemble checks of `conclave doctor`: discovery, unprotected ports, round trips, write latency and clock skew.
+ * The ensemble checks of `conclave doctor`: discovery, voters, unprotected ports, round trips, write latency and
+ * clock skew.
  */
 import type { Session } from 'conclave'
 import { randomBytes } from 'node:crypto'
@@ -8,7 +9,13 @@ import { exposureText } from '../../configuration/serve-options.ts'
 import { nowMs, wallMs } from '../../frame/clock.ts'
 import type { Limits } from '../../frame/command.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { splitBrainText, type Alarms, type EnsembleFacts } from '../ensemble/ensemble-facts.ts'
+import { castingVoteText, missingVotersText } from '../../text/voter-text.ts'
+import {
+  splitBrainText,
+  usesDiscovery,
+  type Alarms,
+  type EnsembleFacts,
+} from '../ensemble/ensemble-facts.ts'
 import { addressText, type Address } from '../ensemble/words.ts'
 import { atMost, tenths, unmeasured, type Finding } from './finding.ts'
 
@@ -33,12 +40,28 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
   ]
 }
 
+/** Warns of missing voters, and of a pair without its casting vote. These are no failures, because writes may continue. */
+export function voterFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
+  if (!usesDiscovery(facts)) return []
+  const { missingVoters: missing, pair: { failure } = {} } = facts
+  return [
+    ...(missing === undefined
+      ? []
+      : [warning('missing voters', missing.length, missingVotersText(missing))]),
+    ...(failure === undefined
+      ? []
+      : [warning('failing casting vote', 1, castingVoteText(failure))]),
+  ]
+}
+
 /** Warns if other machines can connect without credentials. This is not a failure, as the network may be trusted. */
 export function accessFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
   const remedy = exposureText(facts?.zookeeper)
-  if (remedy === undefined) return []
-  const check = 'peers with an unprotected port'
-  return [{ check, value: 1, unit: 'count', max: 0, ok: true, isWarning: true, remedy }]
+  return remedy === undefined ? [] : [warning('peers with an unprotected port', 1, remedy)]
+}
+
+function warning(check: string, value: number, remedy: string): Finding {
+  return { check, value, unit: 'count', max: 0, ok: true, isWarning: true, remedy }
 }
 
 const attemptCount = 5

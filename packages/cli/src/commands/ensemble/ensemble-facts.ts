@@ -6,6 +6,7 @@ import type { Status } from 'conclave'
 import type { Screen } from '../../frame/screen.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
 import { onOneLine, tableOf } from '../../text/printable.ts'
+import { castingVoteText, missingVotersText } from '../../text/voter-text.ts'
 
 /** A part of the status of a peer. Only a peer with discovery has a `directoryId`. */
 export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
@@ -16,6 +17,8 @@ export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
       Status,
       | 'ensembleId'
       | 'failuresTolerated'
+      | 'missingVoters'
+      | 'pair'
       | 'waitsFor'
       | 'directoryId'
       | 'discoveryFailure'
@@ -65,7 +68,15 @@ export function noteWarnings(screen: Screen, alarms: Alarms | undefined): void {
 export function factsJson(facts: EnsembleFacts | undefined): object {
   const { ensembleId, failuresTolerated, waitsFor, discoveryFailure, changes, otherEnsembles } =
     facts ?? {}
-  const found = usesDiscovery(facts) ? { changes, otherEnsembles, discoveryFailure } : {}
+  const found = usesDiscovery(facts)
+    ? {
+        changes,
+        otherEnsembles,
+        discoveryFailure,
+        missingVoters: facts.missingVoters,
+        pair: facts.pair,
+      }
+    : {}
   return {
     ensembleId,
     failuresTolerated,
@@ -84,6 +95,7 @@ export function factsText(facts: EnsembleFacts | undefined): string {
   const rows = [
     ['ensemble', ensembleId === 0 ? 'none yet' : String(ensembleId)],
     ['failures tolerated', String(failuresTolerated)],
+    ...voterRows(facts),
     ...(waitsFor === undefined ? [] : [['not ready', waitsFor]]),
     ...warningsIn(facts).map((warning) => ['warning', warning]),
   ]
@@ -92,6 +104,20 @@ export function factsText(facts: EnsembleFacts | undefined): string {
     .map(({ version, atMs, cause }) => [String(version), secondText(atMs), cause])
   const history = latest.length === 0 ? '' : `\n${tableOf(latest, ['CHANGE', 'AT', 'CAUSE'])}`
   return `\n${tableOf(rows)}${history}`
+}
+
+/** Only with discovery, where a missing voter may no longer be in the table of peers. */
+function voterRows(facts: EnsembleFacts): readonly string[][] {
+  if (!usesDiscovery(facts)) return []
+  const { pair, missingVoters } = facts
+  const vote =
+    pair?.failure === undefined
+      ? ['casting vote', 'available']
+      : ['warning', castingVoteText(pair.failure)]
+  return [
+    ...(pair === undefined ? [] : [vote]),
+    ...(missingVoters === undefined ? [] : [['warning', missingVotersText(missingVoters)]]),
+  ]
 }
 
 /** Formats a timestamp in UTC, to the second. */

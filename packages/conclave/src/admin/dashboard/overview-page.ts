@@ -306,6 +306,7 @@ export function warningsOf(status: Status): readonly string[] {
   const { damaged, purgeFailure, exceededQuotas, membership, refusals, ready, silentVoters } =
     status
   const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
+  const { missingVoters = [], pair } = status
   const { failure: backupFailure, votersWithout = [] } = backup ?? {}
   return [
     ...otherEnsembles
@@ -315,6 +316,12 @@ export function warningsOf(status: Status): readonly string[] {
     !ready &&
       (silentVoters.length === 0 || directoryId !== undefined) &&
       `${explainedReason(status)}.`,
+    ready &&
+      directoryId !== undefined &&
+      missingVoters.length > 0 &&
+      `Start ${peers(missingVoters)} again, or start new replicas.`,
+    pair?.failure !== undefined &&
+      `The casting vote is not available, so writes stop if either voter fails: ${pair.failure}`,
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,

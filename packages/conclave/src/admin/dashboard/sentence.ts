@@ -23,7 +23,9 @@ export interface Sentence {
 
 /** The facts of a status that the sentence uses. */
 export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' | 'silentVoters'> &
-  Partial<Pick<Status, 'otherEnsembles' | 'directoryId' | 'failuresTolerated'>>
+  Partial<
+    Pick<Status, 'otherEnsembles' | 'directoryId' | 'failuresTolerated' | 'missingVoters' | 'pair'>
+  >
 
 /** Says who leads, who is missing, and how many more voters may fail. */
 export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence {
@@ -36,11 +38,19 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   const voters = status.members.filter(({ role }) => role === 'voter')
   const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
   const quorum = quorumFor(voters)
-  const count = `${present.length} of ${voters.length} ${voters.length === 1 ? 'voter' : 'voters'}`
+  // A voter that has lost its vote for its silence counts, but no quorum needs it.
+  const absent = [...new Set([...silent, ...(status.missingVoters ?? [])])]
+  const total = present.length + absent.length
+  const count = `${present.length} of ${total} ${total === 1 ? 'voter' : 'voters'}`
   if (!ready && leader !== undefined && quorum.includes(present)) {
     return { tone: 'bad', parts: [`This replica is not ready: ${count}, peer ${leader} leads`] }
   }
-  if (!ready || leader === undefined) return withoutLeader(count, quorum, present, silent)
+  if (!ready || leader === undefined) {
+    if (status.pair === undefined || silent.length !== 1)
+      return withoutLeader(count, quorum, present, silent)
+    const wait = 'Writes wait until it is back, or this replica gets the casting vote'
+    return { tone: 'bad', parts: [`No quorum: ${doNotAnswer(silent)}. ${wait}`] }
+  }
   const isSince = term !== undefined && term.leader === leader
   const since = isSince ? [' since ', term.sinceMs, term.isExact ? '' : ' or earlier'] : []
   const leads = [`peer ${leader} leads`, ...since]
@@ -48,15 +58,16 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   // example after a restart.
   const tolerated = status.directoryId === undefined ? undefined : status.failuresTolerated
   const spare = tolerated ?? mayFail(quorum, present)
-  if (silent.length === 0) {
-    const tone = spare < mayFail(quorum, present) ? 'warning' : 'good'
+  if (absent.length === 0) {
+    const tone =
+      spare < (status.pair === undefined ? mayFail(quorum, present) : 1) ? 'warning' : 'good'
     return {
       tone,
       parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail without an outage`],
     }
   }
   const rest = spare === 0 ? 'no other may fail' : `${numberWord(spare)} more may fail`
-  return { tone: 'warning', parts: [`${count}: ${doNotAnswer(silent)}, `, ...leads, `, ${rest}`] }
+  return { tone: 'warning', parts: [`${count}: ${doNotAnswer(absent)}, `, ...leads, `, ${rest}`] }
 }
 
 function withoutLeader(

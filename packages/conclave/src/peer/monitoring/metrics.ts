@@ -83,6 +83,12 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ status }) => status.failuresTolerated,
   ),
   gauge(
+    'conclave.casting_vote.failing',
+    '',
+    '1 while this voter of a pair could not get the casting vote. Missing unless two voters are a pair.',
+    ({ status: { pair } }) => pair && Number(pair.failure !== undefined),
+  ),
+  gauge(
     'conclave.configuration.version',
     '',
     'Version of the members. It grows with each change.',

@@ -171,6 +171,8 @@ function ensembleText(status: Status): string {
     discoveryFailure,
     changes,
     otherEnsembles,
+    missingVoters: status.missingVoters,
+    pair: status.pair,
     zookeeper: status.zookeeper,
   }
   return `${JSON.stringify({ ...known, ...more })}\n`
