@@ -253,7 +253,8 @@ export class Deployment {
       service.running.every(isOwner) &&
       world.isSettled(this.#voterCount, deadIds)
     await world.until('one ensemble, which owns the head', isServing, withinMs)
-    if (deadIds.length > 0) await world.until('no dead member', () => world.isSettled(), 130_000)
+    if (deadIds.length > 0)
+      await world.until('no dead member', () => world.isSettled(this.#voterCount), 130_000)
     await world.settle(this.#voterCount)
     for (const pod of service.running) auditor.check(pod)
   }

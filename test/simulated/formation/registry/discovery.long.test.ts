@@ -335,8 +335,9 @@ describe('an ensemble that has lost its claim joins the owner', () => {
     deployment.denyBucket([])
     await service.timeToWrite(10_000)
     await create(pods[0]!, '/later')
+    const { deadIds } = deployment
     await service.start(pods[1]!)
-    await deployment.settle(15_000)
+    await deployment.settle(15_000, deadIds)
 
     expect(ownersIn(deployment)).toHaveLength(1)
     expect(has(pods[1]!, '/later')).toBe(true)
