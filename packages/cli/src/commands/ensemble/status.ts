@@ -156,7 +156,10 @@ function summaryLine(
   if (leader?.role === 'standalone') return `${leader.address} serves alone.`
   const askedCount = peers.filter(({ role }) => role !== 'unasked').length
   const voterCount = members.filter(({ role }) => role === 'voter').length
-  const voters = voterCount === 0 ? '' : `, in an ensemble of ${String(voterCount)} voters`
+  const voters =
+    voterCount === 0
+      ? ''
+      : `, in an ensemble of ${String(voterCount)} ${voterCount === 1 ? 'voter' : 'voters'}`
   const leads = leader === undefined ? 'Another peer leads' : `${leader.address} leads`
   return `${leads}; ${String(servingCount)} of ${String(askedCount)} peers asked serve${voters}.`
 }
