@@ -31,6 +31,8 @@ export interface ReceptionOptions {
   readonly isObsolete: (remote: RemoteHello) => boolean
   /** Called for every new connection, so that the transport can close them all. */
   readonly onConnection: (connection: Connection) => void
+  /** Any connection is authenticated. `peer` is 0 for a probe or a client. */
+  readonly onProved: (peer: PeerId, address: string) => void
   /** Both connections of a link are authenticated. */
   readonly onPair: (pair: ReadonlyMap<Purpose, ProvedConnection>) => void
   readonly onKnock: (remote: RemoteHello) => void
@@ -137,7 +139,8 @@ export class Reception {
     if (end.type !== 'proved') return
 
     const { remote } = end
-    const { purpose } = remote.hello
+    const { purpose, from } = remote.hello
+    this.#options.onProved(from, greeting.connection.address)
     const refusal = this.#refusalOf(remote)
     if (refusal !== null) {
       const step = handshake.refuse(refusal)

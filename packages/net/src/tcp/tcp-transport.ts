@@ -45,6 +45,7 @@ import { Link } from './link.ts'
 import { listen } from './listening.ts'
 import { Notices } from './notices.ts'
 import { exchange, Prober, sendAnnouncement } from './probe.ts'
+import { SecretTrials } from './secret-trials.ts'
 import { Reception } from './reception.ts'
 import type { PeerTls } from './peer-tls.ts'
 import {
@@ -125,6 +126,7 @@ class TcpTransport implements ListeningTransport {
   readonly #clock: Clock
   readonly #random: RandomBytes
   readonly #secrets: readonly Uint8Array[]
+  readonly #secretTrials: SecretTrials
   readonly #boot: string
   readonly #codec: Codec
   readonly #server: Server
@@ -150,6 +152,7 @@ class TcpTransport implements ListeningTransport {
     this.#codec = new Codec({ limits: this.#limits, parsePage: options.parsePage })
     this.#identity = options.identity
     this.#notices = new Notices(listener, this.#clock, nextTick)
+    this.#secretTrials = new SecretTrials(this.#clock)
     this.#reception = new Reception({
       tls: options.tls ?? null,
       clock: this.#clock,
@@ -159,6 +162,7 @@ class TcpTransport implements ListeningTransport {
       factsOf: (code, peer) => this.#factsOf(code, peer),
       isObsolete: (remote) => this.#isObsolete(remote),
       onConnection: (connection) => this.#track(connection),
+      onProved: (peer, address) => this.#secretTrials.onProved(peer, address),
       onPair: (pair) => this.#onPair(pair),
       onKnock: (remote) => this.#onKnock(remote),
       onProbe: (connection) => this.#onProbe(connection),
@@ -259,6 +263,7 @@ class TcpTransport implements ListeningTransport {
     })
     this.#reception.close()
     this.#prober.close()
+    this.#secretTrials.close()
     for (const { dialler, link } of this.#neighbours.values()) {
       dialler?.stop()
       link?.conclude(`peer ${this.#identity.id} closes`)
@@ -322,7 +327,10 @@ class TcpTransport implements ListeningTransport {
       },
       factsOf: (code, from) => this.#factsOf(code, from),
       onConnection: (connection) => this.#track(connection),
-      onProved: (proved) => this.#onDialled(proved),
+      onProved: (proved) => {
+        this.#secretTrials.onProved(peer, '')
+        this.#onDialled(proved)
+      },
       onRefused: (facts, at) => this.#onRefused(facts, at),
     })
   }
@@ -351,7 +359,9 @@ class TcpTransport implements ListeningTransport {
     const isStale = code === 'WRONG_PEER' || code === 'OWN_ID' || code === 'REPLACED'
     if (isStale && this.#identity.directoryId !== undefined) return
     const reason = describeRefusal(facts, address)
-    this.#notices.addRefusal({ code, by, peer, address, reason })
+    const report = (): void => this.#notices.addRefusal({ code, by, peer, address, reason })
+    if (code === 'WRONG_SECRET') this.#secretTrials.onRefused(facts, address, report)
+    else report()
   }
 
   /** True when the peer has a link that a connection of this incarnation cannot replace. */

@@ -155,6 +155,7 @@ describe('a forger', () => {
     two.data.send(encodeFrame('control', pack([[26, 5]])))
     await one.heard.until(() => one.heard.received(2).length > 0)
     expect(one.heard.downReasons(2)).toEqual([])
+    await one.heard.until(() => codesOf(one).length > 0)
     expect(codesOf(one)).toEqual(['WRONG_SECRET us 2'])
   })
 
@@ -186,10 +187,13 @@ describe('a forger', () => {
       const forger = new RawPeer(one.transport.port)
       await expect(forger.greet(rawSelf(2, 'guessed'), 1, 'data', attempt)).rejects.toThrow()
     }
+    clock.advance(2_000)
+    await one.heard.until(() => codesOf(one).length > 0)
     expect(codesOf(one)).toEqual(['WRONG_SECRET us 2'])
     clock.advance(60_000)
     const forger = new RawPeer(one.transport.port)
     await expect(forger.greet(rawSelf(2, 'guessed'), 1, 'data', 99)).rejects.toThrow()
+    clock.advance(2_000)
 
     await one.heard.until(() => refusalsOf(one).length === 2)
   })

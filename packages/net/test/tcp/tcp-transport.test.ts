@@ -417,18 +417,19 @@ describe('a corrupt length of a frame', () => {
   })
 })
 
-test('peers with different lists of secrets meet at one that both know', async () => {
+test('peers with different lists of secrets meet at one that both know, and report no refusal', async () => {
   const [old, shared, fresh] = ['old', 'shared', 'new'].map((text) => Buffer.from(text)) as [
     Buffer,
     Buffer,
     Buffer,
   ]
 
-  const [one] = await openPair(
+  const [one, two] = await openPair(
     openHarness(),
     { secret: [old, shared] },
     { secret: [fresh, shared] },
   )
 
   expect(one.heard.upCount(2)).toBe(1)
+  expect([...one.heard.refusals(), ...two.heard.refusals()]).toEqual([])
 })
