@@ -45,7 +45,7 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
   const timeout = (): CoordinationError =>
     new CoordinationError(
       'TIMEOUT',
-      `no answer within ${String(timeoutMs)} ms (timeoutMs) on who runs ${key}: this process skips it`,
+      `no answer within ${String(timeoutMs)} ms on who runs ${key}: this process skips it`,
       { outcome: 'unknown' },
     )
   let claimant: Session | undefined

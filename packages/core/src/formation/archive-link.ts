@@ -5,7 +5,7 @@ import type { RegistryUse } from '../step/registry.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
 import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
-import { describeUnreached, hasUnreachedSurvivor } from './discovery/unreached.ts'
+import { describeUnreached, hasUnreachedSurvivor, type Unreached } from './discovery/unreached.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
@@ -111,7 +111,10 @@ export class ArchiveLink {
     )
     const mayRun = !this.#applicant.hasSeenClosedHead && !this.#applicant.terms.holdsClaim
     const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#directoryId)
-    return unreached ? notRoutine(unreached, reason) : reason
+    if (!unreached) return reason
+    const { wait } = this.#applicant
+    const onlyWaits = obstacle.type !== 'recovery-blocked' && !needsAttention(wait)
+    return notRoutine(describeCutOff(unreached, onlyWaits ? null : reason), null)
   }
 
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
@@ -130,10 +133,23 @@ export class ArchiveLink {
     if (obstacle.type === 'recovery-blocked' && obstacle.blocker.type === 'all-stores-corrupt')
       return wait && notRoutine(describe(obstacle), wait)
     if (obstacle.type !== 'recovery-pending') return null
-    if (obstacle.inMs === 0 && wait !== null) return wait
+    if (wait !== null && (obstacle.inMs === 0 || needsAttention(wait))) return wait
     const isRestore = obstacle.how === 'bootstrap' && hasSeenChain
-    return notRoutine(isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle), wait)
+    return notRoutine(isRestore ? describePendingRestore(obstacle.inMs) : describe(obstacle), null)
   }
+}
+
+/** Returns true if the archive's reason is the cause of a wait, and not a step that every recovery takes. */
+function needsAttention(wait: Reason | null): boolean {
+  return wait !== null && wait.routineStep === null && wait.isHold !== true
+}
+
+/** `other` is a second cause, which would remain if the unreached members have crashed. */
+function describeCutOff({ fact, remedy }: Unreached, other: Reason | null): string {
+  if (other !== null)
+    return `${fact}${remedy === null ? '' : `: if they run, ${remedy}`}; ${other.reason}`
+  if (remedy === null) return fact
+  return `${fact}, and waits until the previous replicas have certainly stopped. After a crash that takes about 40 s; if they still run, ${remedy}`
 }
 
 /** Puts a problem before another reason. The whole is not routine, even if that reason is. */

@@ -67,8 +67,9 @@ export class ReadyWaits {
 export function whyNotReady(status: Status): string {
   const { role, phase, silentVoters, refusals, members } = status
   const parts = [explainedReason(status)]
-  if (silentVoters.length > 0) {
-    const voters = silentVoters.map((id) => {
+  const missing = silentVoters.filter((id) => !members.some((one) => one.id === id && one.hasLeft))
+  if (missing.length > 0) {
+    const voters = missing.map((id) => {
       const member = members.find((one) => one.id === id)
       const at = member?.host === undefined ? '' : ` at ${member.host}:${String(member.port)}`
       return `${String(id)}${at}`

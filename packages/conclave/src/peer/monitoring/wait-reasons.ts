@@ -16,7 +16,8 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')
     : { key: reason.replace(/\(.*|[\d, ]+/gs, ''), text: explainedReason(status) }
   const silent = members
-    .filter(({ id }) => !ready && silentVoters.includes(id))
+    .filter(({ id, hasLeft }) => !ready && silentVoters.includes(id) && hasLeft !== true)
+    .filter(({ host, port }) => !reason.includes(`${String(host)}:${String(port)}`))
     // Skip voters with a refused link: the refusal below is more specific.
     .filter(({ id }) => status.refusedPeers?.includes(id) !== true)
     .map(({ id, host, port }) =>

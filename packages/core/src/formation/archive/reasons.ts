@@ -22,6 +22,7 @@ export function reasonOfBlocker(blocker: ArchiveBlocker, label: string): Reason 
   return {
     reason: describeBlocker(blocker, label),
     routineStep: routineSteps[blocker.type] ?? null,
+    ...(blocker.type === 'in-use' && { isHold: true }),
   }
 }
 
@@ -36,7 +37,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'opening':
       return `takes ${backup} into use`
     case 'closed':
-      return `accepts no writes until the leader has taken ${backup} into use; its status says what it waits for`
+      return `accepts no writes until the leader has taken ${backup} into use; the leader's log and status say what it waits for`
     case 'failing':
       return `cannot use ${backup}: ${blocker.failure}`
     case 'isolated':
@@ -54,7 +55,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'head-missing':
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
-      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. This one continues by itself when they have closed, or after a crash when they have been silent for 30 s and their sessions have expired`
+      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
     case 'claimed': {
       const detail =
         blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`

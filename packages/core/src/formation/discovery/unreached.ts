@@ -17,16 +17,25 @@ export function hasUnreachedSurvivor(discovered: DiscoveredPeers, ownId: string)
   )
 }
 
+/** The members that do not answer, in parts of a sentence. */
+export interface Unreached {
+  readonly fact: string
+  /** What to do if they run; `null` if they refuse this peer, since the refusal in `fact` has its own remedy. */
+  readonly remedy: string | null
+}
+
 /** Returns `null` if all answer, or none has failed yet. */
-export function describeUnreached(discovered: DiscoveredPeers, ownId: string): string | null {
+export function describeUnreached(discovered: DiscoveredPeers, ownId: string): Unreached | null {
   const addresses = unreachedMembers(discovered, ownId).flatMap((one) => one.addresses)
   const results = addresses.flatMap((one) => discovered.contactAt(one)?.last?.result ?? [])
   if (results.length === 0) return null
   const hostname = discovered.listing?.members[0]?.hostname
-  const leader = hostname === undefined ? '' : ` (their last leader ran on ${hostname})`
+  const leader = hostname === undefined ? '' : `, whose last leader ran on ${hostname}`
   const tried = `cannot reach the other replicas at ${addresses.map(formatAddress).join(', ')}${leader}`
   const refusal = results.find((one) => 'failure' in one && one.isRefused && !one.isTimedOut)
-  if (refusal !== undefined && 'failure' in refusal) return `${tried}: ${refusal.failure}`
+  if (refusal !== undefined && 'failure' in refusal)
+    return { fact: `${tried}: ${refusal.failure}`, remedy: null }
   const ports = [...new Set(addresses.map(({ port }) => port))].join(', ')
-  return `${tried}. That is normal after a crash. If they run, allow TCP port ${ports} between the replicas in your firewall, security group or network policy; behind a NAT, set ensemble.address`
+  const remedy = `allow TCP port ${ports} between the replicas, or set ensemble.address behind a NAT`
+  return { fact: tried, remedy }
 }

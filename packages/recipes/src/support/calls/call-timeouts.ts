@@ -76,7 +76,7 @@ export class PendingCall<T> {
 
   /** Rejects with a `WaitTimeout`. */
   giveUp(ms: number, clock: Clock): void {
-    const message = `${this.what} got no answer within ${ms} ms (timeoutMs): ${noQuorum}, or it is overloaded; try again later. ${seeLogs}`
+    const message = `${this.what} got no answer within ${ms} ms and gave up: ${noQuorum}, or it is overloaded; try again later. ${seeLogs}`
     const error = new CoordinationError('TIMEOUT', withNote(clock, message), this.#details())
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
   }

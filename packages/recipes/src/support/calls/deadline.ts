@@ -42,7 +42,7 @@ export class Deadline {
     const beganMs = isLimited ? this.#clock.now() : 0
     if (isLimited) {
       after(this.#clock, this.#leftMs, limits, () => {
-        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms (timeoutMs); try again, or wait longer`
+        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms; try again, or wait longer`
         limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
       })
     }

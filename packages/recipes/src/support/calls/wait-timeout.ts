@@ -1,4 +1,7 @@
-/** Builds the `TIMEOUT` errors of waits. They say whether another holder or an unresponsive ensemble was the cause. */
+/**
+ * Builds the `TIMEOUT` errors of waits. They say whether another holder or an unresponsive ensemble was the cause. They
+ * name no option, because the limit may be a default.
+ */
 import { CoordinationError } from '@conclave/core'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
@@ -14,8 +17,8 @@ export interface WaitTimeout extends CoordinationError {
 /** The usual reason why an ensemble does not answer. */
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
 
-/** The replicas warn of other causes too, such as a bucket that they cannot reach. */
-export const seeLogs = "If this lasts, the replicas' logs say why"
+/** A replica names the cause once its writes have paused for some seconds. */
+export const seeLogs = "If this lasts, the replicas' logs say why, in the warning CONCLAVE_PAUSED"
 
 /** The call that has waited. */
 export interface Wait {
@@ -31,7 +34,7 @@ export function heldError(
   holder: string,
   outcome: CoordinationError['outcome'] = 'not-applied',
 ): WaitTimeout {
-  const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs): ${holder} has it; try again, or wait longer`
+  const message = `${what} was cancelled after ${String(timeoutMs)} ms: ${holder} has it; try again, or wait longer`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path, outcome })
   return Object.assign(error, { waitedFor: 'holder', holder } as const)
 }
@@ -44,7 +47,7 @@ export function silenceError(
 ): WaitTimeout {
   const rest =
     details.outcome === 'unknown' ? '. Until it answers, this call may still block others' : ''
-  const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs): ${reason}; try again later${rest}. ${seeLogs}`
+  const message = `${what} got no answer within ${String(timeoutMs)} ms and gave up: ${reason}; try again later${rest}. ${seeLogs}`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }
