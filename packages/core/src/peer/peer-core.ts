@@ -126,6 +126,18 @@ export class PeerCore {
     return this.#checkpoints.writtenUpTo
   }
 
+  /** The leader's time of the last write in the log. If only a snapshot has it, that of the newest znode, which takes a scan. */
+  get lastWriteMs(): number {
+    const { history, options } = this.#state
+    const { lastApplied, lastTxnMs, tree } = this.replica
+    const unapplied = history.pagesAfter(lastApplied)?.at(-1)
+    const timeMs = unapplied ? options.codec.decode(unapplied).at(-1)?.timeMs : lastTxnMs
+    if (timeMs !== undefined) return timeMs
+    let newestMs = 0
+    for (const { mtime } of tree.znodes()) newestMs = Math.max(newestMs, mtime)
+    return newestMs
+  }
+
   /** The latest applied changes, up to the replica's end. */
   get recent(): RecentChanges {
     return this.#router.recent

@@ -46,6 +46,8 @@ export interface ApplyObserver {
 export class Replica {
   readonly tree: Tree
   readonly sessions: SessionTable
+  /** The time of the last txn that was applied. A snapshot does not store it. */
+  lastTxnMs: number | undefined
   #end: PageEnd
   #configuration: Configuration | null
 
@@ -113,6 +115,7 @@ export class Replica {
     for (let index = 0; index < txns.length; index += 1) {
       this.#applyTxn(txns[index] as Txn, advanceZxid(page.first, index), observer)
     }
+    this.lastTxnMs = txns.at(-1)?.timeMs
     this.tree.endPage()
     this.sessions.settle()
     // Only now, for the whole page: a checkpoint must never contain half a page (D4, ZOOKEEPER-3127).

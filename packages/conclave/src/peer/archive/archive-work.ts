@@ -33,6 +33,8 @@ type Effect<Type> = Extract<ArchiveEffect, { readonly type: Type }>
 export interface PreparedRestore {
   readonly backup: BackupReader
   readonly seed: SeedOfStore
+  /** The time of the last write in the backup. */
+  readonly lastWriteMs: number
   /** Says which writes may be lost; `null` if none is. */
   readonly loss: string | null
 }
@@ -61,6 +63,8 @@ export interface ArchiveParts extends ArchiveHost {
 
 /** Retention runs after a new snapshot, but not more often than this. */
 const pruneMs = 3_600_000
+/** A peer that waits for the head reads it more often than this. */
+const recentReadMs = 10_000
 /** A restore that has lost writes skips as many epochs as one after a crash, so that topics notice. */
 const epochsSkippedAfterDamage = 100
 
@@ -68,10 +72,16 @@ export class ArchiveWork {
   readonly #parts: ArchiveParts
   readonly #running = new Set<Promise<unknown>>()
   #nextPruneMs = -Infinity
+  #rewindSeenMs = -Infinity
   #isClosed = false
 
   constructor(parts: ArchiveParts) {
     this.#parts = parts
+  }
+
+  /** True if a recent read has shown that an operator has rewound or reset the archive. */
+  get isRewound(): boolean {
+    return this.#parts.clock.nowMs() - this.#rewindSeenMs < recentReadMs
   }
 
   /** Returns the event that answers the effect. Never rejects. */
@@ -116,10 +126,12 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive } = this.#parts
+    const { archive, clock } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await archive.probe()
-      return { reading: await archive.readHead() }
+      const reading = await archive.readHead()
+      if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
+      return { reading }
     }
     const version = await archive.writeHead(effect.head, effect.version)
     return version === null ? {} : { reading: { head: effect.head, version } }
@@ -198,6 +210,7 @@ export class ArchiveWork {
     try {
       await prepareStore({
         backup,
+        lastWriteMs: loaded.upToMs,
         loss,
         seed: { members: [newMember()], attempt: 1, chosen: { ...seed, epoch }, lineage },
       })
@@ -214,6 +227,10 @@ export class ArchiveWork {
   }
 }
 
+function hasRewoundChain({ chain, generation }: Head): boolean {
+  return chain !== null && chain.generation !== generation
+}
+
 /** `corruption` says why the own store was quarantined, if it was. */
 function lossOf(
   { chain, isClosed, generation }: Head,
@@ -226,7 +243,8 @@ function lossOf(
       ? ''
       : `has quarantined its corrupt store (${corruption}), keeps those files in damaged-<time> in its directory, and `
   const restored = `this replica ${quarantined}has restored the backup at ${label}`
-  if (replica.tree.get(markerPath) === undefined) return `${restored}, which an operator has reset`
+  if (replica.tree.get(markerPath) === undefined)
+    return `${restored}, which an operator has reset. No earlier write was kept`
   const isRewound = chain?.generation !== generation
   if (isClosed && damage === null && !isRewound && corruption === null) return null
   const time = new Date(damage === null ? (chain?.upToMs ?? upToMs) : upToMs).toISOString()

@@ -71,8 +71,8 @@ const maxKeptCount = 3
 export class StoreReplacement {
   readonly #started: StartedPeer
   readonly #parts: ReplacementParts
-  /** What the prepared store may lack. */
-  #loss: string | null = null
+  /** What the prepared store has, and what it may lack. */
+  #prepared: Omit<PreparedRestore, 'backup' | 'seed'> = { lastWriteMs: 0, loss: null }
 
   constructor(started: StartedPeer, parts: ReplacementParts) {
     this.#started = started
@@ -122,10 +122,10 @@ export class StoreReplacement {
   }
 
   /** Builds the store for the reopening `restore`. */
-  async prepare({ backup, seed, loss }: PreparedRestore): Promise<void> {
+  async prepare({ backup, seed, ...prepared }: PreparedRestore): Promise<void> {
     const { dir, id } = this.#parts.options
     await prepareStore(backup, { ...seed, dir, peerId: id, clock: systemClock })
-    this.#loss = loss
+    this.#prepared = prepared
   }
 
   /** Forwards a warning of the core. A bootstrap after total data loss is also recorded in `status().lastRestart`. */
@@ -136,7 +136,7 @@ export class StoreReplacement {
     if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== dataLostCause)
       return
     backend.lastRestart = noteOf(
-      `the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. The new ensemble is ${String(core.inspect().ensembleId)}. All of the former data is lost`,
+      `the replicas have begun a new ensemble, because none of them has the former data any more. The new ensemble is ${String(core.inspect().ensembleId)}. All of the former data is lost`,
     )
     warn(restartCode, backend.lastRestart.message)
     store.noteRestart(backend.lastRestart).catch((error: unknown) => {
@@ -179,9 +179,10 @@ export class StoreReplacement {
   /** Returns a change that makes this peer's data the start of a new ensemble. */
   #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
+    const time = this.#lastWriteTime()
     const restart = (successorId: number): RestartNote =>
       noteOf(
-        `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. The new ensemble is ${String(successorId)}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
+        `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. The new ensemble is ${String(successorId)}. The last write that was kept is from ${time}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
       )
     return async ({ path, identity }) => {
       const recovered = await seedFrom(new StoppedStore(path, identity), { ...seeding, restart })
@@ -198,7 +199,7 @@ export class StoreReplacement {
         ? 'another replica leads it too, as after the restore of an earlier head or disk'
         : `ensemble ${String(successorId)} has replaced that`
     const restart = noteOf(
-      `this replica has given up the data of ensemble ${String(ensembleId)}, because ${why}. Its writes up to zxid ${formatZxid(lastLogged)} are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
+      `this replica has given up the data of ensemble ${String(ensembleId)}, because ${why}. Its writes up to ${this.#lastWriteTime()} (zxid ${formatZxid(lastLogged)}) are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
     )
     return async (directory) => {
       const next = { directoryId: newDirectoryId(systemEntropy), restart }
@@ -209,8 +210,9 @@ export class StoreReplacement {
   /** Returns a change that switches to the prepared store. A restore that has lost nothing is no news. */
   #restore(hasData: boolean): Change<void> {
     const { options, warn } = this.#parts
-    const replaced = `this replica has replaced its data by the newer backup at ${options.archive?.label ?? ''}`
-    const message = this.#loss ?? (hasData ? replaced : null)
+    const { lastWriteMs, loss } = this.#prepared
+    const replaced = `this replica has replaced its data by the newer backup at ${options.archive?.label ?? ''}. The last write that it has is from ${new Date(lastWriteMs).toISOString()}`
+    const message = loss ?? (hasData ? replaced : null)
     const restart = message === null ? null : noteOf(message)
     return async (directory) => {
       const keptIn = await switchToPrepared(directory, restart, systemClock)
@@ -219,6 +221,10 @@ export class StoreReplacement {
       if (hasData) this.#announce(restart, keptIn)
       else warn(restartCode, restart.message)
     }
+  }
+
+  #lastWriteTime(): string {
+    return new Date(this.#started.core.lastWriteMs).toISOString()
   }
 
   #announce({ message }: RestartNote, keptIn: string): void {
