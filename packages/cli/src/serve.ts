@@ -75,8 +75,8 @@ async function runPeer(
   http?.serve(peer)
   logPeerEvents(peer, configuration)
   // If the peer fails during a check, `closed` gives the reason.
-  logMissingVoters(peer, signalled).catch(() => undefined)
   if (hasFixedMembers(configuration.options)) {
+    logMissingVoters(peer, signalled).catch(() => undefined)
     return waitForExit(peer, onTermination(peer, signalled, 'handing over'))
   }
   logFormation(peer, signalled).catch(() => undefined)
@@ -157,7 +157,7 @@ function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
   })
 }
 
-/** Logs which voters are missing, until the peer ends. */
+/** Logs which listed voters are missing, until the peer ends. With discovery, the peer warns as promptly itself. */
 async function logMissingVoters(peer: Peer, signalled: Promise<string>): Promise<void> {
   const voters = new MissingVoters()
   const over = Promise.race([signalled, peer.closed]).then(() => true)

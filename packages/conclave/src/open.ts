@@ -85,20 +85,22 @@ export async function openWith(
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = sharing?.readyThread
-  const openOne = async (): Promise<PeerBackend> => {
+  const openOne = async (pausedSinceMs?: number): Promise<PeerBackend> => {
     if (resolved.discovery !== null) await recoverIfOrdered(resolved)
+    const next = { ...resolved, pausedSinceMs }
     if (resolved.thread !== 'worker') {
-      return openHere(resolved, adminHandler).then(({ backend }) => backend)
+      return openHere(next, adminHandler).then(({ backend }) => backend)
     }
     // Use a ready thread only once, because a failed attempt terminates it.
     const ready = thread
     thread = undefined
-    return openInThread(options, resolved, ready, (idle) => (thread = idle))
+    return openInThread(options, next, ready, (idle) => (thread = idle))
   }
   const openOnce = async (): Promise<Peer> => {
     const first = await openOne()
     // A shared peer does not wait for the directory: if another process opens it first, that process is the host.
-    const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
+    const openNext: typeof openOne =
+      sharing === undefined ? (sinceMs) => whenFree(() => openOne(sinceMs)) : openOne
     const handsOverData = resolved.discovery?.volumes === false
     const reopening = { open: openNext, handsOverData, clock: systemClock }
     const mayReopen = resolved.discovery !== null || resolved.archive !== null

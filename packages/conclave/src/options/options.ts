@@ -160,6 +160,8 @@ export interface PeerOptions {
   /** The lowest epoch for `minToken`; 0 without it. */
   readonly minEpoch: number
   readonly call: Call
+  /** `Status.pausedSinceMs` of the run that has stopped to replace the store. */
+  readonly pausedSinceMs?: number | undefined
 }
 
 /** An inline peer gets a longer failure timeout, because it shares the event loop with the application. */

@@ -35,6 +35,7 @@ import { openSession, type SessionOpener } from '../session/local/session-openin
 import { lostSessionsIn, OtherPeers, type OwnReport } from './monitoring/other-peers.ts'
 import type { BackupChunks, PeerBackend } from './peer-backend.ts'
 import type { BackupStatus, PeerEvents, PeerReport, Restart, Role, Status } from './api/peer.ts'
+import type { OutageWatch } from './monitoring/outage-watch.ts'
 import { ReadyWaits } from './monitoring/ready-waits.ts'
 import { changeMembers, type Reconfigured, type ReconfigureOptions } from './api/reconfiguration.ts'
 import { closeTimeoutMs, type CloseBudget } from './close-budget.ts'
@@ -50,6 +51,8 @@ export interface PeerParts {
   readonly hostname?: string | undefined
   /** Closes the store and releases the data directory. */
   readonly closeStore: () => Promise<void>
+  /** Only if the peer emits warnings. */
+  readonly outages?: OutageWatch | undefined
 }
 
 /** A closing peer waits this long for the other processes that share it: they may be closing too. */
@@ -77,6 +80,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   /** The epoch in which `handOver()` was called. That call resolves when the peer is ready in a later epoch. */
   #handsOverEpoch: number | undefined
   #purgeFailure: string | undefined
+  #hasNewStatus = false
   readonly #exceededQuotas = new ExceededQuotas()
   /** The state of the core when the peer stopped. */
   #lastView: CoreView | undefined
@@ -154,11 +158,15 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const reason = this.#finalError?.message ?? status.reason
     // While an automatic recovery is pending, the lost voters count as replaced: do not report them as unreachable.
     const isRecovering = (view.formation?.restart ?? null) !== null
+    const pausedSinceMs = this.#parts?.outages?.pausedSinceMs
+    const hasLeft = (peer: number): boolean =>
+      members.some((one) => one.id === peer && one.hasLeft === true)
     return {
       id: this.id,
       ensembleId: view.ensembleId,
       ...voterHealthOf(view, listed, this.#others, own),
       waitsFor: ready ? undefined : reason,
+      ...(pausedSinceMs !== undefined && { pausedSinceMs }),
       directoryId: view.formation?.directoryId,
       discoveryFailure: view.formation?.discoveryFailure ?? undefined,
       changes: view.formation?.changes ?? [],
@@ -187,7 +195,9 @@ export class LocalBackend implements PeerBackend, DriverListener {
       exceededQuotas: this.#exceededQuotas.paths,
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
-      ...this.#refusedLinks.status((peer) => isRecovering || this.#others.isLinked(peer)),
+      ...this.#refusedLinks.status(
+        (peer) => isRecovering || hasLeft(peer) || this.#others.isLinked(peer),
+      ),
       zookeeper: this.#parts?.driver.clients.ports,
       socketFailure: this.#parts?.driver.clients.socketFailure,
     }
@@ -278,6 +288,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const before = this.#coreStatus
     const role = roleIn(status)
     this.#coreStatus = status
+    this.#hasNewStatus = true
     const { core, transport } = this.#requireParts()
     if (this.#options.discovery !== null) this.#onDiscoveryStatus(before, status)
     else if (transport !== null) this.#addresses.update(transport, core.inspect())
@@ -328,6 +339,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
   onStepped(replica: Replica): void {
     this.#exceededQuotas.update(replica.tree.quotas, this.id)
     this.#backups.onStepped()
+    if (!this.isClosing) this.#parts?.outages?.poll(this.#hasNewStatus)
+    this.#hasNewStatus = false
   }
 
   onRefused(refusal: LinkRefusal): void {

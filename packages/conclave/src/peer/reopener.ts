@@ -23,8 +23,8 @@ import type { PeerBackend, PeerLifecycle } from './peer-backend.ts'
 import type { PeerEvents, Status } from './api/peer.ts'
 
 export interface Reopening {
-  /** Opens the next backend. Rejects like `open()`. */
-  readonly open: () => Promise<PeerBackend>
+  /** Opens the next backend, which continues the pause of the last one. Rejects like `open()`. */
+  readonly open: (pausedSinceMs: number | undefined) => Promise<PeerBackend>
   /** With `volumes: false`: the peer reopens even during `close()`, to hand its recovered data over (F19). */
   readonly handsOverData: boolean
   readonly clock: Clock
@@ -147,7 +147,7 @@ export class Reopener implements PeerLifecycle {
   async #openNext(): Promise<void> {
     const before = this.#backend.status()
     this.#emitSoon('role', 'looking', before.epoch)
-    this.#backend = await this.#reopening.open()
+    this.#backend = await this.#reopening.open(before.pausedSinceMs)
     try {
       if (this.#renewed !== undefined) this.#backend.renewCertificates(this.#renewed)
     } catch (error) {

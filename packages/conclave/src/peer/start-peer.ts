@@ -37,6 +37,8 @@ import { formationWork, type Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { ApplicationPeer } from './application-peer.ts'
 import { LocalBackend } from './local-backend.ts'
+import { OutageWatch } from './monitoring/outage-watch.ts'
+import type { Status } from './api/peer.ts'
 import type { ArchiveLocation } from '../options/archive-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 
@@ -134,7 +136,6 @@ export async function startPeer<S extends Store<Replica>>(
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
     const announce = formation && (() => core.announce(clock.nowMs()))
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
-    backend.start({ driver, core, transport, hostname, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
     const registrar = formation && registrarOf(options, dependencies, formation.directoryId)
     const form = formationWork({
@@ -147,6 +148,8 @@ export async function startPeer<S extends Store<Replica>>(
     })
     const openReader = () => driver.snapshot.openReader()
     const archive = archiveWork(options, dependencies, { core, log, openReader, registrar })
+    const outages = outageWatch(options, dependencies, backend, archive)
+    backend.start({ driver, core, transport, hostname, outages, closeStore: () => store.close() })
     driver.start({ core, log, snapshot, transport, form, archive, warn: dependencies.warn })
     return { peer, backend, driver, core, store }
   } catch (error) {
@@ -256,6 +259,17 @@ function archiveWork(
   const newMember = (): Member =>
     members[0] ?? { id: 1, role: 'voter', directoryId: newDirectoryId(entropy) }
   return new ArchiveWork({ ...parts, ...host, location, clock, newMember, warn })
+}
+
+function outageWatch(
+  { pausedSinceMs }: PeerOptions,
+  { clock, warn }: Dependencies,
+  backend: LocalBackend,
+  archive: ArchiveWork | undefined,
+): OutageWatch | undefined {
+  const isRewound = (): boolean => archive?.isRewound === true
+  const status = (): Status => backend.status()
+  return warn && new OutageWatch({ clock, warn, status, isRewound, pausedSinceMs })
 }
 
 /**

@@ -171,6 +171,8 @@ export interface Status {
    * ensemble, or a restore from the `backup` that may have lost writes.
    */
   readonly lastRestart?: Restart | undefined
+  /** Since when writes have paused on this peer, in milliseconds since 1970. Set from the warning `CONCLAVE_PAUSED` until they continue. */
+  readonly pausedSinceMs?: number | undefined
   /** Set if the peer has the option `backup`. */
   readonly backup?: BackupStatus | undefined
   /** Where the peer runs: in its own thread, or on the application's event loop. */

@@ -39,6 +39,7 @@ export async function openInThread(
     // `open()` handles the timeout in this thread, and `ApplicationPeer` reports the waits.
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     hasFunction: options.discovery?.source.type === 'function',
+    pausedSinceMs: options.pausedSinceMs,
     channels: wantedChannels(),
     wallAheadMs: realClock.wallMs() - realClock.nowMs(),
   }

@@ -45,6 +45,7 @@ export interface ProgramData {
   readonly options: Omit<OpenOptions | ReplicaOptions, 'signal'>
   /** True if `options.ensemble.discover` is a function, which stays in the application's thread. */
   readonly hasFunction: boolean
+  readonly pausedSinceMs: PeerOptions['pausedSinceMs']
   /** The diagnostics channels to relay. */
   readonly channels: readonly string[]
   /** The wall clock minus the monotonic one, in the application's thread. */
@@ -250,10 +251,10 @@ class LookupRelay {
 }
 
 /** Resolves the options in this thread. A `discover` callback cannot cross threads, so a placeholder replaces it. */
-function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
+function optionsOf({ options, hasFunction, pausedSinceMs }: ProgramData): PeerOptions {
   const { ensemble } = options
   const discovery = hasFunction ? { ...(ensemble as object), discover: () => [] } : ensemble
-  return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null }
+  return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null, pausedSinceMs }
 }
 
 /** A thread that uses more memory than this is not reused, because only its end frees that at once. */
