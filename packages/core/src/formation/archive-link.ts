@@ -9,7 +9,12 @@ import { describeUnreached, hasUnreachedSurvivor, type Unreached } from './disco
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
-import { describe, describePendingRestore, reasonOf } from './support/reasons.ts'
+import {
+  describe,
+  describePendingRestore,
+  describeRegistryOutage,
+  reasonOf,
+} from './support/reasons.ts'
 import { leaderlessMs, longWaitMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
@@ -105,6 +110,9 @@ export class ArchiveLink {
 
   /** Returns the status of a peer that is not ready. */
   reasonOf(obstacle: Obstacle): Reason {
+    const registry = this.#discovered.hasRegistry ? this.#state.options.archive : undefined
+    const outage = registry && describeRegistryOutage(obstacle, registry.label)
+    if (outage) return notRoutine(outage, null)
     const reason = this.#reasonFor(obstacle) ?? reasonOf(obstacle)
     const isCutOff = ['bootstrap-pending', 'recovery-pending', 'recovery-blocked'].includes(
       obstacle.type,

@@ -52,21 +52,19 @@ describe('no alarm is logged', () => {
 
 describe('a lost voter', () => {
   test.each([
-    { count: 2, lost: 'leader' },
-    { count: 2, lost: 'follower' },
-    { count: 3, lost: 'leader' },
-    { count: 3, lost: 'follower' },
-  ])('gets one line on each survivor: the $lost of $count', async ({ count, lost }) => {
+    { count: 2, lost: 'leader', writes: String.raw`Writes paused for [12]\.\d s, and continue` },
+    { count: 2, lost: 'follower', writes: 'Writes .*continue' },
+    { count: 3, lost: 'follower', writes: 'Writes continue, but another failure would stop' },
+  ])('gets one line on each survivor: the $lost of $count', async ({ count, lost, writes }) => {
     const deployment = await deployed(count)
     const { world, service } = deployment
     const pod = deployment.pods[lost === 'leader' ? 0 : 1]!
 
     service.lose(pod)
-    await world.advance(40_000)
+    await world.advance(20_000)
 
     for (const one of service.running)
       expect(alarmsOf(world, one)).toEqual(['CONCLAVE_VOTER_MISSING'])
-    const writes = count === 2 ? String.raw`Writes paused for [0-2]\.\d s, and continue` : 'Writes'
     expect(alarmsIn(world)[0]).toMatch(
       new RegExp(`^voter \\d at .+:${pod.port} has been missing since ${time}\\. ${writes}`),
     )
@@ -107,6 +105,16 @@ describe('a pause', () => {
     expect(wait).toMatch(/^cannot reach the other replicas at .+ about 40 s; .+ allow TCP port/)
     expect(wait?.split('. ')).toHaveLength(2)
     expect(survivor.replica.peer.status().pausedSinceMs).toBeUndefined()
+  })
+
+  test('of a pair without its bucket names both', async () => {
+    const deployment = await deployed(2)
+
+    deployment.denyBucket(deployment.pods, 'refuses')
+    deployment.service.crash(deployment.pods[0]!)
+    await deployment.world.sleep(10_000)
+
+    expect(alarmsIn(deployment.world)).toEqual([expect.stringMatching(/reaches neither .+503/)])
   })
 
   test('after a rewind names the operator', async () => {

@@ -34,8 +34,8 @@ const sampleMs = 250
 const maxGapMs = 1_250
 /** Longer than a failover, and as long as the default timeout of a call, whose error refers to the log. */
 const longPauseMs = 4_000
-/** A peer without a leader passes through several reasons until it knows the cause. The warning waits for one that lasts. */
-const settledCauseMs = 1_500
+/** A peer without a leader knows the cause only after the 3 s of an election. The warning waits for a reason that lasts longer. */
+const settledCauseMs = 3_500
 /** After a pause of this length, a missing voter is reported at once. */
 const noticeablePauseMs = 1_000
 /**
@@ -57,7 +57,7 @@ export class OutageWatch {
   #last: { readonly status: Status; readonly wallMs: number } | undefined
   #hasServed = false
   #pause: Lasting | undefined
-  #cause = { key: '', sinceMs: 0 }
+  #cause: { readonly key: string; readonly sinceMs: number } | undefined
   #lastPause: EndedPause | undefined
   /** Bounded by the number of members. */
   readonly #absences = new Map<number, Lasting & Absence>()
@@ -113,7 +113,7 @@ export class OutageWatch {
     const pause = (this.#pause ??= { sinceMs, observedMs, isReported: false })
     if (pause.isReported) return
     const { key = '' } = waitReasonsOf(status)[0] ?? {}
-    if (key !== this.#cause.key) this.#cause = { key, sinceMs: wallMs }
+    if (key !== this.#cause?.key) this.#cause = { key, sinceMs: wallMs }
     const isSettled = wallMs - this.#cause.sinceMs >= settledCauseMs
     if (pause.observedMs < (isSettled ? longPauseMs : 2 * longPauseMs)) return
     pause.isReported = true
@@ -125,20 +125,23 @@ export class OutageWatch {
     const { warn, pausedSinceMs } = this.#parts
     const pause = this.#pause
     this.#pause = undefined
+    this.#cause = undefined
     this.#hasServed = true
     if (pause !== undefined) {
       const ended = { sinceMs: pause.sinceMs, untilMs: wallMs }
       const hasSameStore = pause.sinceMs !== pausedSinceMs
-      if (pause.isReported) warn('CONCLAVE_RESUMED', resumedText(status, ended, hasSameStore))
-      this.#lastPause = pause.isReported ? undefined : ended
+      const isFailover = [...this.#absences.values()].some(({ isReported }) => !isReported)
+      const needsWarning = pause.isReported || (pause.observedMs >= longPauseMs && !isFailover)
+      if (needsWarning) warn('CONCLAVE_RESUMED', resumedText(status, ended, hasSameStore))
+      this.#lastPause = needsWarning ? undefined : ended
     }
     // After a long pause, the links to the other voters may still be coming up.
-    const isFailover = pause?.isReported === false && pause.observedMs >= noticeablePauseMs
-    this.#maybeReportAbsences(status, isFailover)
+    const isUrgent = pause?.isReported === false && pause.observedMs >= noticeablePauseMs
+    this.#maybeReportAbsences(status, isUrgent)
   }
 
-  #maybeReportAbsences(status: Status, isFailover: boolean): void {
-    const discoveredMs = isFailover ? 0 : graceMs.discovered
+  #maybeReportAbsences(status: Status, isUrgent: boolean): void {
+    const discoveredMs = isUrgent ? 0 : graceMs.discovered
     const minMs = status.directoryId === undefined ? graceMs.listed : discoveredMs
     const due = [...this.#absences.values()].filter(
       ({ isReported, observedMs }) => !isReported && observedMs >= minMs,

@@ -61,6 +61,17 @@ export function describePendingRestore(inMs: number): string {
   return `no replica with data answers: the backup is restored ${describeDelay(inMs)}, unless one returns`
 }
 
+/** Describes a lost quorum while the registry at `label` does not answer either. Returns `null` for other obstacles. */
+export function describeRegistryOutage(obstacle: Obstacle, label: string): string | null {
+  if (obstacle.type !== 'recovery-blocked' || obstacle.missing.length === 0) return null
+  const { blocker, missing } = obstacle
+  const voters = `voter ${missing.join(', ')}`
+  if (blocker.type === 'awaiting-lookup')
+    return `does not reach ${voters}, and waits for an answer from ${label}. It needs either one to resume`
+  if (blocker.type !== 'lookup-failed') return null
+  return `reaches neither ${voters} nor ${label}, and needs either one to resume. The request to the bucket has failed: ${blocker.failure}`
+}
+
 /** Rounds up to 5 s, because every change of the status text is reported. */
 function describeDelay(ms: number): string {
   return `in about ${String(5 * Math.max(1, Math.ceil(ms / 5_000)))} s`
