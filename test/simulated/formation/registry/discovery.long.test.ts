@@ -35,7 +35,7 @@ describe('a start', () => {
     expect(ownersIn(deployment)).toHaveLength(1)
     expect(waitOf(other!)).toMatch(
       new RegExp(
-        `cannot reach .+:${owner!.port} .+ran on pod-${owner!.port}.+allow TCP port ${owner!.port}`,
+        `cannot reach .+:${owner!.port},.+ran on pod-${owner!.port}.+allow TCP port ${owner!.port}`,
       ),
     )
   })
