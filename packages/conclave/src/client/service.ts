@@ -43,6 +43,10 @@ export class Service implements FoundService {
     return this.#search?.reasons ?? []
   }
 
+  get knowsOthers(): boolean {
+    return this.#known.candidates.size > 1
+  }
+
   connect(options: ConnectOptions = {}): Promise<Session> {
     const { discovery, limits, onWait, call } = this.#options
     const completed = {

@@ -36,6 +36,12 @@ import { UnsentCalls } from './unsent-calls.ts'
 /** A connection is closed after two thirds of the timeout without any bytes. */
 const silentShare = 2 / 3
 /**
+ * A client that can move to another replica does so after a quarter of the timeout, in which a live replica answers two pings.
+ * By default that is 2.5 s, so the calls in flight are answered before their timeout of 4 s.
+ */
+const moveShare = 1 / 4
+const leastMoveMs = 2_500
+/**
  * A silent session has expired after 1.5 timeouts: servers expire it up to one `tickTime` late, and that is at most
  * half a timeout.
  */
@@ -444,7 +450,7 @@ export class Client implements ConnectionListener {
       return
     }
     const silentMs = nowMs - connection.heardMs
-    if (silentMs >= this.#timeoutMs * silentShare) {
+    if (silentMs >= this.#maxSilentMs) {
       connection.hangUp(`the server was silent for ${String(Math.round(silentMs))} ms`)
       return
     }
@@ -452,6 +458,12 @@ export class Client implements ConnectionListener {
       ping: (xid) => connection.ping(xid),
       sendWrite: (call) => this.#sendFirst(connection, call),
     })
+  }
+
+  get #maxSilentMs(): number {
+    const usualMs = this.#timeoutMs * silentShare
+    if (this.#options.finder?.knowsOthers !== true) return usualMs
+    return Math.min(usualMs, Math.max(this.#timeoutMs * moveShare, leastMoveMs))
   }
 
   /**

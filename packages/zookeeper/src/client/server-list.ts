@@ -29,6 +29,8 @@ export type Server = ServerAddress | LocalServer | FoundServer
 
 /** Finds servers whose addresses change. */
 export interface ServerFinder {
+  /** Whether it knows more than one server. */
+  readonly knowsOthers: boolean
   /**
    * Searches until it calls `onFound`, or until the returned function is called. It continues after `onRefused`, which
    * says that no server accepts the client's credentials. Neither is called within this call. `isResuming` says that the

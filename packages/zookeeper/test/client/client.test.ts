@@ -4,6 +4,7 @@ import {
   wireErrors,
   writeGetDataResponse,
   xids,
+  type FoundServer,
   type JuteWriter,
   type WireStat,
 } from '@conclave/zookeeper'
@@ -285,6 +286,32 @@ describe('a connection', () => {
     expect(world.wires[0]?.isClosed).toBe(true)
     expect(world.client.trouble).toMatch(/silent for 6\d\d\d ms/)
   })
+
+  test.each([
+    { knowsOthers: true, silentMs: 2_700 },
+    { knowsOthers: false, silentMs: 6_000 },
+  ])(
+    'a client with knowsOthers $knowsOthers leaves a silent replica after $silentMs ms',
+    ({ knowsOthers, silentMs }) => {
+      const searches: ((server: FoundServer) => void)[] = []
+      const find = (onFound: (server: FoundServer) => void): (() => void) => {
+        searches.push(onFound)
+        return () => undefined
+      }
+      const world = new ClientWorld({ servers: [], finder: { knowsOthers, find } })
+      searches[0]?.({ host: 'a', port: 1 } as FoundServer)
+      world.up()
+      get(world, '/a')
+
+      world.clock.advance(silentMs - 1)
+      expect(world.wire.isClosed).toBe(false)
+      world.clock.advance(1)
+      searches[1]?.({ host: 'b', port: 1 } as FoundServer)
+      world.up()
+
+      expect([nameOf(world.wire.server), world.wire.takeNames()]).toEqual(['b:1', ['getData 1']])
+    },
+  )
 
   test('a blocked event loop does not make a connection seem silent', () => {
     const world = upWorld()

@@ -14,6 +14,7 @@ import {
   readRequestHeader,
   readSetWatches2Request,
   type Server,
+  type ServerFinder,
   type SessionEnding,
   type Wire,
   type WireListener,
@@ -191,6 +192,7 @@ export class ScriptedWire implements Wire {
 
 export interface WorldOptions {
   readonly servers?: readonly Server[]
+  readonly finder?: ServerFinder
   readonly proofs?: readonly Credentials[]
   readonly limits?: Partial<ClientLimits>
   readonly random?: () => number
@@ -212,6 +214,7 @@ export class ClientWorld {
     this.client = new Client(
       {
         servers: options.servers ?? [{ host: 'a', port: 1 }],
+        finder: options.finder,
         sessionTimeoutMs: 9_000,
         proofs: options.proofs ?? [],
         limits: { ...defaultClientLimits, ...options.limits },
