@@ -45,7 +45,12 @@ export class Nodes {
   }
 
   async #readPods(): Promise<void> {
-    for (const pod of (await api<IPodList>('GET', 'pods')).items) {
+    const { items } = await api<IPodList>('GET', 'pods')
+    // A pod that is deleted by force vanishes from the list while it runs. It gets no grace period.
+    const listed = new Set(items.map(({ metadata }) => metadata?.uid))
+    for (const worker of this.pods)
+      if (!listed.has(worker.pod.metadata?.uid)) await worker.powerOff()
+    for (const pod of items) {
       const known = this.#workers.get(pod.metadata?.uid)
       if (known !== undefined) known.pod = pod
       else if (this.#alive.has(pod.spec?.nodeName ?? '')) {

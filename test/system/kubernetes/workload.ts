@@ -10,13 +10,15 @@ export class Workload {
   readonly #kind: string
   readonly #name: string
   readonly #port: string
+  readonly #formsPairs: boolean
 
-  /** `port` is the name of the port that has the probes and the metrics. */
-  constructor(nodes: Nodes, kind: string, name: string, port: string) {
+  /** `port` is the name of the port that has the probes and the metrics. Two pods form a pair if a bucket is their ensemble. */
+  constructor(nodes: Nodes, kind: string, name: string, port: string, formsPairs = false) {
     this.nodes = nodes
     this.#kind = kind
     this.#name = name
     this.#port = port
+    this.#formsPairs = formsPairs
   }
 
   get pods(): readonly PodWorker[] {
@@ -27,14 +29,14 @@ export class Workload {
     return new Set(this.pods.map(({ node }) => node)).size
   }
 
-  /** Waits until the rollout is over, and the pods tolerate as many failures as they can. So each of three is a voter. */
+  /** Waits until the rollout is over, and the pods tolerate as many failures as they can. So each of three, or of a pair, is a voter. */
   async settle(count = 3): Promise<void> {
     await kubectl(`rollout status ${this.#kind}/${this.#name}`)
     await eventually(`${count} pods are one ensemble`, async () => {
       const { pods } = this
       if (pods.length !== count || !pods.every((one) => one.isWanted && one.isReady)) return false
       const tolerated = await this.metric('conclave_failures_tolerated')
-      return tolerated.every((one) => one === (count < 3 ? 0 : 1))
+      return tolerated.every((one) => one === (count < (this.#formsPairs ? 2 : 3) ? 0 : 1))
     })
   }
 

@@ -25,7 +25,7 @@ appendFileSync('service.mjs', "import { keepCounting } from './counter.mjs'\nkee
 
 await startControlPlane()
 const nodes = new Nodes()
-const shop = new Workload(nodes, 'deployment', 'shop', 'probes')
+const shop = new Workload(nodes, 'deployment', 'shop', 'probes', true)
 const lines = (): string[] => nodes.lines.map(({ text }) => text)
 
 function untilCounted(count: number): Promise<void> {

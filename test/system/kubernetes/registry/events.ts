@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import type { INode, IPod } from 'kubernetes-models/v1'
 import { kubectl } from '../commands.ts'
 import { api } from '../control-plane.ts'
+import { eventually } from '../shell.ts'
 import { Workload } from '../workload.ts'
 
 export interface Event {
@@ -18,6 +19,7 @@ export const events: Readonly<Record<string, Event>> = {
   'scaling-1-5-1': { replicas: 1, cause: (shop) => scale(shop, 5, 1) },
   'scaling-1-0-1': { replicas: 1, cause: (shop) => scale(shop, 0, 1) },
   'rollouts-of-2': { replicas: 2, cause: rollTwice },
+  'forced-deletes-of-2': { replicas: 2, cause: deleteEitherByForce },
   'rollouts-of-3': { replicas: 3, cause: rollTwice },
   'blue-green': { replicas: 3, cause: switchToGreenAndBack },
   'two-nodes-not-ready': { replicas: 3, cause: (shop) => loseNodes(shop, 2), isCrash: true },
@@ -39,6 +41,16 @@ async function rollTwice(shop: Workload): Promise<void> {
   }
 }
 
+/** Deletes the leader of a pair, and then the follower of the next pair. That is no crash for judge.ts: nothing may fail or be lost. */
+async function deleteEitherByForce(shop: Workload): Promise<void> {
+  for (const isLeader of [1, 0]) {
+    const victim = shop.pods[(await shop.metric('conclave_peer_leader')).indexOf(isLeader)]!
+    await kubectl(`delete pod ${victim.name} --force --grace-period=0`)
+    await eventually('the pod is killed', () => victim.isGone)
+    await shop.settle(2)
+  }
+}
+
 /** A second Deployment shares only the secret. The first is deleted as soon as the second is ready. */
 async function switchToGreenAndBack(shop: Workload): Promise<void> {
   const blue = readFileSync('kubernetes.yaml', 'utf8')
@@ -46,7 +58,7 @@ async function switchToGreenAndBack(shop: Workload): Promise<void> {
   await kubectl('apply --filename green.yaml')
   await kubectl('rollout status deployment/green')
   await kubectl('delete --filename kubernetes.yaml --cascade=foreground')
-  await new Workload(shop.nodes, 'deployment', 'green', 'probes').settle()
+  await new Workload(shop.nodes, 'deployment', 'green', 'probes', true).settle()
   await kubectl('apply --filename kubernetes.yaml')
   await kubectl('rollout status deployment/shop')
   await kubectl('delete --filename green.yaml --cascade=foreground')
