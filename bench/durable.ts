@@ -150,6 +150,7 @@ function timeException(isLeader: boolean, isRolled: boolean): Promise<number> {
   return withReplicas(isRolled ? 3 : 2, async (fleet, ids) => {
     // A rollout of two replicas ends with the stop of one of three voters.
     if (isRolled) await fleet.stop(ids.splice(2))
+    await fleet.settled()
     const [victim = 0, survivor = 0] = isLeader ? ids : ids.toReversed()
     await sleep(2_000)
     await ask(fleet, victim, 'write')

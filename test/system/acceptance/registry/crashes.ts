@@ -3,12 +3,9 @@ import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import type { Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
+import type { StepsOf } from './program.ts'
 
-type Steps = (
-  fleet: Fleet,
-  say: (line: string) => void,
-  extent: { readonly killCount: number },
-) => Promise<void>
+type Steps = StepsOf<{ readonly killCount: number }>
 
 /** Waits until each kind of run has started again, and then until the next result or start. */
 export async function working(
@@ -47,6 +44,26 @@ export function kills(lostCount: number, replicaCount: number): Steps {
   }
 }
 
+/** After a rollout, a pair loses its leader and then its follower to SIGKILL. No call fails, and no plain write is lost. */
+export const eitherOfTwo: Steps = async (fleet, say) => {
+  await fleet.start(2)
+  await fleet.roll()
+  for (const role of ['leader', 'follower']) {
+    const ids = await fleet.settled()
+    const [victim = 0, survivor = 0] = role === 'leader' ? ids : ids.toReversed()
+    const { ensembleId } = (await fleet.statusOf(survivor))!
+    const session = await fleet.ask(survivor, 'session', 20_000)
+    const killedMs = nowMs()
+    await fleet.kill([victim])
+    const resumedMs = await fleet.written()
+    assert.equal((await fleet.statusOf(survivor))?.ensembleId, ensembleId, 'it took a recovery')
+    assert.equal(await fleet.ask(survivor, 'session', 20_000), session, 'the session has ended')
+    say(`a write ${seconds(resumedMs - killedMs)} after the kill of the ${role}`)
+    if (role === 'leader') await fleet.start()
+  }
+  assert.deepEqual(fleet.history.of('failure'), [])
+}
+
 /** Work that is not durable survives an exception in all replicas at the same time, and then `process.exit()`. */
 export function exitsOfAll(replicaCount: number): Steps {
   return async (fleet, say) => {
@@ -65,7 +82,7 @@ export function exitsOfAll(replicaCount: number): Steps {
   }
 }
 
-/** The same for either of two replicas. One of them votes after a start, and both do after a rollout. */
+/** The same for either replica of a pair. */
 export function exitsOfOne(after: 'start' | 'rollout'): Steps {
   return async (fleet, say) => {
     fleet.invoices = 'plain'
@@ -77,18 +94,14 @@ export function exitsOfOne(after: 'start' | 'rollout'): Steps {
       await fleet.start()
       if (after === 'rollout') await fleet.roll()
       await working(fleet)
-      const [first = 0, second = 0] = fleet.ids
-      const { role, members, ensembleId } = (await fleet.statusOf(first))!
-      const voterCount = members.filter((one) => one.role === 'voter' && !one.hasLeft).length
-      const [victim, survivor] =
-        (role === 'leader') === isLeader ? [first, second] : [second, first]
+      const ids = await fleet.settled()
+      const [victim = 0, survivor = 0] = isLeader ? ids : ids.toReversed()
+      const { ensembleId } = (await fleet.statusOf(survivor))!
       await fleet.crash([victim], how)
       await working(fleet)
       await fleet.written()
       assert.equal((await fleet.statusOf(survivor))?.ensembleId, ensembleId, 'it took a recovery')
-      say(
-        `${how} in the ${isLeader ? 'leader' : 'other replica'}, with ${voterCount} voters: ${await fleet.audit()}`,
-      )
+      say(`${how} in the ${isLeader ? 'leader' : 'follower'}: ${await fleet.audit()}`)
     }
   }
 }

@@ -7,8 +7,9 @@ import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { SharedPeer } from 'conclave'
 import { buildSync } from 'esbuild'
-import { ServiceProcess } from '../../../support/processes/service-process.ts'
+import { ServiceProcess, type Launch } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import type { Release } from '../../../support/releases.ts'
 import { root } from '../../../support/source-files.ts'
 import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
@@ -39,10 +40,21 @@ export function withBuiltPackage(entry: string): string {
   return outfile
 }
 
-/** Returns the path of replica.ts with 0.7.0. */
-export async function replicaBeforeDurable(): Promise<string> {
-  return fileURLToPath(await releasedProgram(script, '48584076'))
+/** The programs of releases that form no pair. */
+const releasedReplicas = new Set<string>()
+
+async function withRelease(entry: string, release: Release): Promise<string> {
+  const path = fileURLToPath(await releasedProgram(entry, release))
+  releasedReplicas.add(path)
+  return path
 }
+
+/** Returns the path of replica.ts with 0.7.0. */
+export const replicaBeforeDurable = (): Promise<string> => withRelease(script, '48584076')
+
+/** Returns the path of a replica's program with 0.8.0. */
+export const replicaBeforePairs = (entry = script): Promise<string> =>
+  withRelease(entry, '12086014')
 
 const currentReplica = withBuiltPackage(script)
 
@@ -65,6 +77,7 @@ export class Fleet {
   /** The only time whose writes may be lost. */
   mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
   readonly #replicas = new Map<number, ServiceProcess<Request>>()
+  readonly #launches = new Map<number, Launch>()
   readonly #shells: ServiceProcess[] = []
   readonly #stopped = new Set<number>()
   #credentials: Server['credentials']
@@ -122,7 +135,26 @@ export class Fleet {
   /** Ends the machines as a power cut does: no connection is closed or refused. */
   async lose(ids: readonly number[]): Promise<void> {
     for (const id of ids) this.subnet.unplug(id)
+    await this.kill(ids)
+  }
+
+  /** Sends SIGKILL before it returns. The machines stay, so they close and refuse connections. */
+  async kill(ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.#retire(id).kill()))
+  }
+
+  /** Starts a killed replica again, on its machine and its directory, and waits until it has written. */
+  async restart(id: number): Promise<void> {
+    this.#replicas.set(id, new ServiceProcess(this.#launches.get(id)!))
+    this.#stopped.delete(id)
+    await this.written([id])
+  }
+
+  /** Stops all threads of a replica, until the returned function is called. */
+  freeze(id: number): () => void {
+    const replica = this.#replicas.get(id)!
+    replica.signal('SIGSTOP')
+    return () => replica.signal('SIGCONT')
   }
 
   /** Makes the replicas crash at the same time, and checks their exit codes. */
@@ -178,8 +210,11 @@ export class Fleet {
     return writes()[0]!.atMs
   }
 
-  /** Waits until the replicas are one ensemble with all the voters that their number allows. Returns them, the leader first. */
-  async settled(): Promise<number[]> {
+  /**
+   * Waits until the replicas are one ensemble with all the voters that their number allows, and a pair is ready for a failure.
+   * Returns them, the leader first.
+   */
+  async settled(deadlineMs = patienceMs): Promise<number[]> {
     const { ids } = this
     let leader = 0
     const isSettled = async (): Promise<boolean> => {
@@ -188,9 +223,11 @@ export class Fleet {
       const having = (role: string): number[] => ids.filter((_, at) => all[at]?.role === role)
       const areReady = all.every((one) => one?.ready && one.ensembleId === all[0]?.ensembleId)
       leader = having('leader')[0] ?? 0
-      return areReady && leader !== 0 && having('follower').length === (ids.length < 3 ? 0 : 2)
+      if (!areReady || leader === 0) return false
+      if (ids.length > 2) return having('follower').length === 2
+      return !this.#isPair(ids) || all.every((one) => one?.failuresTolerated === 1)
     }
-    await until('the ensemble settles', isSettled, patienceMs)
+    await until('the ensemble settles', isSettled, deadlineMs)
     return [leader, ...ids.filter((id) => id !== leader)]
   }
 
@@ -235,6 +272,17 @@ export class Fleet {
     return { PATH, HOME, ...this.#credentials, ...this.variables, SECRET: this.secret }
   }
 
+  #isPair(ids: readonly number[]): boolean {
+    const formsPairs = (id: number): boolean => {
+      const { command, env } = this.#launches.get(id)!
+      const isReleased = command.some((word) => releasedReplicas.has(word))
+      return (
+        !isReleased && env?.['BACKUP'] === undefined && !env?.['ENSEMBLE']?.includes('voters=1')
+      )
+    }
+    return ids.length === 2 && ids.every(formsPairs)
+  }
+
   #retire(id: number): ServiceProcess<Request> {
     this.#stopped.add(id)
     return this.#replicas.get(id)!
@@ -242,7 +290,7 @@ export class Fleet {
 
   #spawn(id: number, env: NodeJS.ProcessEnv = {}, wrapper: readonly string[] = []): void {
     const cwd = mkdtempSync(join(this.folder, 'replica-'))
-    const replica = new ServiceProcess<Request>({
+    const launch: Launch = {
       command: [
         ...this.subnet.add(id),
         ...wrapper,
@@ -254,8 +302,9 @@ export class Fleet {
       env: { ...this.#environment(cwd), NODE_NO_WARNINGS: '1', INVOICES: this.invoices, ...env },
       isGroup: true,
       onNotice: (notice: Notice) => this.history.add(id, notice),
-    })
-    this.#replicas.set(id, replica)
+    }
+    this.#launches.set(id, launch)
+    this.#replicas.set(id, new ServiceProcess(launch))
   }
 
   async #describe(): Promise<string> {

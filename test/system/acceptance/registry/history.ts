@@ -64,7 +64,16 @@ export class History {
   /** Throws if the counter has lost an acknowledged write, except one of the given time. */
   assertNoLoss([fromMs, toMs]: readonly [number, number]): void {
     const kept = this.of('count').filter(({ atMs }) => atMs < fromMs || atMs >= toMs)
-    for (const [index, { count }] of kept.slice(1).entries())
-      assert(count > kept[index]!.count, `the counter went from ${kept[index]!.count} to ${count}`)
+    // A frozen replica reports late, so only a write that was called after a report must be above it.
+    const byCount = kept.toSorted((a, b) => a.count - b.count)
+    let lastCalled = byCount[0]!
+    for (const [index, write] of byCount.slice(1).entries()) {
+      assert(write.count > byCount[index]!.count, `the counter was ${write.count} twice`)
+      assert(
+        lastCalled.calledMs < write.atMs,
+        `the counter went from ${write.count} to ${lastCalled.count}`,
+      )
+      if (write.calledMs > lastCalled.calledMs) lastCalled = write
+    }
   }
 }

@@ -18,7 +18,7 @@ export type Notice = { readonly atMs: number } & (
   | { readonly type: 'joining' }
   /** The replica was the owner at `atMs`, as far as its signal knew. */
   | { readonly type: 'lock' | 'leadership'; readonly token: bigint }
-  | { readonly type: 'count'; readonly count: number }
+  | { readonly type: 'count'; readonly count: number; readonly calledMs: number }
   | { readonly type: 'failure' | 'warning'; readonly code: unknown; readonly message: string }
 )
 
@@ -59,7 +59,7 @@ process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
 // 0.7.0 refuses the option, even as `true`.
 const source = CLIENT === undefined ? options : { ...options, replica: false }
-const app = await join(source, '/shop', { closeOnSignals: true })
+export const app = await join(source, '/shop', { closeOnSignals: true })
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined
@@ -73,8 +73,11 @@ app.lead('leader', async (leadership) => {
 async function raiseCounter(): Promise<void> {
   await app.lock('count', async (held) => {
     reportOwned('lock', held)
-    const count = await app.counter('count').add(1, { signal: held.signal })
-    report({ type: 'count', count, atMs: nowMs() })
+    // An owner that is cut off waits in this call until its signal aborts.
+    const [calledMs, reporting] = [nowMs(), setInterval(reportOwned, 100, 'lock', held)]
+    const adding = app.counter('count').add(1, { signal: held.signal })
+    const count = await adding.finally(() => clearInterval(reporting))
+    report({ type: 'count', count, calledMs, atMs: nowMs() })
     reportOwned('lock', held)
   })
 }
@@ -116,7 +119,11 @@ const calling = Promise.all([
   keepCalling(raiseCounter),
   invoices && keepCalling(() => invoices.next()),
 ])
+/** The further requests of a program that imports this one. */
+export const moreRequests = new Map<unknown, () => unknown>()
+
 answerRequests((request: Request) => {
+  if (moreRequests.has(request)) return moreRequests.get(request)!()
   if (request === 'status') return app.peer.status().peer
   if (request === 'session') return app.session().then(({ id }) => id)
   if (request === 'flood') return flood()

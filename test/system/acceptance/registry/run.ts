@@ -5,45 +5,25 @@
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
-import { Runner, type ProgramOf } from '../runner.ts'
+import { Runner } from '../runner.ts'
 import { alerts } from './alerts.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
-import { exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
-import { Fleet, replicaBeforeDurable } from './fleet.ts'
+import { eitherOfTwo, exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
+import { replicaBeforeDurable, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { bucketAccess, drill, recoverMap, restoreFile, rewind, rotateSecret } from './procedures.ts'
-import { isolate, type Layout } from './subnet.ts'
+import { program, type StepsOf } from './program.ts'
+import { isolate } from './subnet.ts'
 
 interface Extent {
   readonly outageMs: number
   readonly killCount: number
 }
 
-type Say = (line: string) => void
-type Steps = (fleet: Fleet, say: Say, extent: Extent) => Promise<void>
+type Steps = StepsOf<Extent>
 
 /** Outlasts both the owner's lease and a claimant's hold. */
 const beyondHoldMs = 40_000
-
-/** Every program ends with a full stop and a restore, and then its whole history is judged. */
-function program(layout: Layout, steps: Steps): ProgramOf<Extent> {
-  return (extent, say) =>
-    Fleet.run(layout, async (fleet) => {
-      const { history } = fleet
-      await steps(fleet, say, extent)
-      await fleet.stop(fleet.ids)
-      await fleet.start()
-      if (fleet.invoices !== undefined) await fleet.audit()
-      const [locks, leaderships] = [
-        history.assertOneOwner('lock'),
-        history.assertOneOwner('leadership'),
-      ]
-      history.assertNoLoss(fleet.mayLose)
-      say(
-        `${locks} locks and ${leaderships} leaderships in the order of their tokens; the counter survives a full stop`,
-      )
-    })
-}
 
 async function withoutFailure(
   fleet: Fleet,
@@ -80,7 +60,7 @@ const failoverAndRollout: Steps = async (fleet, say) => {
 
 /**
  * All replicas but one lose that one and the bucket. They have a quorum and the leadership, and keep running. `released`
- * says which run 0.7.0.
+ * says which run 0.7.0. Two replicas have `voters=1`, because the leader of a pair has no quorum alone.
  */
 function isolatedVoters(
   replicaCount: number,
@@ -90,6 +70,7 @@ function isolatedVoters(
   return async (fleet, say) => {
     const { history, subnet } = fleet
     const current = fleet.program
+    if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&voters=1` }
     fleet.program = released === 'first' ? await replicaBeforeDurable() : current
     await fleet.start()
     fleet.program = released === 'others' ? await replicaBeforeDurable() : current
@@ -219,6 +200,7 @@ const programs = {
   'exits-1-of-1': program('ipv4', exitsOfAll(1)),
   'exits-2-of-2': program('ipv4', exitsOfAll(2)),
   'exits-3-of-3': program('ipv4', exitsOfAll(3)),
+  'either-of-two': program('ipv4', eitherOfTwo),
   'exits-1-of-2': program('ipv4', exitsOfOne('start')),
   'exits-after-rollout': program('ipv4', exitsOfOne('rollout')),
   'upgrade-1': program('ipv4', upgrade(1)),
@@ -237,7 +219,7 @@ const programs = {
   'bucket-access': program('ipv4', bucketAccess),
   alerts: program('ipv4', alerts),
 }
-const runner = new Runner(
+const runner = new Runner<Extent>(
   programs,
   { outageMs: 300_000, killCount: 5 },
   { outageMs: 60_000, killCount: 1 },
@@ -246,7 +228,7 @@ const sample = [
   'exits-2-of-2',
   'isolated-majority',
   'kills-1-of-1',
-  'exits-after-rollout',
+  'either-of-two',
   'interfaces',
   'upgrade-1',
 ]

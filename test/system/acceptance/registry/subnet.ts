@@ -71,6 +71,14 @@ export class Subnet {
     return ['ip', 'netns', 'exec', name]
   }
 
+  /** Drops what the machine sends to this host, until the returned function is called. The other direction works. */
+  blackhole(id: number, host: string): () => void {
+    const change = (verb: string): void =>
+      ip('-n', this.#nameOf(id), 'route', verb, 'blackhole', host)
+    change('add')
+    return () => change('del')
+  }
+
   /** From now on, the machine reaches only others that are cut off. Its link stays up. */
   cutOff(id: number): void {
     ip('link', 'set', this.#nameOf(id), 'master', `${this.#bridge}-cut`)
