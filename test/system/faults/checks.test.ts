@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { CallEntry, HistoryOperation } from '@conclave/sim'
 import { checkFinal } from './final-checks.ts'
 import { readRecordings, Recorder, type Recorded } from './recorder.ts'
-import type { ZnodeRead } from './service.ts'
+import type { ZnodeRead } from './read-all.ts'
 
 let lastId = 0
 

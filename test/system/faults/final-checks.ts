@@ -4,7 +4,7 @@
  */
 import type { CallEntry, EntryStat } from '@conclave/sim'
 import type { Recorded, SessionLine } from './recorder.ts'
-import type { ZnodeRead } from './service.ts'
+import type { ZnodeRead } from './read-all.ts'
 
 /** Returns what is wrong; an empty list if nothing is. */
 export function checkFinal(

@@ -2,13 +2,13 @@
 import { checkBlackBox, checkReplay, type LoggedTxn } from '@conclave/sim'
 import { checkFinal } from './final-checks.ts'
 import type { Recorded } from './recorder.ts'
-import type { ZnodeRead } from './service.ts'
+import type { ZnodeRead } from './read-all.ts'
 
 export interface Evidence extends Recorded {
   /** The znodes of each peer at the end. */
   readonly contents: ReadonlyMap<number, readonly ZnodeRead[]>
-  /** All committed txns, or the reason why they could not be read. */
-  readonly log: readonly LoggedTxn[] | string
+  /** All committed txns, or the reason why they could not be read. Absent if the run keeps no logs. */
+  readonly log?: readonly LoggedTxn[] | string
 }
 
 /** Returns what is wrong; an empty list if nothing is. An undecided check counts as wrong. */
@@ -16,7 +16,7 @@ export function checkEvidence(evidence: Evidence, say: (line: string) => void): 
   const { entries, contents, log } = evidence
   const wrong = checkFinal(evidence, contents)
   if (typeof log === 'string') wrong.push(`the committed log is incomplete: ${log}`)
-  else {
+  else if (log !== undefined) {
     const { problems, txns, placed } = checkReplay(entries, log)
     wrong.push(...problems.map(({ rule, text }) => `${rule}: ${text}`))
     say(`replayed ${txns} txns, ${placed} writes placed`)

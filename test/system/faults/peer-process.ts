@@ -6,7 +6,8 @@ import type { Member } from '../../support/processes/ensemble.ts'
 import { nodeCommand, type Launch } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { LogKeeper } from './log-keeper.ts'
-import type { Notice, Request, ServiceOptions, ZnodeRead } from './service.ts'
+import type { ZnodeRead } from './read-all.ts'
+import type { Notice, Request, ServiceOptions } from './service.ts'
 import type { Shim } from './shim.ts'
 
 /** The parts of a peer's status that the faults need. */

@@ -8,7 +8,7 @@ import { checkEvidence } from './oracle.ts'
 import { committedLog } from './peer-logs.ts'
 import type { PeerProcess } from './peer-process.ts'
 import { nowUs, readRecordings, type Recorded } from './recorder.ts'
-import type { ZnodeRead } from './service.ts'
+import type { ZnodeRead } from './read-all.ts'
 
 export interface Round extends EnsembleOptions {
   /**

@@ -14,8 +14,8 @@ import {
 } from 'conclave'
 import { answerRequests, tell } from '../../support/processes/ipc.ts'
 import { nowMs } from '../../support/processes/waiting.ts'
-import { textOfData } from '@conclave/sim'
 import type { PeerStatus } from './peer-process.ts'
+import { readAll } from './read-all.ts'
 import { Recorder } from './recorder.ts'
 import { prepare, Workload, type WorkloadOptions } from './workload.ts'
 
@@ -53,16 +53,6 @@ export type Notice =
   | { readonly type: 'refused'; readonly code: string; readonly message: string }
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   | { readonly type: 'uncaught'; readonly message: string }
-
-/** A znode, as a session of the peer reads it. */
-export interface ZnodeRead {
-  readonly path: string
-  readonly value: string
-  readonly czxid: number
-  readonly mzxid: number
-  readonly version: number
-  readonly owner: string | null
-}
 
 const say = (notice: Notice): void => tell(notice)
 const options = JSON.parse(process.argv[2] ?? '{}') as ServiceOptions
@@ -141,21 +131,4 @@ async function answer(request: Request): Promise<unknown> {
       setImmediate(() => process.exit(0))
       return null
   }
-}
-
-async function readAll(host: Peer | SharedPeer): Promise<readonly ZnodeRead[]> {
-  await using session = await host.session({ timeoutMs: 20_000 })
-  await session.sync()
-  const found: ZnodeRead[] = []
-  const visit = async (path: string): Promise<void> => {
-    const { data, stat } = await session.get(path)
-    const { czxid, mzxid, version, ephemeralOwner } = stat
-    const owner = ephemeralOwner ?? null
-    found.push({ path, value: textOfData(data) ?? '', czxid, mzxid, version, owner })
-    for (const name of await session.children(path)) {
-      await visit(path === '/' ? `/${name}` : `${path}/${name}`)
-    }
-  }
-  await visit('/')
-  return found
 }

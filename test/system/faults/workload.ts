@@ -23,7 +23,7 @@ export interface WorkloadOptions {
 }
 
 /** The parents of all znodes. `prepare` creates them, once for all services. */
-const roots = ['/registers', '/queue', '/pairs', '/owned'] as const
+export const roots = ['/registers', '/queue', '/pairs', '/owned'] as const
 const registerCount = 6
 const pair = ['/pairs/a', '/pairs/b'] as const
 /** Some calls have this short timeout, so that their outcome is often unknown. */
