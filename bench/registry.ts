@@ -8,16 +8,13 @@ import { Fleet } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
 import { runParts } from './fleet-parts.ts'
 import { median } from './harness.ts'
+import { idleRequests } from './idle-requests.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { runs: { type: 'string', default: '3' } },
 })
 const runs = Array.from({ length: Number(values.runs) }, (_, index) => index)
-/** The last writes are uploaded in this time. */
-const settleMs = 15_000
-/** The period of a leader's rarest requests. */
-const idleMinutes = 2
 
 function print(name: string, timesMs: readonly number[]): void {
   console.log(`${name}: ${seconds(median(timesMs))} (${timesMs.map(seconds).join(', ')})`)
@@ -88,19 +85,7 @@ async function loss(): Promise<void> {
 }
 
 async function idle(): Promise<void> {
-  const lines = [3, 10].map((replicaCount) =>
-    Fleet.run('ipv4', async (fleet) => {
-      fleet.pauseMs = Infinity
-      await fleet.start(replicaCount)
-      await fleet.settled()
-      await sleep(settleMs)
-      const { requests } = fleet.relay
-      requests.length = 0
-      await sleep(idleMinutes * 60_000)
-      const writeCount = requests.filter((one) => one.startsWith('PUT ')).length
-      return `${replicaCount} idle replicas: ${requests.length / idleMinutes} requests a minute, of which ${writeCount / idleMinutes} are writes`
-    }),
-  )
+  const lines = [3, 10].map(async (count) => `${count} idle replicas: ${await idleRequests(count)}`)
   console.log((await Promise.all(lines)).join('\n'))
 }
 
