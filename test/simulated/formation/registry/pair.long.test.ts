@@ -126,6 +126,18 @@ describe('U12: one of two continues', () => {
     expect(await writes(pair, other, 3_000)).toBe(true)
   })
 
+  test('although the head has missed their last election', async () => {
+    const pair = await paired()
+    const { world, service, leader } = pair
+    pair.denyBucket(pair.pods, 'refuses')
+    await leader.replica.peer.handOver()
+    await world.advance(500)
+    service.lose(pair.pods[0]!)
+    pair.denyBucket([])
+
+    expect(await writes(pair, leader, 3_000)).toBe(true)
+  })
+
   test('at once after a rollout', async () => {
     const pair = await paired()
     await pair.rollOut()

@@ -193,6 +193,12 @@ const rows: readonly Row[] = [
     'any two of three that stop together',
     [[reconciler, 'state.nowMs - this.#largerMs < fullStopMs', 'false']],
   ],
+  [
+    'U12',
+    'a head of an earlier epoch gives no vote',
+    'has missed their last election',
+    [[votes, 'head.epoch > currentEpoch', 'head.epoch !== currentEpoch']],
+  ],
 ]
 
 export const pairMutants = rows.map(([invariant, bug, test, edits, error], index): Mutant => ({
