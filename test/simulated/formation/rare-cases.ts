@@ -25,6 +25,8 @@ const expected: Record<RunKind, readonly string[]> = {
     'a second owner',
     'a partition under a long session',
     'a casting vote',
+    'a casting vote for two versions',
+    'a second casting vote',
     'an alias',
     'a copied head',
     'a deleted head',

@@ -10,9 +10,12 @@ export interface Check {
   readonly title: string
   readonly definitions: Definitions
   readonly violates: Invariant | null
+  /** True if the model has millions of states. */
+  readonly isLarge: boolean
 }
 
 interface Model<Setting extends string> {
+  readonly isLarge: boolean
   /** All invariants hold in these. */
   readonly settings: Record<Setting, Definitions>
   /** The risks that docs/deploy.md admits. */
@@ -24,14 +27,14 @@ interface Model<Setting extends string> {
 /** Takes the rules from the model's file, so that none of them goes unchecked. */
 function checksOf<Setting extends string>(
   file: string,
-  { settings, admitted, rules }: Model<Setting>,
+  { isLarge, settings, admitted, rules }: Model<Setting>,
 ): Check[] {
   const model = new URL(file, import.meta.url)
   const declared = /^mtype = \{(.*?)\}/ms.exec(readFileSync(model, 'utf8'))?.[1]?.match(/\w+/g)
   if (declared?.join() !== Object.keys(rules).join())
     throw new Error(`${file} and checks.ts must list the same rules, in the same order`)
   const check = (name: string, definitions: Definitions, violates: Invariant | null): Check => ({
-    ...{ model, name, definitions, violates },
+    ...{ model, name, definitions, violates, isLarge },
     title: name in rules ? `without ${name}` : name,
   })
   return [
@@ -44,6 +47,7 @@ function checksOf<Setting extends string>(
 }
 
 const ofOwnership = checksOf('ownership.pml', {
+  isLarge: true,
   settings: {
     // `bucketOutage=continue`, and every claimant is a member of the first ensemble.
     continue: { REPLICAS: 2, MEMBERS: 2 },
@@ -82,6 +86,7 @@ const ofOwnership = checksOf('ownership.pml', {
 })
 
 const ofPair = checksOf('pair.pml', {
+  isLarge: false,
   settings: {
     pair: { SWAPS_LAG: 1 },
     'three-voters': { PEERS: 3, FIRST_VOTERS: 7, ENTRIES: 1 },
@@ -113,5 +118,6 @@ export const deepChecks: readonly Check[] = ofPair
   .filter(({ name }) => ['pair', 'lost-head', 'copied-head'].includes(name))
   .map((one) => ({
     ...one,
+    isLarge: true,
     definitions: { ...one.definitions, ENTRIES: Number(one.definitions['ENTRIES'] ?? 2) + 1 },
   }))

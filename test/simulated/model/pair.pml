@@ -109,7 +109,7 @@ byte i, j, n                            /* 0 between two steps. */
     (version + 1 == me.held.first && !KEEPS(BOTH_VERSIONS))))
 #define isQuorumIn(set, version, itsContent) \
   (2 * size((set) & votersOf(itsContent)) > size(votersOf(itsContent)) || holdsIn(version, itsContent))
-#define isQuorum(set) (has(set, p) && set < bit(PEERS) && \
+#define isQuorum(set) (has(set, p) && \
   isQuorumIn(set, me.before, me.beforeContent) && isQuorumIn(set, me.inForce, me.content))
 
 #define recency(q) (100 * peers[q].current + (peers[q].length > 0 -> 10 * peers[q].epochAt[peers[q].length - 1] : 0) + peers[q].length)
@@ -206,7 +206,7 @@ inline append(entry) {
 
 /* A pair keeps the ids of the one before, or gets that of the leader's head. */
 inline propose(voters) {
-  mayReconfigure && voters < bit(PEERS) ->
+  mayReconfigure ->
   printf("peer %d proposes the voters %d\n", p, voters)
   i = voters | (size(voters) == 2 -> me.content & 120 : 0); append(i); i = 0
 }
@@ -287,8 +287,12 @@ inline learnFrom(q) {
   findConfigurations(p); i = 0
 }
 
-#define forEachSet(step) :: d_step { step(1) } :: d_step { step(2) } :: d_step { step(3) } :: d_step { step(4) } \
-  :: d_step { step(5) } :: d_step { step(6) } :: d_step { step(7) }
+#define forSetsOfTwo(step) :: d_step { step(1) } :: d_step { step(2) } :: d_step { step(3) }
+#if PEERS == 2
+#define forEachSet(step) forSetsOfTwo(step)
+#else
+#define forEachSet(step) forSetsOfTwo(step) :: d_step { step(4) } :: d_step { step(5) } :: d_step { step(6) } :: d_step { step(7) }
+#endif
 #define forEachOfThree(step) :: d_step { step(0) } :: d_step { step(1) } :: d_step { step(2) }
 
 proctype peer(byte p) {

@@ -13,10 +13,13 @@ import { checks, deepChecks, type Check } from './checks.ts'
 import { search } from './spin.ts'
 
 async function check(
-  { model, title, definitions, violates }: Check,
+  { model, title, definitions, violates, isLarge }: Check,
   showsSteps: boolean,
 ): Promise<void> {
-  const { stateCount, violated, steps } = await search(model, definitions, violates !== null)
+  const { stateCount, violated, steps } = await search(model, definitions, {
+    isBreadthFirst: violates !== null,
+    isLarge,
+  })
   const result = violated === null ? 'holds' : `breaks ${violated} in ${steps.length} steps`
   const states = `${stateCount.toLocaleString('en').padStart(10)} states`
   const isExpected = violated === violates

@@ -22,7 +22,7 @@ export type Definitions = Readonly<Record<string, string | number>>
 export async function search(
   model: URL,
   definitions: Definitions,
-  isBreadthFirst: boolean,
+  { isBreadthFirst, isLarge }: { readonly isBreadthFirst: boolean; readonly isLarge: boolean },
 ): Promise<Search> {
   const folder = await mkdtemp(join(tmpdir(), 'conclave-model-'))
   const run = async (program: string, ...args: string[]): Promise<string> => {
@@ -38,8 +38,8 @@ export async function search(
     await copyFile(model, join(folder, 'model.pml'))
     const defined = Object.entries(definitions).map(([name, value]) => `-D${name}=${value}`)
     await run('spin', ...defined, '-a', 'model.pml')
-    // Compiling takes longer than a search that ends early. All steps share variables, so no reduction of their order applies.
-    const mode = isBreadthFirst ? ['-DBFS', '-O0'] : ['-O2']
+    // Optimizing takes longer than a search that is small, or ends early. All steps share variables, so no reduction of their order applies.
+    const mode = isBreadthFirst ? ['-DBFS', '-O0'] : [isLarge ? '-O2' : '-O0']
     await run('cc', ...mode, '-w', '-DSAFETY', '-DNOREDUCE', '-DMEMLIM=4000', '-o', 'pan', 'pan.c')
     const report = await run('./pan', '-E', '-n', '-m1000000')
     const violated = /^pan:1: assertion violated (\w+)/m.exec(report)?.[1] ?? null

@@ -83,37 +83,37 @@ async function copyHead(deployment: Deployment): Promise<void> {
   await deployment.settle()
 }
 
-/** One replica fails, and the other may continue alone. Then the first returns, in place of the second. */
-async function failInSuccession(deployment: Deployment, between: () => unknown): Promise<void> {
-  const { world } = deployment
-  const [first, second] = world.shuffled(deployment.pods) as [Pod, Pod]
-  const endFirst = fail(deployment, first)
-  await world.advance(world.pick([300, 3_000, 4_000]))
-  await between()
-  const endSecond = fail(deployment, second)
-  await endFirst()
-  await world.advance(world.pick(briefMs))
-  await endSecond()
-  deployment.calmDown()
-}
-
+/** One replica fails, and the other may continue alone. Once the bucket is emptied, the first returns in place of the second. */
 async function deleteHead(deployment: Deployment): Promise<void> {
   const { world, bucket } = deployment
   await deployment.becomePair()
   deployment.endDurableWork()
   world.covered.push('a deleted head')
-  await failInSuccession(deployment, async () => {
-    bucket.empty()
-    await world.reaches(() => bucket.head !== null, world.pick([0, 12_000, 12_000]))
-  })
+  const [first, second] = world.shuffled(deployment.pods) as [Pod, Pod]
+  const endFirst = fail(deployment, first)
+  await world.advance(world.pick([300, 3_000, 4_000]))
+  bucket.empty()
+  await world.reaches(() => bucket.head !== null, world.pick([0, 12_000, 12_000]))
+  const endSecond = fail(deployment, second)
+  await endFirst()
+  await world.advance(world.pick(briefMs))
+  await endSecond()
+  deployment.calmDown()
   await deployment.settle()
 }
 
 /** U14: a second vote makes two owners, which must become one without an operator. */
 async function setHeadBack(deployment: Deployment): Promise<void> {
-  const { bucket } = deployment
+  const { world, bucket } = deployment
   await deployment.becomePair()
-  const earlier = bucket.head!
-  await failInSuccession(deployment, () => deployment.setHeadBack(earlier))
+  const [earlier, loser] = [bucket.head!, world.pick(deployment.pods)]
+  deployment.cutOff([loser])
+  deployment.denyBucket([loser], 'refuses')
+  await world.advance(world.pick([1_500, 3_000, 4_000]))
+  deployment.setHeadBack(earlier)
+  deployment.denyBucket([])
+  if (world.pick([true, false])) await deployment.restart(loser)
+  await world.advance(world.pick([...briefMs, 15_000]))
+  deployment.calmDown()
   await deployment.settleAfterFork()
 }
