@@ -138,6 +138,17 @@ describe('U12: one of two continues', () => {
     expect(await writes(pair, leader, 3_000)).toBe(true)
   })
 
+  test.each([1, 2])('although request %i for the vote gets no answer', async (number) => {
+    const pair = await paired()
+    let count = 0
+    await pair.world.advance(4_000)
+    pair.bucket.outageOf = (pod, key) =>
+      pod === pair.other && key === 'head' && (count += 1) === number ? 'hangs' : undefined
+    pair.service.lose(pair.leader)
+
+    expect(await writes(pair, pair.other, 5_000)).toBe(true)
+  })
+
   test('at once after a rollout', async () => {
     const pair = await paired()
     await pair.rollOut()
@@ -205,6 +216,18 @@ describe('U12: a replica that has missed writes does not continue', () => {
     expect(await writes(pair, other, 6_000)).toBe(false)
   })
 
+  test('but restores the bucket without a hold once the winner has stopped in order', async () => {
+    const pair = await paired()
+    const { service, leader, other } = pair
+    service.crash(other)
+    await create(leader, '/alone')
+    await pair.retire([leader])
+    await service.start(other)
+    await service.timeToWrite(20_000)
+
+    expect(has(other, '/alone')).toBe(true)
+  })
+
   test('as one of three', async () => {
     const deployment = await deployed(3)
     const third = deployment.pods[2]!
@@ -236,6 +259,38 @@ describe('the votes of two replicas', () => {
     await untilPair(pair, 1_500)
   })
 
+  test('stay with a follower that has taken the casting vote of a leader that wakes', async () => {
+    const pair = await paired()
+    const { world, bucket, service, leader, other } = pair
+    await create(leader, '/first')
+    // The leader's log is longer, so it wins the election.
+    pair.cutOff([other])
+    pair.denyBucket([leader], 'refuses')
+    create(leader, '/second').catch(() => undefined)
+    const { onHead } = bucket
+    bucket.onHead = (head, before, pod) => {
+      onHead(head, before, pod)
+      if (head.pairing?.vote === undefined) return
+      bucket.onHead = onHead
+      throw new Error('ECONNRESET')
+    }
+    await world.until('a vote', () => bucket.head?.pairing?.vote !== undefined)
+    pair.denyBucket(pair.pods, 'refuses')
+    world.heal()
+    await world.until('the same leader', () => leader.replica.isReady && other.replica.isReady)
+    const { configurationVersion } = statusOf(other.replica)
+    pair.denyBucket([])
+    await world.until(
+      'a change',
+      () => statusOf(other.replica).configurationVersion > configurationVersion,
+    )
+    await world.advance(250)
+    expect(world.leader).toBe(leader.replica)
+    service.lose(leader)
+
+    expect(await writes(pair, other, 3_000)).toBe(true)
+  })
+
   test.each(['leader', 'other'] as const)('release the %s quickly when it leaves', async (who) => {
     const pair = await paired()
     const fromMs = pair.world.nowMs
@@ -263,10 +318,10 @@ describe('the votes of two replicas', () => {
     pair.denyBucket(pair.pods, 'refuses')
     await pair.world.advance(16_000)
 
-    expect(pair.world.statuses).toMatchObject([
-      { failuresTolerated: 0, pair: { failure: expect.stringContaining('cannot use') } },
-      { failuresTolerated: 0, pair: { failure: expect.stringContaining('cannot use') } },
-    ])
+    for (const status of pair.world.statuses) {
+      expect(status.failuresTolerated).toBe(0)
+      expect(status.pair?.failure).toContain('cannot use')
+    }
   })
 
   test('stay with one of them with voters=1', async () => {

@@ -199,6 +199,30 @@ const rows: readonly Row[] = [
     'has missed their last election',
     [[votes, 'head.epoch > currentEpoch', 'head.epoch !== currentEpoch']],
   ],
+  [
+    'U12',
+    'a leader demotes the follower that holds the vote',
+    'a leader that wakes',
+    [[policy, "holder !== 'this-peer' ||", 'holder == null ||']],
+  ],
+  [
+    'U12',
+    'a request for the vote that hangs gets the usual time limit',
+    'for the vote gets no answer',
+    [[votes, '? firstAskMs : undefined', '? undefined : undefined']],
+  ],
+  [
+    'F14',
+    'the loser holds although the winner has closed the head',
+    'the winner has stopped in order',
+    [
+      [
+        'core/src/formation/recovery/hold',
+        'isPairOver === true ? 0 :',
+        'isPairOver === true ? usualMs :',
+      ],
+    ],
+  ],
 ]
 
 export const pairMutants = rows.map(([invariant, bug, test, edits, error], index): Mutant => ({

@@ -89,7 +89,10 @@ export class ArchiveWork {
     switch (effect.type) {
       case 'read-head':
       case 'write-head':
-        return this.#answer('head-accessed', this.#accessHead(effect))
+        return this.#answer(
+          'head-accessed',
+          this.#within(effect.withinMs, this.#accessHead(effect)),
+        )
       case 'upload-snapshot':
       case 'upload-log':
         return this.#answer(
@@ -121,6 +124,15 @@ export class ArchiveWork {
     )
     this.#running.add(answered)
     return answered.finally(() => this.#running.delete(answered))
+  }
+
+  /** Stops waiting after `ms`. The request continues until its own time limit, so a write may still take effect. */
+  #within<T>(ms: number | undefined, request: Promise<T>): Promise<T> {
+    if (ms === undefined) return request
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(new Error(`it has not answered within ${String(ms)} ms`))
+      void request.then(resolve, reject).finally(this.#parts.clock.after(ms, giveUp))
+    })
   }
 
   async #accessHead(

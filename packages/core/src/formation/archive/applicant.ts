@@ -2,6 +2,7 @@
  * What a peer without a leader does with the archive: it watches the head, and claims it before a bootstrap or an
  * automatic recovery. tenure.ts has the leader's side.
  */
+import { countsIn } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Seed } from '../../step/archive.ts'
 import type { Reason } from '../../step/reason.ts'
@@ -82,6 +83,14 @@ export class Applicant {
   /** How long the head has not changed, including the time before a restart. */
   get unchangedMs(): number {
     return this.#parts.watch.record.unchangedMs
+  }
+
+  /** True if the other voter of this peer's pair has continued alone, and then closed the head. No quorum can return then. */
+  get isPairOver(): boolean {
+    const { state, watch } = this.#parts
+    const { vote = null } = watch.head?.pairing ?? {}
+    const isOthers = vote?.directoryId !== state.options.formation?.directoryId
+    return watch.head?.isClosed === true && isOthers && countsIn(vote, state.configuration)
   }
 
   /** True if the peer has waited for long, and no end is in sight. */

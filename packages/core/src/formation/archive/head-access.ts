@@ -55,22 +55,22 @@ export class HeadAccess {
   }
 
   /** Reads the head, unless a request is in flight, or one was answered within `intervalMs`. */
-  read(kind: ReadKind, intervalMs: number): void {
+  read(kind: ReadKind, intervalMs: number, withinMs?: number): void {
     const { nowMs, outbox } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
     this.#request = { kind, sentMs: nowMs }
-    outbox.add({ type: 'read-head', probes: kind === 'probe' })
+    outbox.add({ type: 'read-head', probes: kind === 'probe', withinMs })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
-  write(head: Head): void {
+  write(head: Head, withinMs?: number): void {
     const { reading } = this
     if (this.isBusy || reading === undefined) return
     this.#request = { kind: 'write', sentMs: this.#state.nowMs }
     this.written = null
     const [counter, version] =
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
-    this.#state.outbox.add({ type: 'write-head', head: { ...head, counter }, version })
+    this.#state.outbox.add({ type: 'write-head', head: { ...head, counter }, version, withinMs })
   }
 
   onAccessed({ reading, failure }: Extract<ArchiveEvent, { type: 'head-accessed' }>): void {

@@ -95,5 +95,7 @@ export function describePairFailure(facts: PairFacts, label: string): string | u
   if (facts.isLeaderFailing) return `the leader cannot use ${label}; its status has the failure`
   if (!facts.isNamed)
     return `the two voters are not known to share ${label}. If that lasts, give both the same URL and version`
-  return facts.isSpent ? 'one voter has taken it, and the pair is about to end' : undefined
+  return facts.isSpent
+    ? 'one voter has taken it, and the leader is about to change the voters'
+    : undefined
 }

@@ -48,6 +48,7 @@ export interface HoldParts {
     | {
         readonly hasSeenChain: boolean
         readonly unchangedMs: number
+        readonly isPairOver: boolean
         readonly terms: RestoreTerms
         replacesCorrupt(ensembleId: EnsembleId): boolean
       }
@@ -233,7 +234,8 @@ export class Hold {
   }
 
   #setHoldMs(isUrgent: boolean): void {
-    const leftMs = (isUrgent ? closingHoldMs : recoveryHoldMs) - this.#earlierMs
+    const usualMs = isUrgent ? closingHoldMs : recoveryHoldMs
+    const leftMs = this.#parts.applicant?.isPairOver === true ? 0 : usualMs - this.#earlierMs
     const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
     this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs - waitedMs)
   }
