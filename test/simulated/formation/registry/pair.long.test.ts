@@ -286,6 +286,7 @@ describe('the votes of two replicas', () => {
     )
     await world.advance(250)
     expect(world.leader).toBe(leader.replica)
+    expect(statusOf(other.replica).changes[0]?.cause).toBe('the pair needs a new casting vote')
     service.lose(leader)
 
     expect(await writes(pair, other, 3_000)).toBe(true)
