@@ -36,6 +36,9 @@ function fail(deployment: Deployment, pod: Pod): () => unknown {
 /** The next failure may come while the pair forms again, or while a third replica joins or leaves. */
 async function failInTurn(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
+  // An earlier mishap may still be losing writes.
+  deployment.calmDown()
+  await deployment.settle()
   const owners = deployment.bucket.head?.lineage.length
   for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
     const versionOf = (): number | undefined => world.leader?.peer.status().configurationVersion

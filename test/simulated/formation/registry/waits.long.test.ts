@@ -1,6 +1,8 @@
 /** B14, U4, U9 and U10: only a replica that works gets a duty, and every wait ends. */
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { factsOf } from '../healing/referee.ts'
+import type { Pod } from '../healing/service.ts'
 import { create, epochIn, has } from '../healing/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
@@ -96,6 +98,21 @@ describe('a worker behind a firewall', () => {
       expect(world.leader).toBe(next.replica)
     },
   )
+
+  test('does not make one more leader of the last voters open the head again', async () => {
+    const deployment = await deployed(3)
+    const { world, bucket, pods } = deployment
+    await deployment.addBehindFirewall()
+    await world.advance(8_000)
+    const retiring = deployment.retire(pods)
+    const isEnded = (pod: Pod): boolean =>
+      factsOf(pod).configuration!.members.every((one) => one.role !== 'voter' || one.hasLeft)
+    while (!isEnded(pods[0]!)) await world.sleep(0.2)
+    pods[0]!.replica.inside.started.driver.request({ type: 'hand-over-requested', to: undefined })
+    await retiring
+
+    expect(bucket.head?.isClosed).toBe(true)
+  })
 
   test('continues the service if no other replica does', async () => {
     const deployment = await deployed(1)
