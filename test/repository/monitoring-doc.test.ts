@@ -52,7 +52,8 @@ test('the guide and the dashboard name metrics that /metrics or an app has', asy
   )
 
   for (const text of [guide, rules, readText('docs/grafana-dashboard.json')]) {
-    const named = new Set(text.match(/conclave_\w+/g))
+    // A link to a warning's entry names no metric.
+    const named = new Set(text.match(/(?<!warnings\.md#)conclave_\w+/g))
     expect(named.size).toBeGreaterThan(10)
     expect([...named].filter((name) => !known.has(name))).toEqual([])
   }
