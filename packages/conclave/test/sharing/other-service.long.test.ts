@@ -1,5 +1,7 @@
 /** `share()` with other settings than those of the peer that runs in its directory. */
-import { createServer } from 'node:http'
+import http, { createServer } from 'node:http'
+import { syncBuiltinESMExports } from 'node:module'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { share, type ReplicaOptions } from 'conclave'
@@ -56,4 +58,25 @@ test('an older process, which cannot tell its settings, is accepted', async () =
   onTestFinished(() => file.close())
 
   expect(await warningsOf({ dir, ensemble: 'standalone' })).toBe('')
+})
+
+test('a request for the settings that a mock of node:http refuses leaves no socket open', async () => {
+  const dir = await temporaryFolder()
+  const host = new SocketFile(createServer(), join(dir, adminSocket))
+  await host.open()
+  const { request } = http
+  onTestFinished(() => {
+    http.request = request
+    syncBuiltinESMExports()
+    host.close()
+  })
+  const sockets: Socket[] = []
+  http.request = ((options: { createConnection(): Socket }) => {
+    sockets.push(options.createConnection())
+    throw new Error('no requests, please')
+  }) as never
+  syncBuiltinESMExports()
+  await (await share({ dir, ensemble: 'standalone' })).close()
+
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true])
 })

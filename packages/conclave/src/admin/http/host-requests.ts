@@ -126,10 +126,14 @@ export class HostRequests {
     const createConnection = (): Socket => socket
     const method = body === undefined ? 'GET' : 'POST'
     const headers = { host: 'peer', 'content-type': 'application/json' }
-    return new Promise((resolve, reject) => {
+    return new Promise<IncomingMessage>((resolve, reject) => {
       request({ createConnection, path, method, headers, signal }, resolve)
         .on('error', reject)
         .end(body === undefined ? undefined : JSON.stringify(body))
+    }).catch((error: unknown) => {
+      // A replaced `request`, such as a test's mock, can fail without having taken the socket.
+      socket.destroy()
+      throw error
     })
   }
 
