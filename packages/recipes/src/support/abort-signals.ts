@@ -137,21 +137,57 @@ export function after(clock: Clock, ms: number, over: LinkedSignal, callback: Ca
   over.onRelease(startTimer(clock, ms, callback))
 }
 
-/** Settles like the promise. Rejects with the reason of the signal if that aborts first. */
+/**
+ * Settles like the promise. Rejects with the reason of the signal if that aborts first, and then leaves nothing
+ * attached to the promise, which may stay pending for a whole outage.
+ */
 export function orAborted<T>(promise: Promise<T>, signal: Abortable): Promise<T> {
   return new Promise((resolve, reject) => {
-    // Pass on the abort reason unchanged, even if it is not an Error.
-    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
-    const abort = (): void => reject(signal.reason)
+    const waiters = waitersOf(promise)
+    const abort = (): void => {
+      // Pass on the abort reason unchanged, even if it is not an Error.
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors
+      reject(signal.reason)
+    }
     if (signal.aborted) {
-      promise.catch(() => undefined)
       abort()
       return
     }
-    const release = listen(signal, abort)
-    promise.then(resolve, reject)
-    promise.then(release, release)
+    const release = listen(signal, () => {
+      waiters.delete(waiter)
+      abort()
+    })
+    const waiter: Waiter<T> = { resolve, reject, release }
+    waiters.add(waiter)
   })
+}
+
+interface Waiter<T> {
+  readonly resolve: (result: T) => void
+  readonly reject: (error: unknown) => void
+  readonly release: Callback
+}
+
+/** A callback of `then` cannot be removed, so each pending promise gets only one, which serves all its waiters. */
+const waitersByPromise = new WeakMap<Promise<unknown>, unknown>()
+
+function waitersOf<T>(promise: Promise<T>): Set<Waiter<T>> {
+  const known = waitersByPromise.get(promise) as Set<Waiter<T>> | undefined
+  if (known !== undefined) return known
+  const waiters = new Set<Waiter<T>>()
+  const settle = (how: 'resolve' | 'reject', outcome: unknown): void => {
+    waitersByPromise.delete(promise)
+    for (const waiter of waiters) {
+      waiter[how](outcome as T)
+      waiter.release()
+    }
+  }
+  waitersByPromise.set(promise, waiters)
+  promise.then(
+    (result) => settle('resolve', result),
+    (error: unknown) => settle('reject', error),
+  )
+  return waiters
 }
 
 /** Resolves when the first of the signals aborts. */
