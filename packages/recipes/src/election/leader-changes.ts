@@ -1,6 +1,7 @@
 /** Observes an election: reads its current leader, or streams the changes of leader. */
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Watch } from '@conclave/core'
+import { remainingLimits } from '../support/calls/deadline.ts'
 import { tokenOf } from '../support/ownership/ownership.ts'
 import type { ContenderQueue } from '../lock/queue.ts'
 
@@ -66,10 +67,11 @@ async function findLeader(
   queue: ContenderQueue,
   options?: ReadOptions,
 ): Promise<FoundLeader | undefined> {
-  for (;;) {
-    const [first] = await queue.names(options)
+  const remaining = remainingLimits(options, queue.clock)
+  for (let next = options; ; next = { read: options?.read, ...remaining() }) {
+    const [first] = await queue.names(next)
     if (first === undefined) return undefined
-    const znode = await queue.session.find(first.path)
+    const znode = await queue.session.find(first.path, remaining())
     // A missing znode means that the leader has just left. Read the next one.
     if (znode === undefined) continue
     const { data, stat } = znode

@@ -78,8 +78,7 @@ export class Lock {
 
   /** Returns the member that has the lock; `undefined` if it is free. */
   async holder(options?: ReadOptions): Promise<Contender | undefined> {
-    const names = await this.#queue.names(options)
-    return (await this.#queue.describe(names.slice(0, 1)))[0]
+    return (await this.#queue.contenders(0, 1, options))[0]
   }
 
   /**
@@ -94,7 +93,6 @@ export class Lock {
 
   /** Returns the members that wait, in their order. */
   async waiters(options?: ReadOptions): Promise<readonly Contender[]> {
-    const names = await this.#queue.names(options)
-    return this.#queue.describe(names.slice(1))
+    return this.#queue.contenders(1, Infinity, options)
   }
 }

@@ -3,9 +3,10 @@
  * sequential znode; those with lower numbers entered before it. lock-node.ts implements the lifecycle of one contender.
  */
 import { TextDecoder } from 'node:util'
-import type { ReadOptions, Session } from '@conclave/core'
+import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
+import { remainingLimits } from '../support/calls/deadline.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
@@ -69,18 +70,26 @@ export class ContenderQueue {
 
   /** Reads all contenders, in the order in which they entered. */
   async names(options?: ReadOptions): Promise<QueuedName[]> {
+    const remaining = remainingLimits(options, this.clock)
     const names = this.#inOrder(await this.#children(options))
-    return names.some(isUnordered) ? this.#byCreation(names) : names
+    return names.some(isUnordered) ? this.#byCreation(names, remaining) : names
   }
 
   /** Reads who the contenders are. Those that leave meanwhile are left out. */
-  async describe(names: readonly QueuedName[]): Promise<Contender[]> {
-    const read = await Promise.all(names.map(({ path }) => this.session.find(path)))
+  async describe(names: readonly QueuedName[], call?: Call): Promise<Contender[]> {
+    const read = await Promise.all(names.map(({ path }) => this.session.find(path, call)))
     return read.flatMap((znode) => {
       if (znode === undefined) return []
       const id = new TextDecoder().decode(znode.data)
       return [{ id, token: tokenOf(znode.stat), sinceMs: znode.stat.ctime }]
     })
+  }
+
+  /** Reads who the contenders are, from the position `from` to the one before `to`. */
+  async contenders(from: number, to: number, options?: ReadOptions): Promise<Contender[]> {
+    const remaining = remainingLimits(options, this.clock)
+    const names = await this.names(options)
+    return this.describe(names.slice(from, to), remaining())
   }
 
   /**
@@ -96,7 +105,7 @@ export class ContenderQueue {
   /** Deletes the znodes of the holders, which aborts their signals. Returns who they were. */
   async removeHolders(signal: AbortSignal): Promise<Contender[]> {
     const names = await orAborted(this.holders(undefined, { read: 'linearizable', signal }), signal)
-    const holders = await this.describe(names)
+    const holders = await orAborted(this.describe(names, { signal }), signal)
     const remove = ({ path }: QueuedName): Promise<void> =>
       retry(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
     await orAborted(Promise.all(names.map(remove)), signal)
@@ -126,10 +135,10 @@ export class ContenderQueue {
   }
 
   /** Sorts contenders by the zxids that created them. Those that have left meanwhile are left out. */
-  async #byCreation(names: readonly QueuedName[]): Promise<QueuedName[]> {
+  async #byCreation(names: readonly QueuedName[], remaining: () => Call): Promise<QueuedName[]> {
     const created: { readonly name: QueuedName; readonly czxid: number }[] = []
     for (const name of names) {
-      const stat = await this.session.exists(name.path)
+      const stat = await this.session.exists(name.path, remaining())
       if (stat !== undefined) created.push({ name, czxid: stat.czxid })
     }
     return created.sort((a, b) => a.czxid - b.czxid).map(({ name }) => name)

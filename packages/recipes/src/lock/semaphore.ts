@@ -67,13 +67,12 @@ export class Semaphore {
 
   /** Returns the members that have a permit. */
   async holders(options?: ReadOptions): Promise<readonly Contender[]> {
-    return this.#queue.describe(await this.#queue.holders(this.size, options))
+    return this.#queue.contenders(0, this.size, options)
   }
 
   /** Returns the members that wait, in their order. */
   async waiters(options?: ReadOptions): Promise<readonly Contender[]> {
-    const names = await this.#queue.names(options)
-    return this.#queue.describe(names.slice(this.size))
+    return this.#queue.contenders(this.size, Infinity, options)
   }
 }
 

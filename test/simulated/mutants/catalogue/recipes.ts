@@ -189,7 +189,7 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/lock/queue.ts`,
-        from: 'return names.some(isUnordered) ? this.#byCreation(names) : names',
+        from: 'return names.some(isUnordered) ? this.#byCreation(names, remaining) : names',
         to: 'return names',
       },
     ],

@@ -82,6 +82,21 @@ export class Deadline {
 }
 
 /**
+ * Starts the time of a call that makes several requests to a session. The returned function gives the limits for the
+ * next request. Unlike with a `Deadline`, the session enforces them, with its own clock and its own errors.
+ */
+export function remainingLimits(call: Call | undefined, clock: Clock): () => Call {
+  const { signal, timeoutMs } = call ?? {}
+  if (timeoutMs === undefined) return () => ({ signal })
+  const endMs = clock.now() + timeoutMs
+  // The clock can go back.
+  return () => ({
+    signal,
+    timeoutMs: Math.min(timeoutMs, Math.max(1, Math.ceil(endMs - clock.now()))),
+  })
+}
+
+/**
  * Converts `ABORTED` to `TIMEOUT` if the deadline caused the abort. A session sees only the signal, and cannot tell the
  * two apart.
  */
