@@ -130,3 +130,11 @@ test('isSameSession finds a session among all, whether it is stored under its id
   for (const id of ['old', 'laptop', 'phone'])
     expect(all.filter((one) => store.isSameSession(one.id, id))).toMatchObject([{ user: id }])
 })
+
+test('with a ttlMs of Infinity, a session outlasts the default of a day', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await appOf(group)
+  await storeOf(app, { ttlMs: Infinity }).set('an id', ada)
+
+  expect(await app.map('sessions').ttl('an id')).toBeGreaterThan(9_999 * 86_400_000)
+})

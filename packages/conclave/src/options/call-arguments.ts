@@ -242,6 +242,7 @@ function modeOption(mode: unknown): CreateMode | undefined {
   }
   const bag = requireBag(mode, 'option mode')
   refuseUnknownKeys(bag, ['ttlMs'], 'mode.')
+  if (bag['ttlMs'] === Infinity) return 'persistent'
   const bounds = { min: 1, max: maxTtlMs, what: 'ms' }
   return { ttlMs: integerOption(bag['ttlMs'], 'mode.ttlMs', bounds) }
 }

@@ -48,7 +48,8 @@ export type Consistency = 'local' | 'linearizable'
  * - `persistent`: until it is deleted.
  * - `ephemeral`: until its session ends, or it is deleted. It cannot have children.
  * - `container`: until its last child is deleted. A container that never had a child stays.
- * - `{ ttlMs }`: until it has no children and was not set for `ttlMs`, from 1 to 2^40 - 1 ms.
+ * - `{ ttlMs }`: until it has no children and was not set for `ttlMs`, from 1 to 2^40 - 1 ms. With `Infinity` it is
+ *   persistent.
  *
  * The leader deletes a znode when its TTL ends, and looks for containers every 6 s (`limits.reapMs`). After an
  * election, an older znode stays until the new leader has led for its TTL or for those 6 s, whichever is shorter.

@@ -28,7 +28,7 @@ const writeKeys = ['ttlMs', ...callKeys]
 
 /** Options of a map. Use the same options in all processes. */
 export interface MapOptions extends SizeLimits {
-  /** Time until a key expires if its write has no `ttlMs`, in ms. Default: it never does. */
+  /** Time until a key expires if its write has no `ttlMs`, in ms, or `Infinity`. Default: it never does. */
   readonly ttlMs?: number | undefined
   /**
    * If true, a full map evicts keys instead of refusing a write. From a sample, it picks those that expire soonest,
@@ -43,8 +43,8 @@ export interface MapOptions extends SizeLimits {
  */
 export interface MapWriteOptions extends Call {
   /**
-   * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. Default: that of the map;
-   * `update` keeps the expiry of an existing key.
+   * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. With `Infinity` it never
+   * does. Default: that of the map; `update` keeps the expiry of an existing key.
    */
   readonly ttlMs?: number | undefined
 }
@@ -321,7 +321,9 @@ export class SharedMap<T = unknown> {
       throw new CoordinationError('BAD_ARGUMENT', `${what} is undefined: delete the key instead`)
     }
     const payload = packValue(value, what)
-    if (payload.length <= maxValueBytes) return { payload, ttlMs, expiresMs: Infinity }
+    if (payload.length <= maxValueBytes) {
+      return { payload, ttlMs: ttlMs === Infinity ? undefined : ttlMs, expiresMs: Infinity }
+    }
     const message = `${what} has ${payload.length} bytes, and the limit is ${maxValueBytes}: keep large data elsewhere`
     throw new CoordinationError('LIMIT_EXCEEDED', message)
   }
@@ -337,7 +339,8 @@ export class SharedMap<T = unknown> {
 }
 
 function ttlOf({ ttlMs }: MapOptions): number | undefined {
-  return ttlMs === undefined ? undefined : durationOption(ttlMs, 'ttlMs', 1, maxTtlMs)
+  if (ttlMs === undefined || ttlMs === Infinity) return ttlMs
+  return durationOption(ttlMs, 'ttlMs', 1, maxTtlMs)
 }
 
 function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {

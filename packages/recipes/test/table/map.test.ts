@@ -316,3 +316,22 @@ test('calls fail fast during a known outage, and wait again after it', async () 
     await app.ready()
   }
 })
+
+test('a ttlMs of Infinity overrides the default of the map, and the expiry of the key', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const [map, never] = [app.map('m', { ttlMs: 1_000 }), { ttlMs: Infinity }]
+  await map.set('updated', 1)
+  await map.update('updated', () => 2, never)
+  await map.set('set', 1, never)
+  await map.add('added', 1, never)
+  await app.map('m', never).set('by default', 1)
+  await map.set('expired', 1)
+  const session = await app.session()
+  await session.create('/znode', '', { mode: never })
+  await group.advance(2_000)
+
+  const left = await Promise.all((await map.keys()).map((key) => map.ttl(key)))
+  expect(left).toEqual([Infinity, Infinity, Infinity, Infinity])
+  expect(await session.exists('/znode')).toBeDefined()
+})

@@ -40,7 +40,7 @@ const optionKeys = [
 export interface SessionStoreOptions extends MapOptions {
   /**
    * How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms.
-   * Default: 86,400,000, a day.
+   * `Infinity` counts as 10,000 days. Default: 86,400,000, a day.
    */
   readonly ttlMs?: number | undefined
   /**
@@ -90,7 +90,8 @@ export class Sessions {
     this.#app = app
     this.#name = `map ${name}`
     this.#map = app.map(name, ofMap)
-    this.#ttlMs = ofMap.ttlMs ?? dayMs
+    // A session keeps a finite expiry, so that `touch` can tell when it needs no write.
+    this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.#touches = !flagOption(disableTouch, 'disableTouch')
     this.#digests = flagOption(hashKeys, 'hashKeys') ? this.#map.digestGate() : undefined
   }
