@@ -1,6 +1,8 @@
 /** Types of `join` and of the adapters that typed programs rely on. The type checker does the work. */
-import type { OpenOptions, ReplicaOptions, SharedPeer } from 'conclave'
+import type { OpenOptions, Peer, ReplicaOptions, SharedPeer } from 'conclave'
+import { dashboard } from 'conclave/dashboard'
 import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
+import { httpHandler } from 'conclave/http'
 import {
   join,
   type App,
@@ -9,7 +11,8 @@ import {
   type SessionSource,
 } from 'conclave/recipes'
 import type { NestThrottlerStorage, nestThrottlerStorage } from 'conclave/stores'
-import { expectTypeOf, test } from 'vitest'
+import type { FastifyInstance } from 'fastify'
+import { expect, expectTypeOf, test } from 'vitest'
 
 const peer = { dir: 'data', ensemble: 'standalone' }
 
@@ -59,4 +62,13 @@ test('a wrapper of the storage of the throttler passes its arguments on, and ver
   })
   expectTypeOf(wrap).returns.toExtend<NestThrottlerStorage>()
   expectTypeOf<[string, number]>().toExtend<Parameters<Storage['increment']>>()
+})
+
+test('the probes and the dashboard take the peer of a Fastify service, and say so if it has none', () => {
+  const none = undefined as FastifyInstance['conclave']['peer']
+
+  expect(() => httpHandler(none)).toThrow('the peer is undefined')
+  expect(() => dashboard(none)).toThrow('the peer is undefined')
+  expectTypeOf<Parameters<typeof httpHandler>[0]>().toEqualTypeOf<Peer | SharedPeer>()
+  expectTypeOf<Parameters<typeof dashboard>[0]>().toEqualTypeOf<Peer | SharedPeer>()
 })

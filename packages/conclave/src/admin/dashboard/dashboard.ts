@@ -57,17 +57,28 @@ export interface Dashboard {
   readonly fetch: (request: Request) => Promise<Response>
 }
 
+/** Takes `app.peer` where its type includes `undefined`, as in Fastify. Throws `BAD_ARGUMENT` if there is no peer. */
+export function dashboard(
+  peer: Peer | SharedPeer | undefined,
+  options?: DashboardOptions,
+): Dashboard
 /**
  * Returns a handler with pages that show the peer and its ensemble: who leads, who has which lock, when jobs have run,
  * and the tree. It has no authentication: mount it behind your application's.
  *
  * Create it right after the peer, so that it sees all elections. It needs no closing.
  */
-export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {}): Dashboard {
+// `Parameters` takes the last overload, and wrappers pass its peer on.
+// oxlint-disable-next-line typescript/unified-signatures
+export function dashboard(peer: Peer | SharedPeer, options?: DashboardOptions): Dashboard
+export function dashboard(
+  peer: Peer | SharedPeer | undefined,
+  options: DashboardOptions = {},
+): Dashboard {
   const bag = requireBag(options, 'the second argument of dashboard()')
   refuseUnknownKeys(bag, ['writable', 'auth'])
   const isWritable = flagOption(bag['writable'], 'writable')
-  const pages = new Pages(peer, isWritable, authOption(bag['auth']), systemClock)
+  const pages = new Pages(peer ?? inspected(peer), isWritable, authOption(bag['auth']), systemClock)
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     pages
       .answer(fromNodeRequest(request))

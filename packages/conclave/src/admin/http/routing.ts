@@ -97,12 +97,20 @@ export function adminHandler(peer: Peer, recover: Recover | undefined): HttpHand
   }
 }
 
+/** Takes `app.peer` where its type includes `undefined`, as in Fastify. Throws `BAD_ARGUMENT` if there is no peer. */
+export function httpHandler(
+  peer: Peer | SharedPeer | undefined,
+  options?: HttpHandlerOptions,
+): HttpHandler
 /**
  * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
  * `http.createServer()`. It has no login: let only operators reach it.
  */
+// `Parameters` takes the last overload, and wrappers pass its peer on.
+// oxlint-disable-next-line typescript/unified-signatures
+export function httpHandler(peer: Peer | SharedPeer, options?: HttpHandlerOptions): HttpHandler
 export function httpHandler(
-  peer: Peer | SharedPeer,
+  peer: Peer | SharedPeer | undefined,
   options: HttpHandlerOptions = {},
 ): HttpHandler {
   return handlerOf('httpHandler()', options, (wanted) => peerResponder(peer, wanted))
@@ -181,7 +189,10 @@ function sessionResponder(app: App, wanted: readonly string[]): Responder {
   }
 }
 
-function peerResponder(source: Peer | SharedPeer, wanted: readonly string[]): Responder {
+function peerResponder(
+  source: Peer | SharedPeer | undefined,
+  wanted: readonly string[],
+): Responder {
   const peer = inspected(source)
   return { served: wanted, answerTo: async (_, route, asked) => route.answer({ ...asked, peer }) }
 }

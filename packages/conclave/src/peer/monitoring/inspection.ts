@@ -62,8 +62,8 @@ export interface InspectedPeer {
 export type MonitoredPeer = (Peer | SharedPeer) & InspectedPeer
 
 /** Returns the peer with its method for queries. Throws `BAD_ARGUMENT` unless `open()` or `share()` has returned it. */
-export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
-  if ((peer as unknown) === undefined) {
+export function inspected(peer: Peer | SharedPeer | undefined): MonitoredPeer {
+  if (peer === undefined) {
     const message =
       'the peer is undefined: a process that is no replica has no app.peer. Pass the app itself to appHandler(), register() and instrument(), and mount the dashboard on a replica'
     throw new CoordinationError('BAD_ARGUMENT', message)
