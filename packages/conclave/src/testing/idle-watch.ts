@@ -1,5 +1,6 @@
 /** Detects when the peers of a test ensemble are idle, so that virtual time can jump ahead. */
-import { dueAt } from '@conclave/core/internal'
+import { dueAt, renewMs } from '@conclave/core/internal'
+import type { StartedPeer } from '../peer/start-peer.ts'
 import type { TestMember } from './test-member.ts'
 import { quietMs, type VirtualTime } from './virtual-time.ts'
 
@@ -8,6 +9,7 @@ export class IdleWatch {
   #fingerprint = ''
   /** No jumps before this time on the peers' clock: after a fault, sessions may still expire and voters may change. */
   #busyUntilMs = quietMs
+  #upload: 'none' | 'scheduled' | 'requested' = 'none'
 
   /** Postpones jumps, because a fault was injected or healed. */
   disturb({ peerMs }: VirtualTime): void {
@@ -36,7 +38,29 @@ export class IdleWatch {
       ({ peer }) => peer.role !== 'looking' && peer.lastApplied !== lastLogged,
     )
     // `hasEmptied`: the leader has yet to delete a container znode that has lost its last child.
-    if (hasEmptied || isBehind || (backup?.ageMs ?? 0) > 0) return 0
+    if (hasEmptied || isBehind) return 0
+    const ageMs = backup?.ageMs ?? 0
+    if (ageMs > 0 && this.#upload !== 'scheduled') {
+      if (this.#upload === 'none') this.#scheduleUpload(leader, ageMs, time)
+      return 0
+    }
     return nextExpiring === undefined ? Infinity : Math.max(0, dueAt(nextExpiring) - time.wallMs)
+  }
+
+  /**
+   * The leader uploads by its own clock, which does not jump. So the test's clock triggers the upload, early enough
+   * for the bucket to have a write after `renewMs`, as without jumps.
+   */
+  #scheduleUpload({ core, driver }: StartedPeer, ageMs: number, time: VirtualTime): void {
+    this.#upload = 'scheduled'
+    time.afterTestTime(Math.max(0, renewMs / 2 - ageMs), () => {
+      // After a fault, the peers have time for their own uploads.
+      const isDisturbed = time.peerMs < this.#busyUntilMs
+      this.#upload = isDisturbed ? 'none' : 'requested'
+      if (isDisturbed) return
+      void driver
+        .save({ upTo: core.replica.lastApplied, waits: true })
+        .then(() => (this.#upload = 'none'))
+    })
   }
 }

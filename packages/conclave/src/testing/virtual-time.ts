@@ -96,6 +96,11 @@ export class VirtualTime {
     this.#scheduler.after(Math.ceil(ms * 1_000), callback)
   }
 
+  /** Calls back once, after `ms` of the test's time. No jump goes past that time. */
+  afterTestTime(ms: number, callback: () => void): void {
+    this.#sleeps.at(this.#nowUs + Math.ceil(ms * 1_000), callback)
+  }
+
   /** Lets time pass until the promise settles. `call` names it, or is `null` if it may never settle. */
   whileAwaited<T>(call: string | null, promise: Promise<T>, options?: Call): Promise<T> {
     const { signal, timeoutMs } = options ?? {}

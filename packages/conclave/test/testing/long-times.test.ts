@@ -77,3 +77,22 @@ test('with realTime, a holder may do real work while another call waits with a t
   // A timer of Node can be a millisecond early.
   expect(group.nowMs - virtualMs).toBeLessThan(2 * (performance.now() - realMs) + 10)
 })
+
+test.each([{ discovery: true, backup: true }, { bucket: true }])(
+  'with %o, time jumps between writes, and the bucket has each within 10 s',
+  async (options) => {
+    await using group = await ensemble(options)
+    const session = await group.leader!.session()
+    await group.advance(130_000)
+    for (let count = 0; count < 30; count += 1) {
+      await session.create(`/${count}`)
+      await group.advance(10_000)
+    }
+    const peerMs = group.inside(group.leader!.id).time.peerMs
+    for (const { id } of group.peers) group.crash(id)
+    const [restored] = await group.replaceAll()
+
+    expect(await (await restored!.session()).exists('/29')).toBeDefined()
+    expect(peerMs).toBeLessThan(140_000)
+  },
+)

@@ -242,7 +242,7 @@ export class PeerCore {
         this.#state.tick(event.nowMs, event.dueMs)
         this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs, event.skippedMs)
         this.#formation?.tick(event.wallMs)
-        this.#archiver?.tick(event.wallMs)
+        this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
         this.#archiver?.saves.onLinkUp(event.peer, event.protocolVersion)

@@ -22,6 +22,9 @@ export class HeadAccess {
   written: Head | null = null
   /** When the last request that failed was sent. */
   failedMs = -Infinity
+  /** The time that the test kit has skipped: in all, and before the last write. */
+  skippedMs = 0
+  skippedBeforeWriteMs = 0
   readonly #watch: HeadWatch
   readonly #state: ZabState
   #request: {
@@ -84,6 +87,7 @@ export class HeadAccess {
     if (failure !== undefined) this.failedMs = sentMs
     if (kind === 'write' && reading !== undefined) {
       this.writtenMs = sentMs
+      this.skippedBeforeWriteMs = this.skippedMs
       this.written = reading.head
     }
     // A conflict is no failure, so read again at once.
