@@ -1,10 +1,11 @@
 /** The Fastify plugin, which provides the `App` as `fastify.conclave`. hosted-app.ts opens and closes the app. */
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
+import { systemClock, warn } from '@conclave/runtime'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
-import { hostedAppKeys, startApp, type AdapterOptions } from './hosted-app.ts'
+import { hostedAppKeys, startApp, type AdapterOptions, type HostedApp } from './hosted-app.ts'
 
 /** Options of the plugin. */
 export interface FastifyAdapterOptions extends AdapterOptions {
@@ -37,7 +38,8 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   // Fastify adds options of its own, such as `prefix`.
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
-  const starting = startApp(given as unknown as AdapterOptions, closing.signal)
+  const { pluginTimeout = 0 } = fastify.initialConfig
+  const starting = startWithin(pluginTimeout, given as unknown as AdapterOptions, closing.signal)
   // Add the hook before awaiting the start, because Fastify abandons a plugin after its `pluginTimeout`.
   fastify.addHook('onClose', async () => {
     closing.abort()
@@ -46,6 +48,26 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   const { app } = await starting
   fastify.decorate(name, app)
   if (hasPreClose(fastify.version)) fastify.addHook('preClose', async () => app.closer().announce())
+}
+
+/**
+ * Starts the app before Fastify abandons the plugin, if possible: a slow peer of `source` finishes its start in the
+ * background. Other waits cannot be cut short, and Fastify's error does not name its option, so a warning comes first.
+ */
+function startWithin(
+  timeoutMs: number,
+  options: AdapterOptions,
+  closing: AbortSignal,
+): Promise<HostedApp> {
+  if (!(timeoutMs > 0)) return startApp(options, closing)
+  const message = `the plugin conclave is slow to start, and Fastify gives up on a plugin after ${String(timeoutMs)} ms. If that happens, raise the option pluginTimeout of fastify()`
+  const timers = [systemClock.after(0.7 * timeoutMs, () => warn('CONCLAVE_WAITING', message))]
+  const due = new Promise<void>((resolve) => {
+    timers.push(systemClock.after(0.9 * timeoutMs, resolve))
+  })
+  return startApp(options, closing, due).finally(() => {
+    for (const cancel of timers) cancel()
+  })
 }
 
 /** That hook runs before Fastify waits for the requests. Versions before 4.16 refuse it. */

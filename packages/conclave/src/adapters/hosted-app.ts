@@ -6,7 +6,7 @@ import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { closeLimitsOf } from '../join/close-on-signals.ts'
-import { join, type JoinOptions, type JoinSource } from '../join/join.ts'
+import { joinBy, type JoinOptions, type JoinSource } from '../join/join.ts'
 import { ownedPeer } from '../join/owned-peer.ts'
 import { open } from '../open.ts'
 
@@ -81,9 +81,14 @@ export class HostedApp {
 
 /**
  * Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open.
- * `closing` ends the wait for a session.
+ * `closing` ends the wait for a session, and `due` the wait for the peer of `source`, which then starts in the
+ * background.
  */
-export async function startApp(options: AdapterOptions, closing?: AbortSignal): Promise<HostedApp> {
+export async function startApp(
+  options: AdapterOptions,
+  closing?: AbortSignal,
+  due?: Promise<void>,
+): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining, close = {} } = options
   const limits = closeLimitsOf(close, 'close')
@@ -95,12 +100,13 @@ export async function startApp(options: AdapterOptions, closing?: AbortSignal): 
     checkCall(joining)
     const own = joining?.signal
     const signal = own && closing ? AbortSignal.any([own, closing]) : (own ?? closing)
-    const app = await join(peer ?? (source as JoinSource), path, {
+    const joinOptions = {
       waitForSession: false,
       ...joining,
       closeOnSignals: withLimits(joining?.closeOnSignals, limits),
       signal,
-    })
+    }
+    const app = await joinBy(peer ?? (source as JoinSource), path, joinOptions, due)
     return new HostedApp(app, peer, limits)
   } catch (error) {
     await peer?.close()

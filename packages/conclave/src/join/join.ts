@@ -113,22 +113,33 @@ export function join(
 // The order of the overloads decides which one `any` gets.
 // oxlint-disable-next-line typescript/unified-signatures
 export function join(source: JoinSource, path: string, options?: JoinOptions): Promise<App>
-export async function join(
+export function join(
   source: JoinSource | ClientOptions,
   path: string,
   options: JoinOptions = {},
 ): Promise<App> {
+  return joinBy(source, path, options, undefined)
+}
+
+/** Like `join`, but stops waiting for the start of its own peer when `due` resolves. */
+export async function joinBy(
+  source: JoinSource | ClientOptions,
+  path: string,
+  options: JoinOptions,
+  due: Promise<void> | undefined,
+): Promise<App> {
   checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals'], 'join()')
   const { closeOnSignals, clock } = options
   const onSignals = closeOnSignalsOption(closeOnSignals)
-  if (onSignals === undefined) return start(source, path, options)
+  if (onSignals === undefined) return start(source, path, options, due)
   const ownsPeer = isPeerOptions(source) && !isClient(source)
   if (typeof source === 'object' && !isPeerOptions(source)) {
     const advice =
       'the process would end with this peer still open; pass join() the options of share() in place of the peer'
     throw badOption('closeOnSignals', closeOnSignals, advice)
   }
-  const startUntil = (stopping: AbortSignal): Promise<App> => start(source, path, options, stopping)
+  const startUntil = (stopping: AbortSignal): Promise<App> =>
+    start(source, path, options, due, stopping)
   return closingOnSignals(startUntil, onSignals, { clock, ownsPeer })
 }
 
@@ -137,6 +148,7 @@ async function start(
   source: JoinSource | ClientOptions,
   path: string,
   options: JoinOptions,
+  due: Promise<void> | undefined,
   stopping?: AbortSignal,
 ): Promise<App> {
   checkCall(options)
@@ -159,14 +171,15 @@ async function start(
   const forget =
     stopping &&
     onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => openingTimeout.abort())))
-  const host = await sharePeer({
+  const peerOptions = {
     ...source,
     // A client of a standalone peer shares it like any other process.
     ...('replica' in source && { replica: true }),
     onWait: source.onWait ?? onWait,
     timeoutMs: source.timeoutMs ?? timeoutMs,
     signal: anyOf(source.signal, options.signal, openingTimeout.signal),
-  }).finally(() => {
+  }
+  const host = await sharePeer(peerOptions, due).finally(() => {
     forget?.()
     cancel?.()
   })

@@ -14,16 +14,17 @@ export function isPeerOptions(
   return isRecord(source) && !('session' in source) && ('dir' in source || 'ensemble' in source)
 }
 
-/** Opens a shared peer. Imports lazily, so that clients never load LevelDB. */
+/** Opens a shared peer. Imports lazily, so that clients never load LevelDB. For `due`, see `shareBy`. */
 export async function sharePeer(
   options: OpenOptions | ReplicaOptions,
+  due?: Promise<void>,
 ): Promise<{ readonly peer: SharedPeer; readonly owned: OwnedPeer }> {
-  const [{ share }, { resolveOptions }] = await Promise.all([
+  const [{ shareBy }, { resolveOptions }] = await Promise.all([
     import('../share/share.ts'),
     import('../options/options.ts'),
   ])
   const hasDiscovery = resolveOptions(options).discovery !== null
-  const peer = await share(options)
+  const peer = await shareBy(options, due)
   return { peer, owned: ownedPeer(peer, hasDiscovery ? voterWorkMs : undefined) }
 }
 

@@ -49,7 +49,15 @@ import { SharedInspection } from './shared-inspection.ts'
  * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another
  * process uses the directory, unless that runs another service (`CONFIG_MISMATCH`).
  */
-export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
+export function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
+  return shareBy(options, undefined)
+}
+
+/** Like `share`, but resolves when `due` does at the latest. The start then continues in the background. */
+export async function shareBy(
+  options: OpenOptions | ReplicaOptions,
+  due: Promise<void> | undefined,
+): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
@@ -63,12 +71,12 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
     if (error instanceof CoordinationError) throw error
   })
   const begunMs = systemClock.nowMs()
-  let keeper: PeerKeeper
-  const finding = new Promise<SharedPeer>((resolve, reject: (error: Error) => void) => {
+  let keeper!: PeerKeeper
+  const finding = new Promise<void>((resolve, reject: (error: Error) => void) => {
     keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
       onFound: () => {
         release?.()
-        resolve(new SharedPeerHandle(resolved, keeper))
+        resolve()
       },
       onRefused: (error) => {
         release?.()
@@ -81,7 +89,8 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
       void keeper.close()
     })
   })
-  const checked = finding.then(async (peer) => {
+  const peer = new SharedPeerHandle(resolved, keeper)
+  const checked = finding.then(async () => {
     try {
       if (keeper.place === 'elsewhere') await checkSameService(resolved, begunMs)
       return peer
@@ -91,7 +100,11 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
     }
   })
   const found = checked.then(warningIfAlone(options))
-  return new WaitReports(systemClock, () => reasonsOf(keeper, dir)).during(what, found, onWait)
+  const reports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
+  if (due === undefined) return reports.during(what, found, onWait)
+  const starting = reports.during(what, Promise.race([found, peer.closed]), onWait)
+  await Promise.race([starting, due.then(() => peer.followStart(starting))])
+  return peer
 }
 
 /** Returns why the peer serves no session, as far as this process knows. */
@@ -116,6 +129,8 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
   readonly #closed = new AbortController()
   /** The open sessions. Unbounded, because the application decides how many it opens. */
   readonly #sessions = new Set<ApplicationSession>()
+  /** Set if the handle was returned before the peer had started. Never rejects. */
+  #starting: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
   #settleClosed: () => void = () => undefined
 
@@ -139,6 +154,20 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
   /** Lets `join` recognize two handles of one peer. */
   get sharedDir(): string {
     return this.#options.dir
+  }
+
+  /** Withholds sessions until a start that is still in progress has ended. If it fails, closes with its error. */
+  followStart(starting: Promise<unknown>): void {
+    this.#starting = starting.catch((error: unknown) => {
+      this.#closed.abort(error)
+      this.#closing ??= this.#keeper
+        .close()
+        .catch(() => undefined)
+        .finally(this.#settleClosed)
+      if (this.#options.call.signal?.aborted === true) return
+      const message = `the shared peer in ${this.#options.dir} has failed to start, and stays stopped: ${messageOf(error)}`
+      warn('CONCLAVE_PEER_FAILED', message)
+    })
   }
 
   status(): SharedStatus {
@@ -239,6 +268,8 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     const noted = noteSession(this.#options.dir, session.id)
     session.alive.addEventListener('abort', () => void noted.then((remove) => remove()))
     await noted
+    // The start may yet find that this is the peer of another service.
+    await this.#starting
     if (this.#closing !== undefined) {
       await session.close()
       this.#closed.signal.throwIfAborted()

@@ -1,9 +1,15 @@
+import { writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import type { PeerId } from '@conclave/core/internal'
+import { systemClock } from '@conclave/runtime'
 import { conclave } from 'conclave/fastify'
 import type { App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { fastify } from 'fastify'
-import { describe, expect, test } from 'vitest'
+import { fastify, type FastifyInstance } from 'fastify'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { openDirectory } from '../../../storage/src/directory/directory.ts'
+import { waitWarnings } from '../wait-warnings.ts'
 import { signal } from './signal.ts'
 import { freePorts, openPeer, temporaryFolder, thread, timing } from '../workspace.ts'
 
@@ -96,4 +102,55 @@ test('a start that Fastify has given up ends with its close()', async () => {
   await server.close()
 
   await expect(openPeer(peer)).resolves.toBeDefined()
+})
+
+describe('a peer that starts more slowly than pluginTimeout allows', () => {
+  /** Runs the plugin with a short `pluginTimeout` that Fastify does not enforce, so that a busy machine cannot matter. */
+  async function appOn(dir: string): Promise<FastifyInstance['conclave']> {
+    const server = fastify()
+    const initialConfig = { value: { pluginTimeout: 50 } }
+    const hurried = Object.create(server, { initialConfig }) as FastifyInstance
+    await conclave(hurried, { path: '/a', source: { id: 1, dir, ensemble: 'standalone', thread } })
+    onTestFinished(() => server.close())
+    return hurried.conclave
+  }
+
+  /** Locks the directory, so that no peer can start in it. */
+  async function blockerOf(dir: string) {
+    const blocker = await openDirectory({ path: dir, peerId: 1 as PeerId, clock: systemClock })
+    onTestFinished(() => blocker.close())
+    return blocker
+  }
+
+  test('lets the service start after a warning, and serves its calls later', async () => {
+    const [dir, warnings] = [await temporaryFolder(), waitWarnings('pluginTimeout')]
+    const blocker = await blockerOf(dir)
+    const app = await appOn(dir)
+    expect(app.health().state).toBe('opening')
+    const locked = app.lock('a', () => 'served')
+    await blocker.close()
+
+    expect(await locked).toBe('served')
+    expect(warnings).toHaveLength(1)
+  })
+
+  test('can be closed before it has started', async () => {
+    const dir = await temporaryFolder()
+    await blockerOf(dir)
+    const app = await appOn(dir)
+    await app.close()
+
+    await expect(app.peer?.closed).resolves.toBeUndefined()
+  })
+
+  test('closes with the error if its start fails', async () => {
+    const dir = await temporaryFolder()
+    const blocker = await blockerOf(dir)
+    const app = await appOn(dir)
+    await writeFile(join(dir, 'conclave.json'), 'damaged')
+    await blocker.close()
+    await app.peer?.closed
+
+    await expect(app.peer?.session()).rejects.toThrow('conclave.json')
+  })
 })
