@@ -60,8 +60,11 @@ export class MemoryCapacity {
     this.#heldBytes = Math.max(this.#heldBytes, Math.min(treeBytes, this.#capacityBytes))
     this.#mostHeldBytes = Math.max(this.#mostHeldBytes, this.#heldBytes)
     this.#judgedBytes = Math.min(this.#judgedBytes, treeBytes)
-    if (usedBytes < limitBytes - headroom / 2) this.#peakBytes = 0
-    else if (usedBytes > this.#peakBytes + mib) {
+    if (usedBytes < limitBytes - headroom / 2) {
+      this.#peakBytes = 0
+      // A step that the peak has cut short must not keep the next one from beginning.
+      this.#judgedBytes = 0
+    } else if (usedBytes > this.#peakBytes + mib) {
       // The use still rises, so something else may have taken the memory that the tree once had. Lowering the
       // capacity to the present size would make maps that evict, which stay below it, shrink with every new peak.
       this.#judgedBytes = Math.min(this.#judgedBytes + usedBytes - this.#peakBytes, treeBytes)

@@ -48,6 +48,18 @@ describe('the capacity of a container of 256 MiB', () => {
     expect(capacities([200, 80], [244, 10], [244, 16])).toEqual([80, 16, 22])
   })
 
+  test('returns in full once half the headroom is free, also if a peak has cut a step short', () => {
+    const refill = [60, 80].map((tree) => [206, tree] as const)
+
+    expect(capacities([200, 80], [240, 32], [240, 40], [206, 40], ...refill)).toEqual([
+      80, 40, 40, 60, 80, 80,
+    ])
+  })
+
+  test('returns after a peak whose only step was too small for another one', () => {
+    expect(capacities([200, 80], [252, 45], [206, 45], [206, 65])).toEqual([80, 47, 65, 80])
+  })
+
   test('returns although the use creeps up, if the tree grows much faster', () => {
     const refill = [
       [232, 13],
