@@ -120,6 +120,7 @@ export {
   type ChildrenReading,
   type ZnodeReading,
 } from './state/read.ts'
+export { minSharedReadingBytes } from './host/shared-readings.ts'
 export { forwardingBounds } from './host/forwarding-bounds.ts'
 export { ReplicaBuilder } from './state/replica-builder.ts'
 export { Replica, type ApplyObserver } from './state/replica.ts'

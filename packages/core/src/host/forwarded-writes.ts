@@ -27,8 +27,9 @@ import { Fifo } from '../fifo.ts'
 import { unforwardable } from './forwarding-bounds.ts'
 import { HostedSession, unlink, type Write } from './hosted-session.ts'
 import { ReplyCache, refusedAnswer, type KeptAnswer } from './reply-cache.ts'
+import { SharedReadings } from './shared-readings.ts'
 import type { ForwardedRequest, Refusal, WriteRequest, WriteResult } from '../state/request.ts'
-import { mayRead, readingOf } from '../state/read.ts'
+import { mayRead } from '../state/read.ts'
 import type { Replica } from '../state/replica.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
 import type { Tree } from '../tree/tree.ts'
@@ -46,6 +47,7 @@ export interface ReadSource {
 export class ForwardedWrites {
   /** Cached replies for clients that number their requests. */
   readonly kept = new ReplyCache()
+  readonly readings = new SharedReadings()
   readonly #limits: Limits
   readonly #outbox: Outbox
   readonly #source: ReadSource | undefined
@@ -233,7 +235,7 @@ export class ForwardedWrites {
       if (typeof read !== 'string') return this.#source?.changeWatches(session, read)
       const znode = tree.get(read)
       if (znode === undefined) return undefined
-      return mayRead(znode, session.identities) ? readingOf(znode) : 'forbidden'
+      return mayRead(znode, session.identities) ? this.readings.of(znode) : 'forbidden'
     })
     this.#outbox.deliver(session.id, { type: 'wire-readings', call, zxid, readings })
   }

@@ -194,6 +194,7 @@ export class PeerCore {
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
+    this.#router.endStep()
     this.#report()
     return this.#outbox.take()
   }

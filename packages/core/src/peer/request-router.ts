@@ -160,6 +160,10 @@ export class RequestRouter implements StateMachine {
     else this.#outbox.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
   }
 
+  endStep(): void {
+    this.#hosting.sessions.readings.endStep()
+  }
+
   /**
    * Starts a leadership of this peer. The replica must have applied the whole history, because requests are
    * checked against it.

@@ -39,6 +39,27 @@ test('reads see the writes before them and none after them, also within one page
   ])
 })
 
+test('reads of one step share a copy of large data, until it changes', () => {
+  const { peers, peer, session, write } = host()
+  const large = (letter: string): string => letter.repeat(2_000)
+  write(create('/a', { data: bytes(large('x')) }))
+  write(create('/a/child'), '/a', '/a')
+  write(written('/a', large('y')), '/a')
+  write(create('/b'), '/a')
+  peers.settle()
+  write(create('/c'), '/a')
+  peers.settle()
+
+  const readings = peer
+    .toldTo(session)
+    .flatMap((item) => (item.type === 'wire-readings' ? item.readings : []))
+    .filter((reading) => typeof reading === 'object')
+  const copies = [...new Set(readings.map(({ data }) => data))]
+  expect(readings.map(({ data }) => copies.indexOf(data))).toEqual([0, 0, 0, 1, 2])
+  expect(copies).toEqual(['x', 'y', 'y'].map((letter) => bytes(large(letter))))
+  expect(readings.map(({ stat }) => stat.numChildren)).toEqual([0, 0, 1, 1, 1])
+})
+
 test('the reads before a refused write are done, too', () => {
   const { peers, write, told } = host()
   write(create('/a', { data: bytes('one') }))

@@ -157,6 +157,7 @@ export class TestPeers {
   /** Ends a step of one peer, and puts its messages into the mail. */
   step(peer: TestPeer): void {
     peer.server.flush()
+    peer.server.endStep()
     this.collect(peer)
   }
 
