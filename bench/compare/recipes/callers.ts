@@ -15,6 +15,7 @@ import type { Turn } from '../load/requests.ts'
  * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
  * - `set`: writes the caller's own key
+ * - `get-large`, `set-get-large`: reads 500 kB; sends a `set` and that read together
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
  * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
@@ -35,6 +36,8 @@ export type Call =
   | 'once'
   | 'counter'
   | 'set'
+  | 'get-large'
+  | 'set-get-large'
   | 'announce'
   | 'try-refused'
   | 'once-done'

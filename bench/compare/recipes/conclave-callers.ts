@@ -44,6 +44,9 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   const held = `held-${String(process.pid)}`
   await app.acquire(held)
   await app.once('shared', () => 1)
+  const large = `${path}/large-${String(process.pid)}`
+  const small = `${path}/small-${String(process.pid)}`
+  await Promise.all([session.create(large, new Uint8Array(500_000)), session.create(small)])
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   const lockWithSignal = (name: string): Promise<unknown> =>
     app.lock(name, ({ signal }) => signal.aborted)
@@ -73,6 +76,8 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
       created.add(name)
       return session.create(`${path}/${name}`, value)
     },
+    'get-large': () => session.get(large),
+    'set-get-large': () => Promise.all([session.set(small, value), session.get(large)]),
     announce: () => announced.update(machineMs),
   }
 }

@@ -65,6 +65,10 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
     line('value', 'changed value is seen', 'announce', one, [p50, p99]),
   ],
   [
+    line('large-get', 'get 500 kB', 'get-large', [3, 16]),
+    line('large-mixed', 'set, and get 500 kB', 'set-get-large', [3, 16]),
+  ],
+  [
     line('topic', 'topic, 100 B', 'publish', [3, 500]),
     line('topic-32', 'topic, 100 B', 'publish', many),
     line('topic-1', 'message is received', 'publish-time', one, [p50, p99]),

@@ -118,27 +118,35 @@ async function startServices(
   }
 }
 
-/** An ensemble for `share()`, and one for `open()`, to which three more processes connect. */
+/** Starts an ensemble for `open()`, and three more processes that connect to it. Returns both, with the leader's first. */
+async function startWithGuests(
+  launch: Launch,
+  endings: (() => Promise<unknown>)[],
+): Promise<Record<'hosts' | 'guests', () => Promise<readonly Callers[]>>> {
+  const hosts = await startServices('open', launch, endings)
+  const guests = new Map<Callers, Callers>()
+  for (const member of await hosts()) {
+    const guest = new ServiceProcess<ConclaveRequest>(launch)
+    endings.push(() => guest.kill())
+    await guest.ask({ type: 'connect', port: member.clientPort })
+    guests.set(member, guest)
+  }
+  return { hosts, guests: async () => (await hosts()).map((one) => guests.get(one) as Callers) }
+}
+
 const startConclave: StartRivals = async (endings, { released, without }) => {
   const launch = await benchLaunch(script)
+  const old = released ? await releasedLaunch(script) : undefined
   const rivals = [nodeRival('share()', await startServices('share', launch, endings))]
-  if (released) {
-    const old = await startServices('share', await releasedLaunch(script), endings)
-    rivals.push(nodeRival(`${releasedName} share()`, old))
+  if (old !== undefined) {
+    rivals.push(nodeRival(`${releasedName} share()`, await startServices('share', old, endings)))
   }
   if (!without.includes('open()') || !without.includes('zk://')) {
-    const opening = await startServices('open', launch, endings)
-    const guests = new Map<Callers, Callers>()
-    for (const member of await opening()) {
-      const guest = await startScript<ConclaveRequest>(script)
-      endings.push(() => guest.kill())
-      await guest.ask({ type: 'connect', port: member.clientPort })
-      guests.set(member, guest)
-    }
-    rivals.push(
-      nodeRival('open()', opening),
-      nodeRival('zk://', async () => (await opening()).map((one) => guests.get(one) as Callers)),
-    )
+    const { hosts, guests } = await startWithGuests(launch, endings)
+    rivals.push(nodeRival('open()', hosts), nodeRival('zk://', guests))
+  }
+  if (old !== undefined && !without.includes('zk://')) {
+    rivals.push(nodeRival(`${releasedName} zk://`, (await startWithGuests(old, endings)).guests))
   }
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
 }
