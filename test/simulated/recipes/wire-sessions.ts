@@ -189,9 +189,10 @@ class MemorySocket extends EventEmitter {
     this.#readSoon()
   }
 
-  write(chunk: Buffer): void {
+  write(chunk: Buffer): boolean {
     const bytes = Buffer.from(chunk)
     if (!this.destroyed) this.#toClient((listener) => listener.onData(bytes))
+    return true
   }
 
   end(): void {

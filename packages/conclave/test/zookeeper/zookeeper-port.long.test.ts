@@ -253,6 +253,18 @@ describe('the port', () => {
     )
   })
 
+  test('a client with 60 MB of reads between writes keeps its connection', async () => {
+    const { port } = await served()
+    const { client } = await WireClient.open(port)
+    await create(client, '/large', { data: new Uint8Array(600_000) })
+    await create(client, '/small')
+    const replies = client.inOnePiece(() =>
+      Array.from({ length: 100 }, () => [set(client, '/small', ''), get(client, '/large')]).flat(),
+    )
+
+    expect((await Promise.all(replies)).filter(({ error }) => error !== 0)).toEqual([])
+  })
+
   test('a multiRead whose answer would be too long is refused', async () => {
     const { peer, port } = await served()
     const { client } = await WireClient.open(port)

@@ -14,7 +14,7 @@ import { writeGetDataResponse, writeSyncResponse } from '../messages/reads.ts'
 import { writeMultiResponse, type MultiPart } from '../messages/multi.ts'
 import { writeStat } from '../messages/znode-fields.ts'
 import type { ClientConnection } from './client-connection.ts'
-import type { OpenRequest } from './open-requests.ts'
+import type { OpenRequest, RequestingSession } from './open-requests.ts'
 import { configPath } from './words/server-texts.ts'
 import { wireErrorOf, wireErrorOfFailure } from './wire-error-of.ts'
 import { multiErrorsOf, multiResultsOf } from './write-requests.ts'
@@ -34,9 +34,8 @@ export function writeAnswer(
   connection: ClientConnection,
   { xid, opcode, what, upTo }: OpenRequest,
   answer: Answer,
-  replica: Replica,
+  { replica, shownZxid }: RequestingSession,
 ): boolean {
-  const { lastApplied } = replica
   const peerRequest = typeof what === 'object' && 'type' in what ? what : null
   const parts = peerRequest?.type === 'write' ? peerRequest.parts : noParts
   switch (answer.type) {
@@ -63,7 +62,7 @@ export function writeAnswer(
       const isLost = answer.code === 'RESULT_LOST' && connection.hasNumberedWrites
       const error = isLost ? wireErrors.connectionLoss : wireErrorOfFailure(answer.code)
       if (error === undefined) return false
-      connection.reply(xid, lastApplied, error)
+      connection.reply(xid, shownZxid, error)
       return true
     }
     case 'synced': {
@@ -75,7 +74,7 @@ export function writeAnswer(
       return true
     }
     case 'wire-watches':
-      connection.reply(xid, lastApplied, answer.found ? wireErrors.ok : wireErrors.noWatcher)
+      connection.reply(xid, shownZxid, answer.found ? wireErrors.ok : wireErrors.noWatcher)
       return true
   }
 }

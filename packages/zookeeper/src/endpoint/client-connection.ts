@@ -3,7 +3,8 @@
  * client-session.ts handles the requests.
  *
  * All frames of one tick go out in one socket write. If the client stops reading replies, the connection stops reading
- * requests. If watch events then overflow the output buffer, the connection is closed.
+ * requests, and does so earlier while the budget of all connections is used up. If watch events then overflow the
+ * output buffer, the connection is closed.
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -17,10 +18,15 @@ import { wireErrors, writeReplyHeader, xids } from '../messages/headers.ts'
 import { writeWatcherEvent } from '../messages/watches.ts'
 import type { ConnectionView } from './words/endpoint-view.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
+import type { OutputBudget } from './output-budget.ts'
 import type { Output, OutputOwner } from './output.ts'
 import { ConnectionStatistics, type Statistics } from './words/statistics.ts'
 
 const unknownZxid = -1
+/** The xid, zxid and error code before a reply's record. */
+const replyHeaderBytes = 16
+/** How often a connection with a full output buffer looks for signs of life. */
+const listenMs = 100
 
 /** The owner of a connection: the endpoint. */
 export interface ConnectionListener {
@@ -28,7 +34,7 @@ export interface ConnectionListener {
   onFrame(connection: ClientConnection, reader: JuteReader): void
   /** Called when backpressure ends and replies can be written again. */
   onWritable(connection: ClientConnection): void
-  /** Any bytes arrived: the client is alive. */
+  /** The client is alive: it has sent bytes, or has emptied a full output buffer. */
   onHeard(connection: ClientConnection): void
   /** The bytes are not a valid frame. The owner must close the connection before it returns. */
   onMalformed(connection: ClientConnection, error: MalformedError): void
@@ -39,12 +45,20 @@ export interface ConnectionListener {
   onClosed(connection: ClientConnection): void
 }
 
+/** State shared by all connections of an endpoint. */
+export interface SharedByConnections {
+  readonly output: Output
+  readonly budget: OutputBudget
+  readonly reader: JuteReader
+  readonly statistics: Statistics
+}
+
 /**
  * Why reading is paused. `handshake`: the session does not exist yet. `requests`: too many requests are pending.
  * `output`: the output buffer is full. `turn`: the connection has used up its time slice. `dismissal`: the peer is
- * shutting down.
+ * shutting down. `end`: the session has ended.
  */
-type Hold = 'handshake' | 'requests' | 'output' | 'turn' | 'dismissal'
+type Hold = 'handshake' | 'requests' | 'output' | 'turn' | 'dismissal' | 'end'
 
 export class ClientConnection implements OutputOwner {
   /** The client's address and port. */
@@ -66,17 +80,23 @@ export class ClientConnection implements OutputOwner {
   tellReplicas: (() => void) | undefined
   /** The nonce of the SASL challenge that the client has not answered yet. */
   saslNonce: string | null = null
+  /** How long the client may take to read the last replies: the timeout of its session, once it has one. */
+  patienceMs: number
   readonly #socket: Socket
   readonly #limits: EndpointLimits
   readonly #clock: Clock
   readonly #listener: ConnectionListener
   readonly #output: Output
+  readonly #budget: OutputBudget
   readonly #reader: JuteReader
   readonly #endpointStatistics: Statistics
   readonly #splitter: FrameSplitter
   /** Encoded frames that wait for the next flush. */
   #pieces: Buffer[] = []
   #piecesBytes = 0
+  /** The part of the budget that this connection has taken for its unwritten bytes. */
+  #budgetedBytes = 0
+  #cancelListening: (() => void) | undefined
   #isFlushScheduled = false
   readonly #holds = new Set<Hold>()
   /** When the connection's current time slice began. */
@@ -89,11 +109,7 @@ export class ClientConnection implements OutputOwner {
 
   constructor(
     socket: Socket,
-    shared: {
-      readonly output: Output
-      readonly reader: JuteReader
-      readonly statistics: Statistics
-    },
+    shared: SharedByConnections,
     limits: EndpointLimits,
     clock: Clock,
     listener: ConnectionListener,
@@ -109,6 +125,8 @@ export class ClientConnection implements OutputOwner {
     this.openedWallMs = clock.wallMs()
     this.#listener = listener
     this.#output = shared.output
+    this.#budget = shared.budget
+    this.patienceMs = limits.lingerMs
     this.#reader = shared.reader
     this.#endpointStatistics = shared.statistics
     this.#splitter = new FrameSplitter(limits.maxFrameBytes)
@@ -123,10 +141,11 @@ export class ClientConnection implements OutputOwner {
       if (!this.#awaitsFinalText) socket.end()
     })
     socket.on('drain', () => {
-      if (this.#holds.has('output')) this.#resumeReplies('output')
+      this.#onDrain()
     })
     socket.once('close', () => {
       this.#close()
+      this.#setBudgeted(0)
     })
   }
 
@@ -245,7 +264,12 @@ export class ClientConnection implements OutputOwner {
     writeReplyHeader(writer, xids.notification, zxid ?? unknownZxid, 0)
     writeWatcherEvent(writer, type, path)
     this.end()
-    if (this.unwrittenBytes > this.#limits.maxUnwrittenBytes) this.destroy()
+    this.limitEvents(0)
+  }
+
+  /** Closes the connection if its output is too large, together with `queuedBytes` of watch events that wait for it. */
+  limitEvents(queuedBytes: number): void {
+    if (this.unwrittenBytes + queuedBytes > this.#limits.maxUnwrittenBytes) this.destroy()
   }
 
   /** Records a reply in the statistics. `receivedMs` is `null` if the request was answered immediately. */
@@ -278,13 +302,20 @@ export class ClientConnection implements OutputOwner {
   }
 
   end(): void {
-    this.#endpointStatistics.sent(this.#output.end())
+    const bytes = this.#output.end()
+    this.#endpointStatistics.sent(bytes)
     this.statistics.sentCount += 1
+    if (this.#isClosed) return this.#output.flushToOwner()
+    const budget = this.#budget
+    const isShared = budget.isUsedUp && bytes > this.#limits.guaranteedOutputBytes
+    this.#setBudgeted(this.#budgetedBytes + bytes)
     // Flush at the high-water mark, because backpressure is only detected by writing to the socket.
-    if (this.#piecesBytes + this.#output.pendingOf(this) < this.#limits.highWaterBytes) {
+    if (this.#piecesBytes + this.#output.pendingOf(this) < budget.highWaterBytes) {
       this.#flushSoon()
     } else {
-      this.#flush()
+      this.#flush(
+        isShared ? budget.share(this, this.#output.retract(bytes - replyHeaderBytes)) : null,
+      )
       this.#hasFilledBuffer = true
     }
   }
@@ -301,14 +332,12 @@ export class ClientConnection implements OutputOwner {
     this.hold('handshake')
   }
 
-  /** Closes the connection once all output is written, or after `lingerMs`. */
+  /** Closes the connection once all output is written, or after `patienceMs`. */
   finish(finalText?: string): void {
     this.hold('requests')
     this.#flush()
-    const cancel = this.#clock.after(this.#limits.lingerMs, () => {
-      this.#socket.destroy()
-    })
-    this.#socket.once('close', cancel)
+    this.#destroyAfter(this.patienceMs)
+    this.#socket.once('finish', () => this.#destroyAfter(this.#limits.lingerMs))
     if (finalText === undefined) this.#socket.end()
     else this.#socket.end(finalText)
     // Read and ignore further bytes: with unread ones, the kernel would reset the connection.
@@ -320,6 +349,35 @@ export class ClientConnection implements OutputOwner {
   destroy(): void {
     this.#socket.destroy()
     this.#close()
+  }
+
+  #destroyAfter(ms: number): void {
+    const cancel = this.#clock.after(ms, () => this.#socket.destroy())
+    this.#socket.once('close', cancel)
+  }
+
+  #onDrain(): void {
+    this.#setBudgeted(0)
+    if (!this.isBackedUp || this.#isClosed) return
+    this.#cancelListening?.()
+    // The client's pings can be behind thousands of requests, so its reading must keep the session alive.
+    this.#listener.onHeard(this)
+    this.#resumeReplies('output')
+  }
+
+  /** Notices pings while the output buffer is full. A paused socket still takes some bytes from the kernel. */
+  #listen(): void {
+    const { bytesRead } = this.#socket
+    this.#cancelListening = this.#clock.after(listenMs, () => {
+      if (this.#socket.bytesRead > bytesRead) this.#listener.onHeard(this)
+      this.#listen()
+    })
+  }
+
+  #setBudgeted(bytes: number): void {
+    this.#budget.add(bytes - this.#budgetedBytes)
+    this.#budgetedBytes = bytes
+    if (bytes === 0) this.#budget.unshare(this)
   }
 
   #onRead(chunk: Buffer): void {
@@ -375,20 +433,28 @@ export class ClientConnection implements OutputOwner {
     })
   }
 
-  #flush(): void {
+  /** Writes the waiting frames. `record` is the rest of the last one, and must not be copied. */
+  #flush(record: Buffer | null = null): void {
     this.#isFlushScheduled = false
     if (this.#output.pendingOf(this) > 0) this.#output.flushToOwner()
     const pieces = this.#pieces
     if (pieces.length === 0 || this.#isClosed) return
     this.#pieces = []
     this.#piecesBytes = 0
-    this.#socket.write(pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces))
-    if (this.#socket.writableLength > this.#limits.highWaterBytes) this.hold('output')
+    const socket = this.#socket
+    let hasRoom = socket.write(pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces))
+    if (record !== null) hasRoom = socket.write(record)
+    // No `drain` follows for the few bytes of a socket that still has room, so they do not count.
+    this.#setBudgeted(hasRoom ? 0 : socket.writableLength)
+    if (this.#budgetedBytes <= this.#budget.highWaterBytes || this.isBackedUp) return
+    this.hold('output')
+    this.#listen()
   }
 
   #close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#cancelListening?.()
     this.#pieces = []
     this.#piecesBytes = 0
     this.#listener.onClosed(this)

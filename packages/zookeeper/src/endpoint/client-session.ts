@@ -15,12 +15,13 @@ import {
   type Identity,
   type SessionId,
   type WireWatchMode,
+  type Zxid,
 } from '@conclave/core/internal'
-import { eventTypes } from '../messages/watches.ts'
 import { grant } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { EndpointHost, HostedClient } from './host/endpoint-host.ts'
 import { OpenRequests, type PeerRequest } from './open-requests.ts'
+import type { OutputBudget } from './output-budget.ts'
 import type { Outstanding } from './outstanding.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'
 import type { WrittenLists } from './written-lists.ts'
@@ -33,16 +34,10 @@ export interface SessionListener {
 export interface SharedBySessions {
   /** Tracks the unanswered requests, for backpressure. */
   readonly outstanding: Outstanding
+  readonly budget: OutputBudget
   /** A cache of encoded child lists. */
   readonly lists: WrittenLists
 }
-
-const eventTypeOf = {
-  created: eventTypes.created,
-  deleted: eventTypes.deleted,
-  changed: eventTypes.changed,
-  'children-changed': eventTypes.childrenChanged,
-} as const
 
 export class ClientSession implements HostedClient, ReadContext {
   readonly sessionId: SessionId
@@ -60,11 +55,13 @@ export class ClientSession implements HostedClient, ReadContext {
   #heardMs = -Infinity
   #wasAttached = false
   #hasEnded = false
+  /** Cancels the timer that disconnects a client which does not read the last replies of its ended session. */
+  #cancelPatience: (() => void) | undefined
 
   constructor(
     host: EndpointHost,
     listener: SessionListener,
-    { outstanding, lists }: SharedBySessions,
+    { outstanding, budget, lists }: SharedBySessions,
     session: {
       readonly id: SessionId
       readonly wireId: SessionId
@@ -80,7 +77,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.wireId = session.wireId
     this.timeoutMs = session.timeoutMs
     this.password = session.password
-    this.#requests = new OpenRequests(host, this, outstanding)
+    this.#requests = new OpenRequests(host, this, outstanding, budget)
   }
 
   /** The session whose ephemerals `getEphemerals` lists. */
@@ -117,6 +114,15 @@ export class ClientSession implements HostedClient, ReadContext {
     return this.#outstanding.limits.maxUnwrittenBytes
   }
 
+  /**
+   * The zxid for a reply that has none of its own. It stays below the watch events that still wait, because a client that
+   * reconnects asks only for the changes after the last zxid that it has seen.
+   */
+  get shownZxid(): Zxid {
+    const isBehind = this.#requests.hasQueuedEvents
+    return isBehind ? ((this.#connection?.lastZxid ?? 0) as Zxid) : this.replica.lastApplied
+  }
+
   get outstandingCount(): number {
     return this.#requests.size
   }
@@ -126,6 +132,7 @@ export class ClientSession implements HostedClient, ReadContext {
     const former = this.#connection
     this.#connection = connection
     this.#wasAttached = true
+    connection.patienceMs = this.timeoutMs
     former?.destroy()
     this.#dropWatches()
     this.#heardMs = -Infinity
@@ -144,7 +151,8 @@ export class ClientSession implements HostedClient, ReadContext {
   detach(connection: ClientConnection): void {
     if (this.#connection === connection) {
       this.#connection = null
-      if (this.isReadOnly) this.#close()
+      if (this.#hasEnded) this.#requests.clear()
+      else if (this.isReadOnly) this.#close()
       else this.#dropWatches()
     }
     if (connection.hasNumberedWrites) this.dropQueued(connection)
@@ -173,7 +181,7 @@ export class ClientSession implements HostedClient, ReadContext {
 
   /** Tells the peer that the client is alive, which postpones the session's expiry. */
   heard(): void {
-    if (this.isReadOnly) return
+    if (this.isReadOnly || this.#hasEnded) return
     const nowMs = this.#host.clock.nowMs()
     // Throttle to 20 reports per timeout, twice the rate of the peer's session heartbeats.
     if (nowMs - this.#heardMs < this.timeoutMs / 20) return
@@ -217,14 +225,12 @@ export class ClientSession implements HostedClient, ReadContext {
     for (const item of items) {
       switch (item.type) {
         case 'wire-event':
-          this.#requests.sendPaced()
-          this.#connection?.notify(eventTypeOf[item.event], item.path, item.zxid)
+          this.#requests.onEvent(item)
           break
         case 'wire-gap':
           this.#connection?.destroy()
           break
         case 'ended':
-          this.#requests.sendPaced()
           hasEnded = true
           break
         case 'watch-event':
@@ -245,12 +251,14 @@ export class ClientSession implements HostedClient, ReadContext {
   }
 
   onHostGone(): void {
+    this.#requests.clear()
     this.#end()
   }
 
   /** Answers or submits the queued requests that are no longer blocked. */
   answerWaiting(): void {
     this.#requests.proceed()
+    if (this.#hasEnded) this.#maybeFinish()
   }
 
   #dropWatches(): void {
@@ -263,14 +271,21 @@ export class ClientSession implements HostedClient, ReadContext {
     this.#host.submit({ type: 'request-received', session: this.sessionId, call, request })
   }
 
-  /** Forgets the session and closes its connection after the replies that are already written. */
+  /** Forgets the session, and closes its connection after the replies whose results are known. */
   #end(): void {
     this.#hasEnded = true
-    this.#requests.clear()
-    const connection = this.#connection
-    this.#connection = null
+    this.#requests.keepStored()
+    this.#connection?.hold('end')
     this.#listener.onEnded(this)
-    connection?.finish()
+    this.#maybeFinish()
+  }
+
+  #maybeFinish(): void {
+    this.#cancelPatience?.()
+    const connection = this.#connection
+    if (connection === null) return
+    if (this.#requests.size === 0) connection.finish()
+    else this.#cancelPatience = this.#host.clock.after(this.timeoutMs, () => connection.destroy())
   }
 }
 

@@ -31,10 +31,12 @@ export interface EndpointLimits {
   /** Size of a connection's output buffer at which reading pauses. */
   readonly highWaterBytes: number
   /**
-   * Maximum number of unwritten bytes of one connection. If watch events exceed it, the connection is
-   * closed. A `multiRead` with a longer answer is refused.
+   * The budget for the output of all connections: see output-budget.ts. Watch events cannot wait at their source, so a
+   * connection is closed if they make its own output exceed this size. A `multiRead` with a longer answer is refused.
    */
   readonly maxUnwrittenBytes: number
+  /** The output that a connection may have even if the budget is used up, so that small replies are still batched. */
+  readonly guaranteedOutputBytes: number
   /** Maximum number of new sessions whose clients must still authenticate. Further such clients wait. */
   readonly maxUnauthenticatedSessions: number
   /** The same for the clients from one IP address. */
@@ -43,7 +45,7 @@ export interface EndpointLimits {
   readonly authFailureDelayMs: number
   /** Time for the handshake, including SASL where it is required. */
   readonly handshakeMs: number
-  /** Time to write the last bytes when a connection is closed. */
+  /** Time for a client to close its side after the last bytes. Without a session, also the time to write them. */
   readonly lingerMs: number
 }
 
@@ -60,6 +62,7 @@ export const defaultEndpointLimits: EndpointLimits = {
   maxTurnMs: 10,
   highWaterBytes: mib,
   maxUnwrittenBytes: 32 * mib,
+  guaranteedOutputBytes: 64 * kib,
   maxUnauthenticatedSessions: 512,
   maxAddressUnauthenticatedSessions: 16,
   authFailureDelayMs: 1_000,

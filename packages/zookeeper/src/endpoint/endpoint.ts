@@ -28,7 +28,12 @@ import {
 } from '../messages/connect.ts'
 import { wireErrors, xids } from '../messages/headers.ts'
 import { Admission } from './admission.ts'
-import { ClientConnection, localAddress, type ConnectionListener } from './client-connection.ts'
+import {
+  ClientConnection,
+  localAddress,
+  type ConnectionListener,
+  type SharedByConnections,
+} from './client-connection.ts'
 import { ClientListener, type ListenerOwner, type ListenPlace } from './client-listener.ts'
 import { ClientSession, type SessionListener, type SharedBySessions } from './client-session.ts'
 import { dismissAll } from './dismissal.ts'
@@ -38,6 +43,7 @@ import { Gate, type AuthCallbacks } from './gate.ts'
 import type { Long } from '../jute/long.ts'
 import type { EndpointSettings, EndpointView } from './words/endpoint-view.ts'
 import { answerWord, fourLetterWordOf } from './words/four-letter-words.ts'
+import { OutputBudget } from './output-budget.ts'
 import { Output } from './output.ts'
 import { Outstanding } from './outstanding.ts'
 import { Statistics } from './words/statistics.ts'
@@ -83,11 +89,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   readonly #options: EndpointOptions
   readonly #plain: ClientListener | null
   readonly #secure: ClientListener | null
-  readonly #shared = {
-    output: new Output(),
-    reader: new JuteReader(),
-    statistics: new Statistics(),
-  }
+  readonly #shared: SharedByConnections
   readonly #admission: Admission
   readonly #gate: Gate
   readonly #sharedBySessions: SharedBySessions
@@ -108,7 +110,14 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#admission = new Admission(options.limits, host)
     this.#gate = new Gate(host, options.limits)
     const outstanding = new Outstanding(options.limits)
-    this.#sharedBySessions = { outstanding, lists: new WrittenLists() }
+    const budget = new OutputBudget(options.limits)
+    this.#shared = {
+      output: new Output(),
+      budget,
+      reader: new JuteReader(),
+      statistics: new Statistics(),
+    }
+    this.#sharedBySessions = { outstanding, budget, lists: new WrittenLists() }
     this.#startedMs = host.clock.nowMs()
     const listenerAt = (place: ListenPlace | null): ClientListener | null =>
       place && new ClientListener(place, options.limits.handshakeMs, this)

@@ -9,6 +9,9 @@
  * attached they wait for their write. All other reads, other watch requests and rejected requests are barriers: they
  * wait for all earlier requests, and block all later ones.
  *
+ * The result of an attached read is *stored* until the connection can take it, and later replies and watch events wait
+ * behind it. If the output budget has no room for such results, the write waits until its reads are answered.
+ *
  * A queued `sync` needs no quorum round of its own if a round has started and succeeded since it arrived. So 100
  * pipelined pairs of `sync` and read take two rounds, not 100.
  *
@@ -17,6 +20,7 @@
  */
 import {
   Fifo,
+  minSharedReadingBytes,
   type CallId,
   type Delivery,
   type ReadBefore,
@@ -28,8 +32,10 @@ import {
 } from '@conclave/core/internal'
 import { numberOfWrite, wireErrors } from '../messages/headers.ts'
 import type { MultiPart } from '../messages/multi.ts'
+import { eventTypes } from '../messages/watches.ts'
 import { writeAnswer, type Answer } from './answers.ts'
 import type { ClientConnection } from './client-connection.ts'
+import type { OutputBudget } from './output-budget.ts'
 import { weightOf, type Outstanding } from './outstanding.ts'
 import {
   errorOfRead,
@@ -77,6 +83,10 @@ export interface OpenRequest {
   upTo: number
   /** The reads attached to this write. */
   readsBefore: readonly OpenRequest[]
+  /** The size of their data, for the output budget. It is an estimate until the peer has executed them. */
+  readBytes: number
+  /** The watch events that wait for this request's stored reply. */
+  eventsAfter: WireEvent[] | null
   /** The result of an attached read; `null` until the peer has executed it. */
   reading: { readonly znode: ReadingBefore } | null
 }
@@ -87,20 +97,32 @@ export interface RequestingSession extends ReadContext {
   readonly connection: ClientConnection | null
   /** The number of the session's last write in the log. */
   readonly lastRequestId: number
+  /** The zxid for a reply that has none of its own. */
+  readonly shownZxid: Zxid
 }
 
 type Readings = Delivery & { readonly type: 'wire-readings' }
+type WireEvent = Delivery & { readonly type: 'wire-event' }
 
-/** What stored read results do not wait for. `backpressure` includes `pacing`. */
-type Despite = 'pacing' | 'backpressure' | null
+const eventTypeOf = {
+  created: eventTypes.created,
+  deleted: eventTypes.deleted,
+  changed: eventTypes.changed,
+  'children-changed': eventTypes.childrenChanged,
+} as const
+
+/** The size of a watch event's frame, without its path. */
+const eventFrameBytes = 32
 
 const noRequests: readonly OpenRequest[] = []
+const noEvents: readonly WireEvent[] = []
 const noReads: readonly ReadBefore[] = []
 
 export class OpenRequests {
   readonly #host: EndpointHost
   readonly #session: RequestingSession
   readonly #outstanding: Outstanding
+  readonly #budget: OutputBudget
   /** Requests submitted to the peer, and the reads between them. */
   readonly #inFlight = new Fifo<OpenRequest>()
   /** The index in `#inFlight` of the request that was found last. Behind a slow reader, thousands can be before it. */
@@ -116,10 +138,19 @@ export class OpenRequests {
   readonly #waiting = new Fifo<OpenRequest>()
   /** Total weight of both queues, for backpressure: see outstanding.ts. */
   #weight = 0
-  /** Bytes of read results that are buffered because of backpressure. */
-  #bufferedReadBytes = 0
+  /** The first requests of `#inFlight` that are known to have their results: see `#countStored`. */
+  #storedCount = 0
+  /** The sum of `readBytes`, and the size of all `eventsAfter`. Both count toward the output budget. */
+  #readBytes = 0
+  #eventBytes = 0
 
-  constructor(host: EndpointHost, session: RequestingSession, outstanding: Outstanding) {
+  constructor(
+    host: EndpointHost,
+    session: RequestingSession,
+    outstanding: Outstanding,
+    budget: OutputBudget,
+  ) {
+    this.#budget = budget
     this.#host = host
     this.#session = session
     this.#outstanding = outstanding
@@ -127,6 +158,10 @@ export class OpenRequests {
 
   get size(): number {
     return this.#inFlight.size + this.#waiting.size
+  }
+
+  get hasQueuedEvents(): boolean {
+    return this.#eventBytes > 0
   }
 
   /** Adds a request to the pipeline. A read or a rejected request is answered immediately if nothing is pending. */
@@ -150,6 +185,8 @@ export class OpenRequests {
       answer: null,
       upTo: Infinity,
       readsBefore: noRequests,
+      readBytes: 0,
+      eventsAfter: null,
       reading: null,
     }
     this.#addWeight(request.weight)
@@ -173,22 +210,28 @@ export class OpenRequests {
 
   /** Stores the results of the reads attached to a write. */
   onReadings({ call, zxid, readings }: Readings): void {
-    const reads = this.#findInFlight(call)?.readsBefore ?? noRequests
-    let hasWatch = false
-    for (const [index, read] of reads.entries()) {
-      const znode = readings[index]
-      // The result of a successful watch request is `true`; that of a successful read is an object.
-      hasWatch ||= znode === true
-      read.reading = { znode }
+    const write = this.#findInFlight(call)
+    if (write === undefined) return
+    for (const [index, read] of write.readsBefore.entries()) {
+      read.reading = { znode: readings[index] }
       read.upTo = zxid - 1
-      if (!read.connection.isBackedUp || typeof znode !== 'object') continue
-      this.#bufferedReadBytes += znode.stat.dataLength
     }
-    // Clients drop events that arrive before the reply to `addWatch`, so send that reply despite backpressure.
-    this.#sendReplies(false, hasWatch ? 'backpressure' : null)
-    const { connection, maxAnswerBytes } = this.#session
-    const unwrittenBytes = hasWatch ? (connection?.unwrittenBytes ?? 0) : 0
-    if (Math.max(this.#bufferedReadBytes, unwrittenBytes) > maxAnswerBytes) connection?.destroy()
+    this.#setReadBytes(write, this.#dataBytesOf(write.readsBefore))
+    this.#sendReplies(false)
+  }
+
+  /**
+   * Sends a watch event after the stored replies. Otherwise a client would take older data for current, or drop the
+   * event because `addWatch` has no reply yet.
+   */
+  onEvent(event: WireEvent): void {
+    const count = this.#countStored()
+    if (count === 0) return notify(this.#session.connection, event)
+    const last = this.#inFlight.at(count - 1) as OpenRequest
+    last.eventsAfter ??= []
+    last.eventsAfter.push(event)
+    this.#addEventBytes(eventFrameBytes + event.path.length)
+    last.connection.limitEvents(this.#eventBytes)
   }
 
   /**
@@ -209,11 +252,6 @@ export class OpenRequests {
     if (this.#outstanding.mayContinue(this.#weight)) this.#session.connection?.release('requests')
   }
 
-  /** Sends the replies that only wait for the connection's next turn, so that nothing overtakes or discards them. */
-  sendPaced(): void {
-    this.#sendReplies(false, 'pacing')
-  }
-
   /** Drops a connection's requests that have not started. */
   dropQueued(from: ClientConnection): void {
     for (const { connection, weight } of this.#waiting) {
@@ -222,21 +260,45 @@ export class OpenRequests {
     this.#waiting.keep(({ connection }) => connection !== from)
   }
 
-  /** Forgets all requests, because the session has ended. */
+  /** Forgets the requests that have no result, because the session has ended. */
+  keepStored(): void {
+    this.#keepFirst(this.#countStored())
+  }
+
+  /** Forgets all requests. */
   clear(): void {
-    this.#inFlight.clear()
+    this.#keepFirst(0)
+  }
+
+  #keepFirst(count: number): void {
+    const dropped = new Set([...this.#inFlight, ...this.#waiting].slice(count))
+    for (const request of dropped) this.#release(request)
+    this.#inFlight.keep((request) => !dropped.has(request))
     this.#waiting.clear()
+    this.#storedCount = count
     this.#onIdle()
-    this.#addWeight(-this.#weight)
+  }
+
+  /** Returns the number of requests at the head of `#inFlight` whose replies wait only for the connection. */
+  #countStored(): number {
+    while (hasResult(this.#inFlight.at(this.#storedCount))) this.#storedCount += 1
+    return this.#storedCount
   }
 
   /**
-   * Returns true if a request may join `#inFlight` now. Any request may if that queue is empty. Otherwise writes and
-   * `sync` may, attachable reads may unless a `sync` is pending, and barriers may not.
+   * Returns true if a request may join `#inFlight` now. Any request may if that queue is empty. Otherwise `sync` may,
+   * writes may if there is room for the results of their reads, attachable reads may unless a `sync` is pending, and
+   * barriers may not.
    */
   #mayEnter({ what, read }: OpenRequest): boolean {
     if (this.#inFlight.size === 0) return true
     if (read !== null) return this.#syncCount === 0
+    if (isWrite(what) && this.#lastReads.length > 0) {
+      return this.#budget.hasRoom(
+        this.#readBytes,
+        this.#dataBytesOf(this.#lastReads.filter(isAttachable)),
+      )
+    }
     // A request about watches waits for earlier writes, as a read does: they may trigger watches.
     return isPeerRequest(what) && what.type !== 'watches'
   }
@@ -259,6 +321,7 @@ export class OpenRequests {
       case 'write': {
         const reads = this.#takeLastReads()
         request.readsBefore = reads
+        this.#setReadBytes(request, this.#dataBytesOf(reads))
         this.#host.submit({
           type: 'request-received',
           session,
@@ -287,12 +350,25 @@ export class OpenRequests {
 
   #takeLastReads(): readonly OpenRequest[] {
     if (this.#lastReads.length === 0) return noRequests
-    const reads = this.#lastReads.filter(
-      ({ isTaken, connection }) => !isTaken && !connection.isClosed,
-    )
+    const reads = this.#lastReads.filter(isAttachable)
     this.#lastReads = []
     for (const read of reads) read.isTaken = true
     return reads
+  }
+
+  /** Returns the size of the data that these reads store, or would store now. Reads of one large znode share a copy. */
+  #dataBytesOf(reads: readonly OpenRequest[]): number {
+    let shared: Set<string> | undefined
+    let bytes = 0
+    for (const { read, reading } of reads) {
+      if (typeof read !== 'string' || shared?.has(read) === true) continue
+      const stored = typeof reading?.znode === 'object' ? reading.znode.stat : undefined
+      const length =
+        (reading === null ? this.#session.replica.tree.get(read) : stored)?.dataLength ?? 0
+      if (length >= minSharedReadingBytes) (shared ??= new Set()).add(read)
+      bytes += length
+    }
+    return bytes
   }
 
   /** Returns a write's sequence number for deduplication; `undefined` if the client does not number its writes. */
@@ -319,20 +395,22 @@ export class OpenRequests {
    * Sends the replies that are next in order. Removes each request first, because a reply can end the connection.
    * `isStateCurrent` is true once the peer's whole batch of results is handled, so that reads may use the replica.
    */
-  #sendReplies(isStateCurrent: boolean, despite: Despite = null): void {
+  #sendReplies(isStateCurrent: boolean): void {
     for (let next = this.#inFlight.first; next !== undefined; next = this.#inFlight.first) {
       const { what } = next
-      if (!isReady(next, isStateCurrent, despite)) {
+      if (!isReady(next, isStateCurrent)) {
         // This `removeWatches` was not attached to a write, so submit it on its own.
         if (isStateCurrent && isPeerRequest(what) && !next.isTaken) this.#submit(next, what)
         return
       }
       this.#inFlight.shift()
       if (this.#foundAt > 0) this.#foundAt -= 1
-      this.#addWeight(-next.weight)
+      if (this.#storedCount > 0) this.#storedCount -= 1
       next.isTaken = true
       if (isPeerRequest(what) && what.type === 'sync') this.#syncCount -= 1
       if (!next.connection.isClosed) this.#reply(next)
+      for (const event of next.eventsAfter ?? noEvents) notify(next.connection, event)
+      this.#release(next)
     }
     this.#onIdle()
   }
@@ -342,10 +420,9 @@ export class OpenRequests {
     const { connection, xid, opcode, what, receivedMs, reading, answer, upTo } = request
     if (answer !== null) {
       connection.noteAnswer(opcode, xid, receivedMs)
-      if (writeAnswer(connection, request, answer, this.#session.replica)) return
-      // Flush the earlier replies to a client with numbered writes, or it would resend those requests.
-      if (connection.hasNumberedWrites) connection.finish()
-      else connection.destroy()
+      if (writeAnswer(connection, request, answer, this.#session)) return
+      // The client must still get the earlier replies, or their outcome would be unknown too.
+      connection.finish()
     } else if (reading === null) {
       this.#replyFromState(connection, xid, opcode, what, receivedMs)
     } else {
@@ -413,7 +490,26 @@ export class OpenRequests {
   #onIdle(): void {
     if (this.#lastReads.length > 0) this.#lastReads = []
     this.#syncCount = 0
-    this.#bufferedReadBytes = 0
+  }
+
+  /** Returns what a request has taken of the limits. */
+  #release(request: OpenRequest): void {
+    this.#addWeight(-request.weight)
+    this.#setReadBytes(request, 0)
+    for (const { path } of request.eventsAfter ?? noEvents) {
+      this.#addEventBytes(-eventFrameBytes - path.length)
+    }
+  }
+
+  #setReadBytes(write: OpenRequest, bytes: number): void {
+    this.#readBytes += bytes - write.readBytes
+    this.#budget.add(bytes - write.readBytes)
+    write.readBytes = bytes
+  }
+
+  #addEventBytes(bytes: number): void {
+    this.#eventBytes += bytes
+    this.#budget.add(bytes)
   }
 
   #addWeight(weight: number): void {
@@ -430,21 +526,30 @@ function isWrite(what: OpenRequest['what'] | undefined): boolean {
   return what !== undefined && isPeerRequest(what) && what.type === 'write'
 }
 
+function isAttachable({ isTaken, connection }: OpenRequest): boolean {
+  return !isTaken && !connection.isClosed
+}
+
+function hasResult(request: OpenRequest | undefined): boolean {
+  return request !== undefined && (request.answer !== null || request.reading !== null)
+}
+
+function notify(connection: ClientConnection | null, { event, path, zxid }: WireEvent): void {
+  if (connection?.isClosed === false) connection.notify(eventTypeOf[event], path, zxid)
+}
+
 /**
  * Returns true if the request at the head of the queue can be completed now:
  * - A submitted request needs the peer's answer.
  * - Any other request of a closed connection is simply dropped.
- * - A read with a stored result needs a writable connection, unless `despite` says otherwise.
+ * - A read with a stored result needs a writable connection.
  * - Other reads and rejected requests also need the current state. An attached watch request waits for its write.
  */
-function isReady(request: OpenRequest, isStateCurrent: boolean, despite: Despite = null): boolean {
+function isReady(request: OpenRequest, isStateCurrent: boolean): boolean {
   const { connection, what, call, answer, read, reading, isTaken } = request
   if (call !== 0) return answer !== null
   if (connection.isClosed) return true
-  if (reading !== null) {
-    if (despite === null) return connection.isWritable
-    return despite === 'backpressure' || !connection.isBackedUp
-  }
+  if (reading !== null) return connection.isWritable
   const isAttachedWatch = isTaken && typeof read === 'object'
   return isStateCurrent && connection.isWritable && !isAttachedWatch && !isPeerRequest(what)
 }

@@ -28,6 +28,11 @@ export class Output {
     return this.#writer.end()
   }
 
+  /** Removes the last `count` bytes of the frame that has just ended. The result is valid until the next frame. */
+  retract(count: number): Buffer {
+    return this.#writer.retract(count)
+  }
+
   /** Discards the open frame, if there is one. */
   abandon(): void {
     this.#writer.abandon()

@@ -77,11 +77,11 @@ export function handleRequest(
 
 /** Answers a ping. A lease ping, a Conclave extension, also gets the time for which the session cannot expire. */
 function answerPing(
-  { host, sessionId }: ClientSession,
+  { host, sessionId, shownZxid }: ClientSession,
   connection: ClientConnection,
   xid: number,
 ): void {
-  const writer = connection.beginReply(xid, host.replica.lastApplied, wireErrors.ok)
+  const writer = connection.beginReply(xid, shownZxid, wireErrors.ok)
   if (xid === xids.leasePing) {
     writer.int(Math.max(0, Math.floor(host.deadlineMs(sessionId) - host.clock.nowMs())))
   }

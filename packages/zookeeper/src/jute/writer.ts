@@ -64,6 +64,12 @@ export class JuteWriter {
     return taken
   }
 
+  /** Removes the last `count` bytes, which must not be taken yet. The result is valid until the next write. */
+  retract(count: number): Buffer {
+    this.#position -= count
+    return this.#slab.subarray(this.#position, this.#position + count)
+  }
+
   bool(value: boolean): void {
     const at = this.#advance(1)
     this.#slab[at] = value ? 1 : 0
