@@ -39,6 +39,7 @@ export {
   isMisspelling,
   isRecord,
   isSignal,
+  maybeWarnOfDurable,
   portOption,
   readKeys,
   refuseUnknownKeys,

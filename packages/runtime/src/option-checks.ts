@@ -3,6 +3,7 @@
  * give instead. A value that can be a secret is left out.
  */
 import { CoordinationError, show, showType } from '@conclave/core/internal'
+import { warn } from './warning.ts'
 
 export type Bag = Readonly<Record<string, unknown>>
 
@@ -63,6 +64,7 @@ export const readKeys: readonly string[] = ['read', ...callKeys]
 /** The options that say how a call waits, and not what it does. */
 const waitKeys = [...readKeys, 'onWait', 'graceMs']
 const noOptions: Bag = {}
+let hasWarnedOfDurable = false
 
 /**
  * Checks the options of a call, and returns them. Throws `BAD_OPTION`.
@@ -90,9 +92,20 @@ export function checkCallOptions(
       )
     // Read the value last, because the getters of a context can throw.
     if (isRefused && bag[key] !== undefined) throw unknownKey(bag, key, known)
+    if (key === 'durable') maybeWarnOfDurable(bag)
   }
   checkCall(bag)
   return bag
+}
+
+/** Warns, once in a process, if the options of a call that ignores `durable` ask for it. */
+export function maybeWarnOfDurable(options: unknown): void {
+  if (!isRecord(options) || options['durable'] !== true || hasWarnedOfDurable) return
+  hasWarnedOfDurable = true
+  warn(
+    'CONCLAVE_BAD_OPTION',
+    'a call ignores the option durable, and does not wait for the bucket. Only jobs and once take that option: wrap other calls in app.durable(() => …), or await session.saved()',
+  )
 }
 
 /** Returns the value if it is an integer within the bounds, or throws `BAD_OPTION`. */

@@ -2,7 +2,8 @@
 import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { warningsOf } from '../discovery/replicas.ts'
 import { ending, service, unsaved } from './service.ts'
 
 test('a durable write survives the loss of all replicas, and a plain one does not', async () => {
@@ -41,6 +42,64 @@ test('durable never confirms a lost write in the next session', async () => {
   })
 
   await expect(call).rejects.toMatchObject({ outcome: 'unknown' })
+})
+
+/** Cuts off the peer of an app, until its session is suspended. */
+async function suspended() {
+  const { group } = await service()
+  const peer = group.peers.find(({ role }) => role === 'follower')!
+  const app = await join(() => peer.session(), '/shop', { clock: group.clock, onError: () => {} })
+  onTestFinished(() => app.close())
+  await app.map('links').set('token', 'ada')
+  const session = await app.session()
+  const others = group.peers.filter((one) => one !== peer).map(({ id }) => id)
+  group.partition([peer.id], others)
+  await group.until(() => session.state === 'suspended')
+  return { group, app, session }
+}
+
+test.each(['durable', 'once'])(
+  'work of %s that is called in a lapsed session runs once, in the next session',
+  async (kind) => {
+    const { group, app, session } = await suspended()
+    const take = vi.fn(() => app.map('links').take('token', { timeoutMs: 120_000 }))
+    const call = kind === 'once' ? app.once('login', take, { durable: true }) : app.durable(take)
+    await group.advance(12_000)
+    group.heal()
+
+    expect([await call, session.state, take.mock.calls.length]).toEqual(['ada', 'expired', 1])
+  },
+)
+
+test('a call in a suspended session times out before its function, or runs when the session is back', async () => {
+  const { group, app, session } = await suspended()
+  const fn = vi.fn(() => 'done')
+  await expect(app.durable(fn, { timeoutMs: 10 })).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    outcome: 'not-applied',
+  })
+  expect(fn).not.toHaveBeenCalled()
+
+  const call = app.durable(fn)
+  group.heal()
+
+  expect([await call, session.state]).toEqual(['done', 'connected'])
+})
+
+test('calls that ignore the option durable still work, and cause one warning', async () => {
+  const { app } = await service()
+  const warnings = warningsOf('CONCLAVE_BAD_OPTION')
+  await app.once('setup', () => 1, { durable: true })
+  await app.counter('n').add(1, { durable: false } as never)
+  await new Promise(setImmediate)
+  expect(warnings).toEqual([])
+
+  const options = { durable: true } as never
+  expect(await app.counter('n').add(1, options)).toBe(2)
+  expect(await app.map('links').delete('token', options)).toBe(false)
+  await new Promise(setImmediate)
+
+  expect(warnings).toEqual([expect.stringContaining('app.durable(')])
 })
 
 test('the end of the session rejects a waiting call', async () => {

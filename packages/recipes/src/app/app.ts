@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
-import { checkOptions } from '@conclave/runtime'
+import { checkOptions, maybeWarnOfDurable } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Channels } from '../channels/channels.ts'
@@ -445,7 +445,9 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /** Returns a number that all members count up and down. Each `add` is applied once, even across failures. */
-  counter(name: string): Counter {
+  counter(name: string): Counter
+  counter(name: string, ignored?: unknown): Counter {
+    maybeWarnOfDurable(ignored)
     return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#context)
   }
 
