@@ -81,6 +81,7 @@ export function archiveOption(
   const place = scheme.placeOf(url, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
   maybeWarnOfLeftover(text as string, key, label)
+  maybeWarnOfLostSetting(url, key, scheme.settings, label)
   return { label, place, keepMs: keepDays * 86_400_000 }
 }
 
@@ -94,6 +95,30 @@ function maybeWarnOfLeftover(text: string, key: string, label: string): void {
   warnOnce(
     'CONCLAVE_BAD_OPTION',
     `option ${key} has ${flaw}. The data is at ${label}: another prefix would begin empty, so copy the data before you correct it`,
+  )
+}
+
+/**
+ * Warns of a setting that was appended with the wrong separator, and so became part of the path or of another value. Only
+ * the `placeSettings` tolerate such a value: the checks of all others refuse it.
+ */
+function maybeWarnOfLostSetting(
+  url: URL,
+  key: string,
+  placeSettings: readonly string[],
+  label: string,
+): void {
+  const warnOf = (setting: string, why: string): void =>
+    warnOnce('CONCLAVE_BAD_OPTION', `option ${key} ignores its setting ${setting}, ${why}`)
+  for (const [, owner = '', lost = ''] of url.search.matchAll(/[?&](\w+)=[^&?]*\?(\w+)=/g)) {
+    if (placeSettings.includes(owner))
+      warnOf(lost, `because a second ? makes it part of ${owner}. Separate settings with &`)
+  }
+  const [, inPath] = /&(\w+)=/.exec(url.pathname) ?? []
+  if (inPath === undefined) return
+  warnOf(
+    inPath,
+    `because the first setting needs ? instead of &. The data is at ${label}: another prefix would begin empty, so copy the data before you correct it`,
   )
 }
 

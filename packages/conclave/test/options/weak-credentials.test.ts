@@ -140,3 +140,20 @@ test.each([
     expect(warnings).toHaveLength(count)
   }
 })
+
+test.each([
+  ['s3://bucket/shop?endpoint=http://minio:9000?keepDays=9', 'part of endpoint'],
+  ['s3://bucket/shop?keepDays=2&region=eu-west-1?addressing=path', 'part of region'],
+  ['gs://bucket/shop?endpoint=http://gcs:4443?keepDays=9', 'part of endpoint'],
+  ['az://account/data/shop?endpoint=http://azurite:10000/account?keepDays=9', 'part of endpoint'],
+  ['s3://bucket/shop&keepDays=9', 'The data is at s3://bucket/shop&keepDays=9'],
+  ['file:///mnt/shop&keepDays=9', 'needs ? instead of &'],
+  ['s3://bucket/r&d?endpoint=http://minio:9000/%3Fa=b&keepDays=9', undefined],
+])('the URL %s is accepted, with the warning %j', async (url, text) => {
+  for (const options of [{ ensemble: url }, { ensemble: 'standalone', backup: url }]) {
+    const warnings = await warningsOf(({ resolveOptions }) =>
+      resolveOptions({ dir: 'data', secret: 'a1'.repeat(16), ...options }),
+    )
+    expect(warnings).toEqual(text === undefined ? [] : [expect.stringContaining(text)])
+  }
+})
