@@ -2,8 +2,12 @@
 import { expect, test } from 'vitest'
 import { Connection } from '../src/frame/connection.ts'
 
+function connectionTo(to: string): Connection {
+  return new Connection({ to } as never, { timeoutMs: 1, signal: AbortSignal.abort() })
+}
+
 function serversOf(to: string): string {
-  return new Connection({ to } as never, { timeoutMs: 1, signal: AbortSignal.abort() }).servers
+  return connectionTo(to).servers
 }
 
 test.each(['zk://user:hunter2@a', 'user:hunter2/x@a', 'a:1,user:hunter2@b'])(
@@ -19,3 +23,22 @@ test.each(['zk://a:2181,b:2181/x@y', 'zk://[fe80::a]/x@y'])(
     expect(serversOf(to)).toBe(to)
   },
 )
+
+test.each([
+  ['s3://bucket/shop', true],
+  ['dns://shop.internal:7000?name=shop', true],
+  ['srv://127.0.0.1:8600/shop', true],
+  ['a:7000,b:7000?name=shop', true],
+  ['a:7000,b:7000', false],
+  ['a:2181/what?', false],
+])('%s is known to be a service: %s', (to, isService) => {
+  expect(connectionTo(to).isService).toBe(isService)
+})
+
+test.each([
+  ['unix:/data/peer', 'unix:/data/peer'],
+  ['unix:/data/peer:/app', 'unix:/data/peer:/app'],
+  ['unix:2181/app', 'zk://unix:2181/app'],
+])('%s means %s', (to, servers) => {
+  expect(serversOf(to)).toBe(servers)
+})

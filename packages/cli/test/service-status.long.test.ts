@@ -2,6 +2,7 @@
 import { hostname } from 'node:os'
 import { pathToFileURL } from 'node:url'
 import { open } from 'conclave'
+import { inspectService } from 'conclave/backup'
 import { join } from 'conclave/recipes'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
@@ -62,6 +63,50 @@ test('the commands of a client port take the URL and the secret', async () => {
     }
   })
   expect((await run(['doctor'])).out).toContain(`127.0.0.1:${port}`)
+})
+
+test('the commands take the address of a replica, a DNS name and a local socket', async () => {
+  const [dir, secret, [port]] = [
+    await folderWith({}),
+    'the secret of this test',
+    await freePorts(1),
+  ]
+  const ports = { listen: { host: '127.0.0.1', port }, zookeeper: { port: 0 } }
+  await using peer = await open({ dir, ensemble: await newUrl(), secret, ...ports })
+  await using session = await peer.session()
+  await session.create('/shop/carts', '', { parents: true })
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const [address, named] = [`127.0.0.1:${port}`, `dns://localhost:${port}?name=shop`]
+  const clientPort = `127.0.0.1:${peer.status().zookeeper?.port}`
+  vi.stubEnv('SECRET', '')
+  expect((await run(['ls', '/', '--to', address, '--timeout', '0.1'])).notes).toContain('SECRET')
+
+  vi.stubEnv('SECRET', secret)
+  for (const to of [address, named, `unix:${dir}`, clientPort]) {
+    expect(await run(['ls', '/shop', '--to', to]), to).toEqual({
+      code: 0,
+      out: 'carts\n',
+      notes: '',
+    })
+    expect(await run(['health', '--to', to]), to).toMatchObject({ code: 0, notes: '' })
+  }
+  expect((await run(['ls', '/', '--to', `unix:${dir}:/shop`])).out).toBe('carts\n')
+  expect((await run(['members', '--to', named])).out).toContain(address)
+  expect((await run(['doctor', '--to', named])).out).toContain('write')
+  expect((await run(['status', '--to', named])).notes).toContain('needs a bucket')
+})
+
+test('once --durable ends only when the bucket has its run', async () => {
+  const [ensemble, dir, [port]] = [await newUrl(), await folderWith({}), await freePorts(1)]
+  await using peer = await open({ dir, ensemble, listen: { host: '127.0.0.1', port } })
+  await using session = await peer.session()
+  await session.saved?.()
+  const beganMs = Date.now()
+
+  const { code } = await run(['once', '/migration', '--durable', '--dir', dir, '--', 'true'])
+
+  expect(code).toBe(0)
+  expect((await inspectService(ensemble)).backedUpAt?.getTime()).toBeGreaterThanOrEqual(beganMs)
 })
 
 test('doctor names a setting that contradicts the bucket', async () => {

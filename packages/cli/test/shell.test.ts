@@ -90,6 +90,7 @@ test('completes commands, flags and paths', async () => {
   const ensemble: Ensemble = {
     servers: '',
     bucket: undefined,
+    isService: false,
     directory: undefined,
     session: async () => session,
     reader: async () => session,

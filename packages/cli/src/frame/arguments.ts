@@ -8,7 +8,7 @@ export const commonFlags = {
   to: {
     value: 'HOST:PORT,…/PATH',
     about:
-      'the servers, and the path that becomes /, or a bucket’s URL; default: CONCLAVE_TO, or 127.0.0.1:2181',
+      'the servers, and the path that becomes /, or a service’s ENSEMBLE; default: CONCLAVE_TO, or 127.0.0.1:2181',
   },
   dir: {
     value: 'DIRECTORY',
@@ -26,7 +26,7 @@ export const commonFlags = {
   'tls-key': { value: 'FILE', about: 'the key of that certificate' },
   'tls-servername': {
     value: 'NAME',
-    about: 'with a bucket: the name in the certificates of the replicas',
+    about: 'with a service’s ENSEMBLE: the name in the certificates of the replicas',
   },
   help: { about: 'show the help of the command' },
 } as const satisfies Flags

@@ -28,8 +28,13 @@ export type FlagValues<F extends Flags> = {
 export interface Ensemble {
   /** The servers from `--to`, or the peer from `--dir`, as `connect` takes them. */
   readonly servers: string
-  /** The URL from `--to`, if it is that of a bucket. Its replicas answer no four-letter words. */
+  /** The URL from `--to`, if it is that of a bucket. */
   readonly bucket: string | undefined
+  /**
+   * True if `--to` leads to the ports that replicas use among themselves, which answer no four-letter words. For plain
+   * addresses, that is only known once a session is open.
+   */
+  readonly isService: boolean
   /** The directory from `--dir`; `undefined` without it. */
   readonly directory: PeerDirectory | undefined
   /** Opens the session, or returns the one that is open. */

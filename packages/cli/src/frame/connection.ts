@@ -4,16 +4,14 @@ import type { ServiceOptions } from 'conclave/recipes'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
 import { minSecretLength, pemIn, readAnyText } from '../configuration/text-file.ts'
-import { UsageError } from '../configuration/usage.ts'
-import { PeerDirectory } from '../directory/peer-directory.ts'
+import type { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
 import type { commonFlags } from './arguments.ts'
 import type { Ensemble, FlagValues, Limits } from './command.ts'
+import { openEither } from './either-port.ts'
+import { targetOf, type Target } from './target.ts'
 
 type CommonValues = FlagValues<typeof commonFlags>
-
-/** The port of `conclave serve` without flags. */
-const defaultServers = '127.0.0.1:2181'
 
 /** The time between SIGTERM and SIGKILL for a child program after its lock or leadership is lost. */
 export const graceMs = 2_000
@@ -24,22 +22,29 @@ export class Connection implements Ensemble {
   readonly directory: PeerDirectory | undefined
   readonly #flags: CommonValues
   readonly #limits: Limits
-  readonly #sessions: Map<string, Promise<Session>>
+  readonly #target: Target
+  /** What the commands of a shell have in common. */
+  readonly #shared: { readonly sessions: Map<string, Promise<Session>>; isService: boolean }
 
   constructor(flags: CommonValues, limits: Limits, shared?: Connection) {
-    const { to, dir } = flags
-    if (to !== undefined && dir !== undefined) throw new UsageError('pass --to or --dir, not both')
-    this.directory = shared?.directory ?? (dir === undefined ? undefined : new PeerDirectory(dir))
-    this.servers = this.directory === undefined ? serversFrom(to) : `unix:${this.directory.dir}`
-    this.bucket = /^\s*(s3|gs|az|file):\//i.test(this.servers) ? this.servers : undefined
+    this.#target = shared === undefined ? targetOf(flags) : shared.#target
+    const { servers, bucket, directory, type } = this.#target
+    this.directory = directory
+    this.servers = servers
+    this.bucket = bucket
     this.#flags = flags
     this.#limits = limits
-    this.#sessions = shared === undefined ? new Map<string, Promise<Session>>() : shared.#sessions
+    this.#shared =
+      shared === undefined ? { sessions: new Map(), isService: type === 'service' } : shared.#shared
   }
 
-  /** True if nothing says where the ensemble is. */
-  get usesDefault(): boolean {
-    return this.directory === undefined && !(this.#flags.to ?? process.env['CONCLAVE_TO'])
+  get isService(): boolean {
+    return this.#shared.isService
+  }
+
+  /** What else to try if nobody answers. */
+  get advice(): string | undefined {
+    return this.#target.advice
   }
 
   within(limits: Limits): Ensemble {
@@ -62,9 +67,7 @@ export class Connection implements Ensemble {
   }
 
   rootSession(): Promise<Session> {
-    if (this.directory !== undefined || this.bucket !== undefined) return this.session()
-    // Strip the chroot, such as `/app` in `zk://host:2181/app`.
-    return this.#sessionOn(this.servers.replace(/([^:/])\/[^,]*$/, '$1'))
+    return this.#sessionOn(this.#target.rootServers ?? this.servers)
   }
 
   async tls(): Promise<ConnectionOptions | undefined> {
@@ -79,7 +82,7 @@ export class Connection implements Ensemble {
 
   /** Closes the sessions. If that times out, they expire later. */
   async close(timeoutMs: number): Promise<void> {
-    const closing = [...this.#sessions.values()].map(async (opening) => {
+    const closing = [...this.#shared.sessions.values()].map(async (opening) => {
       const session = await opening.catch(() => undefined)
       await session?.close({ timeoutMs }).catch(() => undefined)
     })
@@ -88,14 +91,14 @@ export class Connection implements Ensemble {
 
   /** Returns the session on these servers. Opens another one if it has ended, or could not be opened. */
   async #sessionOn(servers: string): Promise<Session> {
-    const last = this.#sessions.get(servers)
+    const last = this.#shared.sessions.get(servers)
     const session = await last?.catch(() => undefined)
     if (session?.alive.aborted === false) return session
     // Another call may have opened one meanwhile.
-    const present = this.#sessions.get(servers)
+    const present = this.#shared.sessions.get(servers)
     if (present !== undefined && present !== last) return present
     const opening = this.#open(servers)
-    this.#sessions.set(servers, opening)
+    this.#shared.sessions.set(servers, opening)
     return opening
   }
 
@@ -108,12 +111,22 @@ export class Connection implements Ensemble {
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
     // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
     const options = { ...this.#limits, auth, sasl, graceMs, onWait: () => undefined }
-    if (this.bucket !== undefined) {
-      const { connectToService } = await import('conclave/recipes')
-      return connectToService(await this.#serviceAt(this.bucket), options)
+    const onClientPort = async (signal: AbortSignal): Promise<Session> => {
+      const { connect } = await import('conclave')
+      return connect(servers, { ...options, signal, tls: await this.tls() })
     }
-    const { connect } = await import('conclave')
-    return connect(servers, { ...options, tls: await this.tls() })
+    const onPeerPort = async (signal: AbortSignal): Promise<Session> => {
+      const { connectToService } = await import('conclave/recipes')
+      const service = await this.#serviceAt(servers.replace(/^zk:\/\//, ''))
+      const session = await connectToService(service, { ...options, signal })
+      this.#shared.isService = true
+      return session
+    }
+    if (this.isService) return onPeerPort(options.signal)
+    const mayBeService = this.#target.type === 'either' && secretsInEnvironment() !== undefined
+    return mayBeService
+      ? openEither(onClientPort, onPeerPort, options)
+      : onClientPort(options.signal)
   }
 
   async #serviceAt(ensemble: string): Promise<ServiceOptions> {
@@ -130,16 +143,6 @@ function secretsInEnvironment(): readonly string[] | undefined {
   const { SECRET = '' } = process.env
   const parts = SECRET.split(',').filter((one) => one.length >= minSecretLength)
   return SECRET === '' ? undefined : [...new Set([SECRET, ...parts])]
-}
-
-function serversFrom(to = process.env['CONCLAVE_TO']): string {
-  const servers = to === undefined || to === '' ? defaultServers : to
-  // Reject `user:password@host`, because commands print the servers. An @ is legal in a path, as in `host:2181/a@b`. A
-  // password with a slash, as in `user:pa/ss@host`, differs from that by its non-numeric "port".
-  if (/^[^/]*(@|:\d*[^\d\s\]:,/][^\]:,/]*\/.*@)/.test(servers.replace(/^\s*\w+:\/\//, ''))) {
-    throw new UsageError('--to has a user and a password before an @: put them into --auth-file')
-  }
-  return servers.includes('://') ? servers : `zk://${servers}`
 }
 
 /** Reads `user:password` for digest authentication from `--auth-file`. */

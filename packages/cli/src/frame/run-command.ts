@@ -20,8 +20,6 @@ export interface Dependencies {
   readonly timeoutMs?: number | undefined
 }
 
-const targetAdvice =
-  'to reach a service, pass its bucket as --to s3://bucket/shop and set SECRET, or pass the data directory of a peer on this machine as --dir'
 const defaultTimeoutMs = 10_000
 /** A short limit for closing the session after a timeout, so that the user does not wait the full timeout twice. */
 const lastAttemptMs = 250
@@ -35,7 +33,8 @@ export async function runCommand(
   let connection: Connection | undefined
   let closingMs = defaultTimeoutMs
   const withAdvice = (code: number): number => {
-    if (code === exitCodes.unreached && connection?.usesDefault === true) screen.note(targetAdvice)
+    const advice = connection?.advice
+    if (code === exitCodes.unreached && advice !== undefined) screen.note(advice)
     return code
   }
   try {

@@ -77,6 +77,7 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   const { directory, bucket } = ensemble
   if (bucket !== undefined)
     return [...(await serviceFindings(bucket, limits)), ...(await writesOf(invocation))]
+  if (ensemble.isService) return writesOf(invocation)
   if (directory === undefined) return serverFindings(invocation)
   await stat(directory.dir).catch(() => {
     throw new UsageError(

@@ -127,14 +127,16 @@ function parseEnsmReply(answer: string): EnsmReply {
 class ZooKeeperSource implements EnsembleSource {
   readonly #ensemble: Ensemble
   readonly #limits: Limits
-  /** The servers that answer four-letter words. */
-  readonly #places: readonly Address[]
   readonly #replies = new Map<string, Promise<EnsmReply>>()
 
   constructor(ensemble: Ensemble, limits: Limits) {
     this.#ensemble = ensemble
     this.#limits = limits
-    this.#places = ensemble.bucket === undefined ? addressesIn(ensemble.servers) : []
+  }
+
+  /** The servers that answer four-letter words. */
+  get #places(): readonly Address[] {
+    return this.#ensemble.isService ? [] : addressesIn(this.#ensemble.servers)
   }
 
   async members(): Promise<KnownMembers> {

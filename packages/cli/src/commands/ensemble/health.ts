@@ -26,7 +26,7 @@ and 3 if none answers. With discovery it is also 1 if a second ensemble works, a
       if (code === exitCodes.misused || limits.signal.aborted) throw error
       const peers = await source.peers([])
       const isReached = peers.some(({ role }) => role !== 'unreachable')
-      if (ensemble.bucket === undefined) code = isReached ? exitCodes.refused : exitCodes.unreached
+      if (!ensemble.isService) code = isReached ? exitCodes.refused : exitCodes.unreached
       reason =
         peers.find((one) => one.reason !== undefined)?.reason ?? explanationOf(error, 'health')
     }

@@ -42,7 +42,7 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
     reports.set(id, report)
     return report
   }
-  if (directory === undefined && ensemble.bucket === undefined) {
+  if (directory === undefined && !ensemble.isService) {
     const { missing, needsAuth } = await askServers(invocation, reports, reportOf)
     if (missing.includes('dump')) await readTree(await ensemble.rootSession(), invocation, reportOf)
     if (missing.length > 0) {

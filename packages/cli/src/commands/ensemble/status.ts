@@ -6,6 +6,7 @@
  * for example in DNS), such as a second ensemble.
  */
 import type { LostSession } from 'conclave'
+import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
@@ -50,6 +51,11 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const { screen, isJson, ensemble, limits } = invocation
     const url = invocation.values[0] ?? invocation.flags.ensemble ?? ensemble.bucket
     if (url !== undefined) return showService(url, invocation)
+    if (ensemble.isService) {
+      throw new UsageError(
+        'status needs a bucket, --dir or ports for ZooKeeper clients; with this --to, use health and members',
+      )
+    }
     const source = sourceOf(ensemble, limits)
     const given = await source.peers([])
     const isReached = given.some(({ role }) => role !== 'unreachable')

@@ -19,6 +19,7 @@ export const once = defineCommand({
   form: 'PATH',
   flags: {
     keep: { value: 'SECONDS', about: 'forget after so long that it has succeeded; default: never' },
+    durable: { about: 'wait until the bucket has the claim, and later the success' },
     app: appFlag,
     id: idFlag,
     acl: aclFlag,
@@ -44,7 +45,7 @@ export const once = defineCommand({
       await whileWaiting(
         session,
         invocation,
-        (signal) => one.run(run, { signal, keepMs }),
+        (signal) => one.run(run, { signal, keepMs, durable: flags.durable }),
         () => isRunning,
       )
     } catch (error) {
