@@ -55,6 +55,11 @@ export class KnownReplicas {
     return this.#lastUsed && formatAddress(this.#lastUsed)
   }
 
+  /** The ensemble of the last connection. */
+  get lastEnsembleId(): EnsembleId | undefined {
+    return this.#lastUsed?.expected?.ensembleId
+  }
+
   /** A replacement has a new directory, and a recovery begins a new ensemble, so either of the two may match. */
   isForeign(candidate: Candidate, { directoryId, ensembleId, name }: Answerer): boolean {
     if (name !== undefined && this.#name !== undefined && name !== this.#name) return true
@@ -83,6 +88,13 @@ export class KnownReplicas {
 
   onConnected({ host, port }: Candidate, { directoryId, ensembleId }: Announcement): void {
     this.#lastUsed = { host, port, expected: { directoryId, ensembleId } }
+    this.listed = []
+  }
+
+  /** Forgets the replicas of the last connection's ensemble, which may still answer. */
+  onReplaced(): void {
+    this.#lastUsed = undefined
+    this.#members = []
     this.listed = []
   }
 }

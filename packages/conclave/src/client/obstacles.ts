@@ -38,6 +38,10 @@ export function obstacleOf(
   if (entry.announcement.isLeaving) return busy('is stopping')
   if (entry.announcement.leader === 0)
     return busy('has no leader (its log and `conclave status` say why)')
+  // The only replica can still continue a session that it hosts.
+  const { isDiskHung, configuration } = entry.announcement
+  if (isDiskHung === true && configuration?.members.length !== 1)
+    return busy('has a disk that hangs')
   return undefined
 }
 

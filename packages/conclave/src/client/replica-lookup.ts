@@ -1,5 +1,5 @@
 /** Looks up the replicas for a client. Of a bucket, it only reads the head. */
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, type EnsembleId } from '@conclave/core/internal'
 import type { ArchiveLocation } from '../options/archive-options.ts'
 import type { Discovery } from '../options/discovery-options.ts'
 import { lookUp } from '../peer/discovery/look-up.ts'
@@ -11,7 +11,12 @@ export interface LookupResult {
   readonly candidates?: readonly Candidate[]
   /** Why there are none. */
   readonly reason?: string
+  /** From a bucket: the ensembles that later ones have replaced. */
+  readonly replaced?: readonly EnsembleId[]
 }
+
+/** The least time between two lookups of a client. */
+export const lookupIntervalMs = 2_000
 
 export class ReplicaLookup {
   readonly #discovery: Discovery
@@ -47,14 +52,15 @@ export class ReplicaLookup {
     this.#head ??= SharedHead.use(location)
     const { head } = await this.#head.read()
     if (head === null) return noneRuns(`no service has begun at ${label} (check the URL)`)
-    if (head.isClosed) return noneRuns(`the service at ${label} is stopped`)
+    const replaced = head.lineage.slice(0, -1)
+    if (head.isClosed) return { ...noneRuns(`the service at ${label} is stopped`), replaced }
     const ensembleId = head.lineage.at(-1)
     const candidates = (head.profile?.members ?? []).flatMap(({ addresses, directoryId }) =>
       addresses.map((address) => ({ ...address, expected: { directoryId, ensembleId } })),
     )
-    if (candidates.length > 0) return { candidates }
+    if (candidates.length > 0) return { candidates, replaced }
     const reason = `${label} names no replica: the service is being restored, or its peers use no discovery`
-    return { candidates, reason }
+    return { candidates, reason, replaced }
   }
 }
 

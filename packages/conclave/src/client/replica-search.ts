@@ -14,7 +14,7 @@ import type { WaitReason } from '../platform/wait-reports.ts'
 import { freeSlots, hasFreeSlot, takeSlot } from './attempt-slots.ts'
 import type { Candidate, KnownReplicas } from './known-replicas.ts'
 import { obstacleOf, type Obstacle } from './obstacles.ts'
-import { ReplicaLookup, type LookupResult } from './replica-lookup.ts'
+import { lookupIntervalMs, ReplicaLookup, type LookupResult } from './replica-lookup.ts'
 
 export interface SearchOptions {
   readonly discovery: Discovery
@@ -39,7 +39,6 @@ const staggerMs = 250
 const backoff = { firstMs: 100, maxMs: 1_000 }
 /** Outlasts an election, and the rush after a replica has stopped, in which a lookup by every client would add to the load. */
 const patienceMs = 2_000
-const lookupIntervalMs = 2_000
 
 export class ReplicaSearch {
   readonly #known: KnownReplicas

@@ -12,6 +12,7 @@ import type { ConnectOptions } from '../session/remote/connect-options.ts'
 import { openRemoteSession, type FoundService } from '../session/remote/connect.ts'
 import { KnownReplicas } from './known-replicas.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
+import { watchForSuccessor } from './successor-watch.ts'
 
 export class Service implements FoundService {
   /** Stays equal when a program is evaluated again. */
@@ -68,6 +69,10 @@ export class Service implements FoundService {
     const search = new ReplicaSearch(this.#options, this.#known, { onFound, onRefused })
     this.#search = search
     return () => search.end()
+  }
+
+  watchForSuccessor(onReplaced: () => void): () => void {
+    return watchForSuccessor(this.#options.discovery, this.#known, onReplaced)
   }
 }
 

@@ -41,7 +41,14 @@ class SilentHost {
       clock: systemClock,
       access: { users: null, required: [], superDigest: null, superUsers: [] },
       replica: Replica.empty(),
-      status: { isServing: true, mode: 'standalone', id: 1, epoch: 1, phase: 'broadcast' },
+      status: {
+        isServing: true,
+        isLeftBehind: false,
+        mode: 'standalone',
+        id: 1,
+        epoch: 1,
+        phase: 'broadcast',
+      },
       fail: (error) => {
         throw error
       },

@@ -74,6 +74,7 @@ export class Client implements ConnectionListener {
     | undefined
   #cancelDial: (() => void) | undefined
   #cancelTick: (() => void) | undefined
+  #cancelSuccessorWatch: (() => void) | undefined
   #sessionId: Long = 0
   #password: Uint8Array = new Uint8Array(passwordBytes)
   #timeoutMs: number
@@ -198,6 +199,7 @@ export class Client implements ConnectionListener {
     this.#isOver = true
     this.#cancelDial?.()
     this.#cancelTick?.()
+    this.#endSuccessorWatch()
     const unanswered = this.#connection?.takeUnanswered() ?? []
     this.#connection?.close()
     this.#connection = undefined
@@ -331,6 +333,7 @@ export class Client implements ConnectionListener {
     if (this.#connection !== connection || this.#isOver) return
     const { clock } = this.#dependencies
     this.#connection = undefined
+    this.#endSuccessorWatch()
     this.trouble = `${nameOf(connection.server)}: ${why}`
     if (connection.isGreeted) {
       this.breakCount += 1
@@ -441,6 +444,7 @@ export class Client implements ConnectionListener {
     if (this.#isOver) return
     const nowMs = this.#dependencies.clock.nowMs()
     const connection = this.#connection
+    if (connection !== undefined) this.#maybeWatchForSuccessor(connection, nowMs)
     this.#listener.onTime()
     if (connection?.isGreeted !== true) {
       const maxWaitMs = (this.#timeoutMs * silentShare) / this.#servers.size
@@ -450,7 +454,7 @@ export class Client implements ConnectionListener {
       return
     }
     const silentMs = nowMs - connection.heardMs
-    if (silentMs >= this.#maxSilentMs) {
+    if (silentMs >= this.#timeoutMs * silentShare || this.#shouldMove(silentMs)) {
       connection.hangUp(`the server was silent for ${String(Math.round(silentMs))} ms`)
       return
     }
@@ -460,10 +464,30 @@ export class Client implements ConnectionListener {
     })
   }
 
-  get #maxSilentMs(): number {
-    const usualMs = this.#timeoutMs * silentShare
-    if (this.#options.finder?.knowsOthers !== true) return usualMs
-    return Math.min(usualMs, Math.max(this.#timeoutMs * moveShare, leastMoveMs))
+  /** A process that was blocked or frozen has sent no ping meanwhile, so the server first gets time to answer one. */
+  #shouldMove(silentMs: number): boolean {
+    const moveMs = Math.max(this.#timeoutMs * moveShare, leastMoveMs)
+    if (silentMs < moveMs || this.#lease.pongWaitMs < moveMs / 2) return false
+    return this.#options.finder?.knowsOthers === true
+  }
+
+  /**
+   * A replica that has paused still answers pings, even after others have replaced it. So a client without a lease looks for
+   * them. It does not simply hang up, because its session survives a pause that ends.
+   */
+  #maybeWatchForSuccessor(connection: ServerConnection, nowMs: number): void {
+    if (nowMs < Math.max(this.deadlineMs, connection.openedMs + stableConnectionMs))
+      this.#endSuccessorWatch()
+    else {
+      this.#cancelSuccessorWatch ??= this.#options.finder?.watchForSuccessor(() =>
+        connection.hangUp('other replicas have taken the service over'),
+      )
+    }
+  }
+
+  #endSuccessorWatch(): void {
+    this.#cancelSuccessorWatch?.()
+    this.#cancelSuccessorWatch = undefined
   }
 
   /**

@@ -41,6 +41,11 @@ export interface ServerFinder {
     onRefused: (cause: Error) => void,
     isResuming: boolean,
   ): () => void
+  /**
+   * Looks for an ensemble that has replaced that of the last found server, until it calls `onReplaced`, or until the returned
+   * function is called. `onReplaced` is not called within this call.
+   */
+  watchForSuccessor(onReplaced: () => void): () => void
 }
 
 /** Returns the name of a server, for messages. */

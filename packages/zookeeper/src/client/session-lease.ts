@@ -84,6 +84,11 @@ export class SessionLease {
     return this.#untilMs - this.#sleptMs
   }
 
+  /** How long the latest ping has been unanswered; 0 once it is answered. */
+  get pongWaitMs(): number {
+    return this.#awaitsPong ? this.#nowMs() - this.#sentMs : 0
+  }
+
   /**
    * Records that a handshake is being sent. Drops earlier contacts, which the previous server may not have reported.
    */

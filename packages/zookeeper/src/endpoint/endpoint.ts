@@ -37,7 +37,7 @@ import {
 import { ClientListener, type ListenerOwner, type ListenPlace } from './client-listener.ts'
 import { ClientSession, type SessionListener, type SharedBySessions } from './client-session.ts'
 import { dismissAll } from './dismissal.ts'
-import type { EndpointHost } from './host/endpoint-host.ts'
+import type { EndpointHost, HostStatus } from './host/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import { Gate, type AuthCallbacks } from './gate.ts'
 import type { Long } from '../jute/long.ts'
@@ -316,7 +316,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     // A client never goes back to an older state: if it has seen more than this peer, it must try another.
     const { isServing } = status
     const isServed = isServing || (this.#isReadOnly && request.readOnly === true)
-    if (!isServed || request.lastZxidSeen > replica.lastApplied) connection.destroy()
+    const isBehind = request.lastZxidSeen > replica.lastApplied || mustMove(connection, status)
+    if (!isServed || isBehind) connection.destroy()
     else if (!isServing) this.#beginReadOnly(connection, request)
     else if (request.sessionId !== 0) this.#resume(connection, request)
     else if (needsAuth && !this.#gate.admitsBySasl) this.#rejectUnauthenticated(connection, request)
@@ -525,7 +526,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     connection.release('handshake')
   }
 
-  /** Disconnects clients after `leaderlessMs` without a leader: another peer may have one. */
+  /** Disconnects clients that another peer may serve better: after `leaderlessMs` without a leader, or once the disk hangs. */
   #checkLeader(): void {
     if (this.#isClosed) return
     const { clock, status } = this.#host
@@ -541,9 +542,15 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       ? [...this.#connections]
       : []) {
       if (session !== null && session.isReadOnly === status.isServing) connection.destroy()
+      else if (session !== null && mustMove(connection, status)) connection.destroy()
     }
     this.#cancelCheck = clock.after(leaderlessMs / 4, () => this.#checkLeader())
   }
+}
+
+/** Returns true if the client must leave a peer whose disk hangs. A client on the local socket has no other peer. */
+function mustMove({ address }: ClientConnection, { isLeftBehind }: HostStatus): boolean {
+  return isLeftBehind && address !== localAddress
 }
 
 /** Returns the id as a session id of Conclave; `undefined` if it cannot be one. */

@@ -29,6 +29,34 @@ const stat: WireStat = {
 const reading = (writer: JuteWriter): void => writeGetDataResponse(writer, null, stat)
 const zeros = { timeoutMs: 0, sessionId: 0, password: new Uint8Array(16) }
 
+/** A client that has found the replica a:1. `watches` holds its running watches for a successor. */
+function foundWorld(knowsOthers: boolean) {
+  const searches: ((server: FoundServer) => void)[] = []
+  const watches = new Set<() => void>()
+  const world = new ClientWorld({
+    servers: [],
+    finder: {
+      knowsOthers,
+      find: (onFound) => (searches.push(onFound), () => undefined),
+      watchForSuccessor: (onReplaced) => (
+        watches.add(onReplaced),
+        () => watches.delete(onReplaced)
+      ),
+    },
+  })
+  searches[0]?.({ host: 'a', port: 1 } as FoundServer)
+  world.up({ sessionId: 7 })
+  /** Lets the replica answer all pings for a while, with this lease. */
+  const answerPings = (forMs: number, leaseMs: number): void => {
+    for (let passedMs = 0; passedMs < forMs; passedMs += 100) {
+      world.clock.advance(100)
+      if (world.wire.takeNames().length > 0)
+        world.wire.reply(xids.leasePing, 1, 0, (writer) => writer.int(leaseMs))
+    }
+  }
+  return { world, searches, watches, answerPings }
+}
+
 function upWorld(...given: ConstructorParameters<typeof ClientWorld>): ClientWorld {
   const world = new ClientWorld(...given)
   world.up()
@@ -293,25 +321,53 @@ describe('a connection', () => {
   ])(
     'a client with knowsOthers $knowsOthers leaves a silent replica after $silentMs ms',
     ({ knowsOthers, silentMs }) => {
-      const searches: ((server: FoundServer) => void)[] = []
-      const find = (onFound: (server: FoundServer) => void): (() => void) => {
-        searches.push(onFound)
-        return () => undefined
-      }
-      const world = new ClientWorld({ servers: [], finder: { knowsOthers, find } })
-      searches[0]?.({ host: 'a', port: 1 } as FoundServer)
-      world.up()
+      const { world, searches } = foundWorld(knowsOthers)
       get(world, '/a')
 
       world.clock.advance(silentMs - 1)
       expect(world.wire.isClosed).toBe(false)
       world.clock.advance(1)
       searches[1]?.({ host: 'b', port: 1 } as FoundServer)
-      world.up()
+      world.up({ sessionId: 7 })
 
       expect([nameOf(world.wire.server), world.wire.takeNames()]).toEqual(['b:1', ['getData 1']])
     },
   )
+
+  test('a client that was blocked itself stays with its replica, and keeps its write', () => {
+    const { world } = foundWorld(true)
+    world.clock.block(4_000)
+    set(world, '/a')
+    world.clock.advance(1_000)
+
+    expect(world.wire.isClosed).toBe(false)
+  })
+
+  test('a client without a lease stays with its replica until that has a successor', () => {
+    const { world, searches, watches, answerPings } = foundWorld(false)
+    answerPings(20_000, 7_000)
+    expect(watches.size).toBe(0)
+    answerPings(60_000, 0)
+    expect([watches.size, world.wire.isClosed]).toEqual([1, false])
+
+    for (const onReplaced of watches) onReplaced()
+    world.clock.advance(1_000)
+
+    expect([watches.size, world.wire.isClosed, searches.length]).toEqual([0, true, 2])
+  })
+
+  test('the watch for a successor ends with a new lease, and with the session', () => {
+    const { world, watches, answerPings } = foundWorld(false)
+    answerPings(10_000, 0)
+    answerPings(2_000, 7_000)
+    expect(watches.size).toBe(0)
+    answerPings(10_000, 0)
+    expect(watches.size).toBe(1)
+
+    world.client.end({ reason: 'closed' })
+
+    expect(watches.size).toBe(0)
+  })
 
   test('a blocked event loop does not make a connection seem silent', () => {
     const world = upWorld()

@@ -116,6 +116,7 @@ function hostOf(
       return {
         id: peer.id,
         isServing: status?.ready === true,
+        isLeftBehind: backend.isLeftBehind,
         mode: network === null ? 'standalone' : modeOf(status),
         epoch: status?.epoch ?? 0,
         phase: status?.phase ?? 'election',

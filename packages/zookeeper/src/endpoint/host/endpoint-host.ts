@@ -54,6 +54,8 @@ export interface SessionAsker {
 export interface HostStatus {
   /** True while the peer is in sync with a leader, or leads. */
   readonly isServing: boolean
+  /** True while the peer's disk hangs, and a quorum commits without it (F20). */
+  readonly isLeftBehind: boolean
   readonly mode: 'leader' | 'follower' | 'observer' | 'standalone'
   readonly id: number
   readonly epoch: number
