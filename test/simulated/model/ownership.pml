@@ -8,8 +8,9 @@
  * Bounds
  * - FIRST has MEMBERS replicas that can claim. The others are new. Each replica founds at most one ensemble.
  * - Each replica has one swap in flight. One further swap, which its sender has given up, can land at any later time.
- * - Only FIRST has a long session, closes the head, or renews its lease by pings. If a successor did the last, the replicas
+ * - Only FIRST has a long session, closes the head, exits, or renews its lease by pings. If a successor did the last, the replicas
  *   of FIRST would be new to it, and could become the second owner that bucketOutage=continue admits.
+ * - In the settings with exits, it has two epochs and no long session, and does not close the head.
  * - Data exists only in the setting without clocks, where each ensemble makes one write.
  * - Time has whole ticks. The lease, the margin and a usual session take one each, and a long session two.
  *
@@ -17,6 +18,7 @@
  * - Any member can lead FIRST at any time, as if further voters gave it a quorum. It inherits the whole lease.
  * - A read takes no time, and every replica watches the head without a break. A delayed answer is a delayed next step.
  * - An ensemble confirms its sessions for as long as it serves.
+ * - A leader can write a final head at any time, and live on, whatever the other members do.
  * - The hold of an automatic recovery (F14), and the wait before an expired lease is renewed by pings (U7), do not exist.
  *
  * Omitted: Zab, epochs and tokens (B4); changes of the members (U2); a long session that ends; a disowned claim that a
@@ -37,6 +39,9 @@
 #ifndef HAS_CLOCKS      /* Without clocks, no claim waits and no lease expires. Only B12 must hold then. */
 #define HAS_CLOCKS 1
 #endif
+#ifndef EXITS           /* The leader can write a final head. */
+#define EXITS 0
+#endif
 #ifndef WITHOUT         /* The rule that is left out. */
 #define WITHOUT 0
 #endif
@@ -49,6 +54,7 @@ mtype = {
   EVERY_ECHO, LEASE_FROM_PING, ECHO_NEEDS_LOG, ECHO_ENDS_HOLD, ECHO_ENDS_CLAIM, ECHO_AFTER_DELETION,
   ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM,
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN,
+  WAIT_AFTER_FINAL, MARKER_BEFORE_FINAL, FINAL_ENDS_LEASE, FINAL_ENDS_ROUNDS, FINAL_FOR_ITS_EPOCH, WRITE_ENDS_FINAL,
   SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA
 }
 #define KEEPS(rule) (WITHOUT != rule)
@@ -73,6 +79,7 @@ mtype = {
 typedef Head {
   byte owner, claimant
   byte chain                    /* A set of writes: bit e is that of ensemble e. */
+  byte finalIn                  /* The epoch of a final head, or 0. */
   bool isClosed, hasLongSession
 }
 
@@ -95,17 +102,23 @@ byte watched[REPLICAS]          /* Its hold: how long it has seen the head uncha
 byte stored[REPLICAS]           /* A hold that has ended, but that a power failure would bring back. */
 bool hasClaimed[REPLICAS]       /* It takes a claim with its id for its own. */
 bool logsLongSession[REPLICAS]
+byte joined[REPLICAS] = 1       /* The last epoch of FIRST that it has accepted. */
 
 /* For each ensemble. */
 byte leaseAge[REPLICAS + 1] = EXPIRED
 byte data[REPLICAS + 1]
 
 /* For FIRST. */
-byte leader = 0
+byte leader = 0, epoch = 1
 bool isMarkerClosed, hasLongSession, isLongSessionCovered
 byte roundAge = EXPIRED         /* Its round of pings. */
 byte echoes                     /* A set of replicas. */
 bool isRoundLong
+bool isMarkerFinal
+#define INHERITED   0           /* Where its leader has the lease from. */
+#define OWN         1
+#define SURRENDERED 2
+byte title
 
 /* What only the checks know. */
 byte headAge
@@ -118,29 +131,35 @@ byte i, count                   /* 0 between two steps. */
 #define MEMBER_SET ((1 << MEMBERS) - 1)
 
 /* archive/pauses.ts. LEASE: a leader serves only under a lease.
-   LEASE_COVERS_SESSION: a long session suspends it, until every claimant is known to wait for that session. */
+   LEASE_COVERS_SESSION: a long session suspends it, until every claimant is known to wait for that session.
+   Under a final marker, an inherited lease does not count. */
 #define serves(e) (                                                                 \
   (leaseAge[e] <= LEASE_TIME || (e == FIRST && !KEEPS(LEASE))) &&                   \
   (e != FIRST || (!isMarkerClosed &&                                                \
+    (title == INHERITED -> !isMarkerFinal : title == OWN || !KEEPS(FINAL_ENDS_LEASE)) && \
     (!hasLongSession || isLongSessionCovered || !KEEPS(LEASE_COVERS_SESSION)))))
 
 /* archive/claim.ts. SESSION_IN_HEAD, SESSION_IN_LOG: a claimant waits for the longest session that it can know of.
-   HOLD: before that, the lease must be over. WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions. */
+   HOLD: before that, the lease must be over. WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions.
+   WAIT_AFTER_FINAL: so has a final one. FINAL_FOR_ITS_EPOCH: a later leader may have renewed the lease by this member's echo. */
 #define awaitsLongSession(r) ((head.hasLongSession && KEEPS(SESSION_IN_HEAD)) || \
   (logsLongSession[r] && !head.isClosed && KEEPS(SESSION_IN_LOG)))
 #define sessionWait(r) (sessionTime(awaitsLongSession(r)) + MARGIN)
 #define holdTime(r) (head.isClosed && head.claimant == NOBODY  \
   -> (KEEPS(WAIT_AFTER_CLOSE) -> sessionWait(r) : 0)           \
-  : (KEEPS(HOLD) -> LEASE_TIME : 0) + sessionWait(r))
+  : (head.finalIn > 0 && (joined[r] <= head.finalIn || !KEEPS(FINAL_FOR_ITS_EPOCH)) \
+    -> (KEEPS(WAIT_AFTER_FINAL) -> sessionWait(r) : 0)         \
+    : (KEEPS(HOLD) -> LEASE_TIME : 0) + sessionWait(r)))
 
 inline copy(to, from) {
   to.owner = from.owner; to.claimant = from.claimant; to.chain = from.chain
-  to.isClosed = from.isClosed; to.hasLongSession = from.hasLongSession
+  to.isClosed = from.isClosed; to.finalIn = from.finalIn; to.hasLongSession = from.hasLongSession
 }
 
 inline clear(s) {
   s.stage = NONE; s.age = 0
-  s.next.owner = 0; s.next.claimant = 0; s.next.chain = 0; s.next.isClosed = false; s.next.hasLongSession = false
+  s.next.owner = 0; s.next.claimant = 0; s.next.chain = 0
+  s.next.isClosed = false; s.next.finalIn = 0; s.next.hasLongSession = false
 }
 
 #define raise(time, limit) time = (time < limit -> time + 1 : time)
@@ -189,6 +208,8 @@ inline sendAsOwner(r, closes) {
   swap[r].stage = IN_FLIGHT
   swap[r].next.owner = ensemble[r]; swap[r].next.claimant = NOBODY; swap[r].next.chain = data[ensemble[r]]
   swap[r].next.isClosed = closes; swap[r].next.hasLongSession = isMember(r) && hasLongSession
+  /* WRITE_ENDS_FINAL: the mark belongs to one version. */
+  swap[r].next.finalIn = (KEEPS(WRITE_ENDS_FINAL) -> 0 : head.finalIn)
 }
 
 /* archive/lease.ts */
@@ -209,7 +230,7 @@ proctype replica(byte r) {
   /* Claims. A claimant judges only the content of the head, so it needs no answer, and no second hold for its own claim. */
   :: d_step { isFree && !(leads(r) && head.owner == own) && (holdsClaim || watched[r] >= holdTime(r)) ->
       printf("replica %d sends a claim for ensemble %d\n", r, claimantOf(r))
-      swap[r].stage = IN_FLIGHT; copy(swap[r].next, head); swap[r].next.claimant = claimantOf(r)
+      swap[r].stage = IN_FLIGHT; copy(swap[r].next, head); swap[r].next.claimant = claimantOf(r); swap[r].next.finalIn = 0
       hasClaimed[r] = hasClaimed[r] || !leads(r) }
   /* A member continues with its log, unless the chain is newer.
      OWN_BEFORE_SERVING: a claim gives no lease, because the owner can still remove it. */
@@ -217,7 +238,7 @@ proctype replica(byte r) {
       printf("replica %d founds ensemble %d\n", r, r + 1)
       data[r + 1] = (isMember(r) && has(data[FIRST], head.chain) -> data[FIRST] : head.chain)
       giveUp(r); ensemble[r] = r + 1
-      hasClaimed[r] = false; logsLongSession[r] = false
+      hasClaimed[r] = false; logsLongSession[r] = false; joined[r] = 1
       leaseAge[r + 1] = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); checkOwners() }
 
   /* The owner's writes. ONLY_OWN_HEAD: a leader needs its ensemble in the head, as the owner or as the claimant.
@@ -232,7 +253,8 @@ proctype replica(byte r) {
       printf("replica %d gets the answer\n", r)
       swap[r].age = (KEEPS(LEASE_FROM_SENDING) -> swap[r].age : 0)
       renewLease(own, swap[r].age, swap[r].next.hasLongSession)
-      isMarkerClosed = isMarkerClosed && !isMember(r)
+      isMarkerClosed = isMarkerClosed && !isMember(r); isMarkerFinal = isMarkerFinal && !isMember(r)
+      title = (EXITS && isMember(r) -> OWN : title)
       clear(swap[r]); checkOwners() }
   /* LEASE_NEEDS_ANSWER: a request that has failed renews nothing. */
   :: d_step { !isFree ->
@@ -244,7 +266,7 @@ proctype replica(byte r) {
       giveUp(r); checkOwners() }
 
   /* Closing. MARKER_BEFORE_CLOSE: the ensemble stops serving first. */
-  :: d_step { leader == r && !isMarkerClosed -> printf("replica %d closes the marker\n", r); isMarkerClosed = true }
+  :: d_step { !EXITS && leader == r && !isMarkerClosed -> printf("replica %d closes the marker\n", r); isMarkerClosed = true }
   :: d_step { isFree && leader == r && head.owner == FIRST && (isMarkerClosed || !KEEPS(MARKER_BEFORE_CLOSE)) ->
       printf("replica %d sends a closed head\n", r)
       sendAsOwner(r, true) }
@@ -253,8 +275,18 @@ proctype replica(byte r) {
       printf("replica %d reads an open head, and opens the marker\n", r)
       isMarkerClosed = false; checkOwners() }
 
-  /* Rounds of pings. STOP_NEEDS_HEAD: with bucketOutage=stop they renew nothing. */
-  :: d_step { HAS_CLOCKS && leader == r && (!STOPS || !KEEPS(STOP_NEEDS_HEAD)) ->
+  /* Exiting. MARKER_BEFORE_FINAL: any member may have a copy of the lease, so the log must tell later leaders to ignore that.
+     FINAL_ENDS_LEASE: the leader surrenders its own when it sends the head. */
+  :: d_step { EXITS && leader == r && !isMarkerFinal ->
+      printf("replica %d makes the marker final\n", r)
+      isMarkerFinal = true }
+  :: d_step { EXITS && isFree && leader == r && head.owner == FIRST && (isMarkerFinal || !KEEPS(MARKER_BEFORE_FINAL)) ->
+      printf("replica %d sends a final head\n", r)
+      sendAsOwner(r, false); swap[r].next.finalIn = epoch
+      title = SURRENDERED; endRound() }
+
+  /* Rounds of pings. STOP_NEEDS_HEAD: with bucketOutage=stop they renew nothing. FINAL_ENDS_ROUNDS: nor do they after a surrender. */
+  :: d_step { HAS_CLOCKS && leader == r && (!STOPS || !KEEPS(STOP_NEEDS_HEAD)) && (title != SURRENDERED || !KEEPS(FINAL_ENDS_ROUNDS)) ->
       printf("replica %d begins a round\n", r)
       roundAge = 0; echoes = 1 << r; isRoundLong = hasLongSession }
   /* An echo promises that the member claims only after a whole new hold. So its hold ends (ECHO_ENDS_HOLD), also on its disk
@@ -262,7 +294,7 @@ proctype replica(byte r) {
   :: d_step { isMember(r) && echoes != 0 && !has(echoes, (1 << r)) &&
       (logsLongSession[r] || !isRoundLong || !KEEPS(ECHO_NEEDS_LOG)) ->
       printf("replica %d echoes the ping\n", r)
-      echoes = echoes | (1 << r); giveUp(r)
+      echoes = echoes | (1 << r); giveUp(r); joined[r] = epoch
       stored[r] = (KEEPS(ECHO_AFTER_DELETION) -> 0 : watched[r])
       watched[r] = (KEEPS(ECHO_ENDS_HOLD) -> 0 : watched[r])
       hasClaimed[r] = hasClaimed[r] && !KEEPS(ECHO_ENDS_CLAIM) }
@@ -275,10 +307,11 @@ proctype replica(byte r) {
       hasClaimed[r] = hasClaimed[r] && !KEEPS(ROUND_ENDS_CLAIM)
       roundAge = (KEEPS(LEASE_FROM_PING) -> roundAge : 0)
       renewLease(FIRST, roundAge, isRoundLong)
+      title = (EXITS && roundAge < EXPIRED -> OWN : title)
       endRound(); checkOwners() }
 
   /* Sessions. */
-  :: d_step { HAS_CLOCKS && leader == r && serves(FIRST) && !hasLongSession ->
+  :: d_step { HAS_CLOCKS && !EXITS && leader == r && serves(FIRST) && !hasLongSession ->
       printf("replica %d begins a long session\n", r)
       hasLongSession = true; logsLongSession[r] = true; checkOwners() }
   :: d_step { isMember(r) && hasLongSession && !logsLongSession[r] ->
@@ -296,9 +329,10 @@ proctype replica(byte r) {
       saved = saved | data[own]; checkSaves() }
 
   /* Elections and crashes. */
-  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] == hasLongSession ->
+  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] == hasLongSession && epoch < 2 ->
       printf("replica %d is elected\n", r)
-      giveUp(r); leader = r }
+      giveUp(r); leader = r
+      title = INHERITED; epoch = epoch + EXITS; joined[r] = epoch; checkOwners() }
   :: d_step { leader == r -> printf("replica %d loses its quorum\n", r); stepDown(r) }
   :: d_step { true ->
       printf("replica %d crashes, and restarts\n", r)
@@ -310,15 +344,17 @@ proctype replica(byte r) {
 proctype bucket(byte s) {
   do
   :: d_step { swap[s].stage == IN_FLIGHT ->
-      printf("a swap lands: owner %d, claimant %d, closed %d\n", swap[s].next.owner, swap[s].next.claimant, swap[s].next.isClosed)
-      /* B3: a new claim needs a head that is closed or has outlasted the lease, and whose sessions have expired. */
+      printf("a swap lands: owner %d, claimant %d, closed %d, final %d\n",
+        swap[s].next.owner, swap[s].next.claimant, swap[s].next.isClosed, swap[s].next.finalIn)
+      /* B3: a new claim needs a head that is closed, is final or has outlasted the lease, and whose sessions have expired. */
       B3 = !HAS_CLOCKS || swap[s].next.claimant == NOBODY || swap[s].next.claimant == head.claimant ||
-        headAge > (head.isClosed -> 0 : LEASE_TIME) + (head.isClosed -> sessionTime(head.hasLongSession) : USUAL_SESSION)
+        headAge > (head.isClosed || head.finalIn > 0 -> 0 : LEASE_TIME) + (head.isClosed -> sessionTime(head.hasLongSession) : USUAL_SESSION)
       assert(B3)
       copy(head, swap[s].next); headAge = 0
       /* Only the answer to an open head of the owner has an effect. */
       if
-      :: s != LATE && head.claimant == NOBODY && !head.isClosed -> swap[s].stage = LANDED; swap[s].next.chain = 0
+      :: s != LATE && head.claimant == NOBODY && !head.isClosed && (head.finalIn == 0 || !KEEPS(WRITE_ENDS_FINAL)) ->
+        swap[s].stage = LANDED; swap[s].next.chain = 0
       :: else -> clear(swap[s])
       fi
       /* COMPARE_AND_SWAP: all other swaps have the former version, and fail. */
@@ -344,7 +380,7 @@ proctype clock() {
       raise(headAge, MAX_HOLD); raise(roundAge, EXPIRED)
       for (i : 0 .. REPLICAS - 1) {
         raise(watched[i], MAX_HOLD)
-        raise(swap[i].age, (swap[i].stage != NONE && swap[i].next.claimant == NOBODY && !swap[i].next.isClosed -> EXPIRED : 0))
+        raise(swap[i].age, (swap[i].stage != NONE && swap[i].next.claimant == NOBODY && !swap[i].next.isClosed && swap[i].next.finalIn == 0 -> EXPIRED : 0))
       }
       for (i : 0 .. REPLICAS) { raise(leaseAge[i], EXPIRED); sessionLeft[i] = sessionLeft[i] - (sessionLeft[i] > 0) }
       checkOwners() }
