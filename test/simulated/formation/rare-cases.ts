@@ -21,6 +21,7 @@ const expected: Record<RunKind, readonly string[]> = {
     ...ofBucket,
     ...ofSaves,
     'a claim of a member',
+    'a claim of a final head',
     'a claim of a new replica',
     'a second owner',
     'a partition under a long session',

@@ -246,7 +246,7 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
-        this.#archiver?.saves.onLinkUp(event.peer, event.protocolVersion)
+        this.#archiver?.onLinkUp(event.peer, event.protocolVersion)
         return this.#zab.onLinkUp(event.peer, event.directoryId)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)

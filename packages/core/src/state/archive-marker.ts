@@ -30,6 +30,8 @@ export interface ArchiveMarker {
    * ensemble has seen the owner alive (B11).
    */
   readonly origin?: 'survivor' | 'file' | 'drill' | undefined
+  /** Set while the head may be final, so that no leader serves under a lease from before (U15). */
+  readonly isFinal?: true | undefined
 }
 
 /** Returns the data of the znode: JSON, which has only ASCII. */
@@ -39,8 +41,9 @@ export function encodeMarker({
   ensembleId,
   closedAt,
   origin,
+  isFinal,
 }: ArchiveMarker): Uint8Array {
-  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin })
+  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin, isFinal })
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0))
 }
 

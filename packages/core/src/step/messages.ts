@@ -231,6 +231,8 @@ export type SaveMessage =
 
 /** Peers with an earlier version of the protocol know no `SaveMessage`. */
 export const saveProtocolVersion = 7
+/** Peers with an earlier version would lead under an inherited lease, although the marker is final (U15). */
+export const finalProtocolVersion = 8
 export const maxFailureLength = 2_000
 
 const saveTypes: ReadonlySet<Message['type']> = new Set([

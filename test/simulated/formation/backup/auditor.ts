@@ -86,7 +86,10 @@ export class Auditor {
       this.#fail('B4: the head goes back')
     if (head.claimant === 0 || head.claimant === before.claimant || before.claimant !== 0) return
     const quietMs = this.#service.world.nowMs - this.#changedMs
-    if (!before.isClosed && quietMs < holdMs) this.#fail('B3: a claim within the hold')
+    const isFinal = before.finalAt === before.counter
+    if (isFinal) this.#service.world.covered.push('a claim of a final head')
+    if (!before.isClosed && quietMs < (isFinal ? 12_000 : holdMs))
+      this.#fail('B3: a claim within the hold')
     if (quietMs < before.sessionMs) this.#fail('B3: a claim before the sessions have expired')
   }
 

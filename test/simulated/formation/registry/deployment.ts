@@ -153,6 +153,17 @@ export class Deployment {
     )
   }
 
+  /** Begins the exits of all processes. Then each one lives on, or restarts on its directory. */
+  async exitAndReturn(): Promise<void> {
+    const { world, pods } = this
+    world.note('all replicas begin to exit')
+    const drivers = pods.map(({ replica }) => replica.inside.started.driver)
+    for (const driver of drivers) void driver.prepareExit()
+    await world.sleep(world.pick([20, 300, 1_500]))
+    for (const driver of drivers) driver.cancelExit()
+    await Promise.all(this.some().map((pod) => this.restart(pod)))
+  }
+
   /** Starts a pod that reaches the others, while nothing reaches it. */
   async addBehindFirewall(): Promise<Pod> {
     const { service } = this

@@ -12,7 +12,7 @@ export const sentences = {
   isNew:
     'A replica counts as new if it joined after the service last wrote to the bucket, or was removed while it reached neither the leader nor the bucket.',
   waking:
-    'Replicas that were stopped or suspended for 30 s serve without the bucket only after they have tried it for 18 s.',
+    'Replicas that were stopped or suspended for 30 s, or have exited 12 s ago, serve without the bucket only after they have tried it for 18 s.',
 }
 
 /** An event still has effects for this long: a lease, a session and a request that hangs. */
@@ -30,11 +30,13 @@ export class Excuses {
   readonly #service: Service
   readonly #bucket: Bucket
   readonly #pods = new Map<Pod, Observed>()
-  /** For each ensemble: when a pod of it last ran, last woke after 30 s, and last lacked the bucket. */
-  readonly #ensembles = new Map<number, { ranMs: number; wokeMs: number; deniedMs: number }>()
+  /** For each ensemble: when a stop since its last run counts as long, when it last woke after that, and last lacked the bucket. */
+  readonly #ensembles = new Map<number, { lapsesMs: number; wokeMs: number; deniedMs: number }>()
   /** The claimants that were new. */
   readonly #newcomers = new Set<number>()
   readonly #replacedByNew = new Set<number>()
+  /** The ensemble whose last head is final, or 0. */
+  #exited = 0
 
   constructor(service: Service, bucket: Bucket) {
     this.#service = service
@@ -63,7 +65,8 @@ export class Excuses {
   }
 
   /** The owner has written to the bucket. */
-  onRenewal(owner: number): void {
+  onRenewal(owner: number, isFinal: boolean): void {
+    if (isFinal || this.#exited === owner) this.#exited = isFinal ? owner : 0
     for (const [pod, seen] of this.#pods) {
       // A request that is lost may arrive long after it was sent.
       const hasJoined =
@@ -96,13 +99,13 @@ export class Excuses {
   #onRunning(ensembleId: number, isDenied: boolean): void {
     const { nowMs } = this.#service.world
     const {
-      ranMs = nowMs,
+      lapsesMs = Infinity,
       wokeMs = -Infinity,
       deniedMs = -Infinity,
     } = this.#ensembles.get(ensembleId) ?? {}
     this.#ensembles.set(ensembleId, {
-      ranMs: nowMs,
-      wokeMs: nowMs - ranMs > 31_000 ? nowMs : wokeMs,
+      lapsesMs: nowMs + (this.#exited === ensembleId ? 13_000 : 31_000),
+      wokeMs: nowMs > lapsesMs ? nowMs : wokeMs,
       deniedMs: isDenied ? nowMs : deniedMs,
     })
   }

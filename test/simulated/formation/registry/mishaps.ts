@@ -109,6 +109,7 @@ async function partition(deployment: Deployment): Promise<void> {
       await world.sleep(200)
       if (deployment.service.stopped.includes(pod)) await deployment.service.start(pod)
     },
+    () => deployment.exitAndReturn(),
     () => undefined,
   ]
   const steps = [

@@ -1,6 +1,6 @@
 /**
  * The rows of the table of failures in docs/deploy.md. Each causes its event in a healthy service, and throws if writes
- * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10 and U12.
+ * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10, U12 and U15.
  */
 import type { Pod } from '../healing/service.ts'
 import { viewOf } from '../oracle.ts'
@@ -10,6 +10,8 @@ import type { Deployment } from './deployment.ts'
 const brieflyMs = 5_000
 /** "About 40 s". */
 const takeoverMs = 45_000
+/** "About 15 s". */
+const afterExitMs = 17_000
 
 export const promises = {
   'a rollout, blue/green, scaling, an eviction': rollOut,
@@ -112,7 +114,7 @@ async function exit(deployment: Deployment): Promise<void> {
   auditor.require()
   const isAnyLeft = service.running.length > 0
   if (!isAnyLeft) await service.add()
-  await service.timeToWrite(isAnyLeft ? brieflyMs : takeoverMs + sessionMsIn(deployment))
+  await service.timeToWrite(isAnyLeft ? brieflyMs : afterExitMs + sessionMsIn(deployment))
 }
 
 async function killOne(deployment: Deployment): Promise<void> {

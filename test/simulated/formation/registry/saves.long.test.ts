@@ -9,7 +9,14 @@ import { create, has } from '../healing/steps.ts'
 import { viewOf } from '../oracle.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, deployedWithObserver, ownersIn, replaced } from './steps.ts'
+import {
+  deployed,
+  deployedWithObserver,
+  ownersIn,
+  pretendVersion,
+  replaced,
+  withVersion,
+} from './steps.ts'
 
 const sessionOn = ({ replica }: Pod): Promise<Session> => replica.peer.session()
 const rolesIn = (pod: Pod): unknown => factsOf(pod).configuration?.members.map(({ role }) => role)
@@ -27,29 +34,8 @@ async function save(
   return world.nowMs - sinceMs
 }
 
-/** Lets the replicas take each other for version 0.7.0. */
-function pretendOlder(deployment: Deployment): void {
-  deployment.service.adapt = (_, given) => ({
-    ...given,
-    openTransport: (identity, listener, ...rest) =>
-      given.openTransport(
-        identity,
-        {
-          ...listener,
-          onLinkUp: (peer, remote) => listener.onLinkUp(peer, { ...remote, protocolVersion: 6 }),
-        },
-        ...rest,
-      ),
-  })
-}
-
-async function withOlderLeader(): Promise<Deployment> {
-  const deployment = new Deployment(newWorld())
-  pretendOlder(deployment)
-  await deployment.service.addMany(2)
-  await deployment.settle()
-  return deployment
-}
+/** The version of the protocol in 0.7.0. */
+const olderVersion = 6
 
 describe('a save', () => {
   test('is quick on every replica, and callers share two requests in 1.1 s', async () => {
@@ -131,7 +117,7 @@ describe('a save', () => {
   })
 
   test('reads the head under an older leader, and trusts only its own history', async () => {
-    const deployment = await withOlderLeader()
+    const deployment = await withVersion(olderVersion)
     const { bucket, pods } = deployment
     const session = await sessionOn(pods[1]!)
     await save(deployment, session)
@@ -160,7 +146,7 @@ describe('a save', () => {
     async (age) => {
       const deployment = new Deployment(newWorld(), { discover: () => [], bootstrap: 1 })
       const { world, service, bucket } = deployment
-      if (age === 'an older') pretendOlder(deployment)
+      if (age === 'an older') pretendVersion(deployment, olderVersion)
       world.oracle.onWritten = () => undefined
       await service.add({ backup: undefined })
       await world.settle()
@@ -284,7 +270,7 @@ describe('an exit', () => {
   })
 
   test('does not wait for an older leader, or without any', async () => {
-    const deployment = await withOlderLeader()
+    const deployment = await withVersion(olderVersion)
     const { world, service, pods } = deployment
     const sinceMs = world.nowMs
     await deployment.exit([pods[1]!, await service.add()])

@@ -42,11 +42,11 @@ export class Warden {
     }
   }
 
-  #onHead({ claimant, lineage }: Head, before: Head, pod: Pod): void {
+  #onHead({ claimant, lineage, finalAt, counter }: Head, before: Head, pod: Pod): void {
     const [owner = 0, former = 0] = [lineage.at(-1), before.lineage.at(-1)]
     if (this.isStrict) return
     if (owner !== former) this.#excuses.onTakeover(owner, former)
-    if (claimant === 0) this.#excuses.onRenewal(owner)
+    if (claimant === 0) this.#excuses.onRenewal(owner, finalAt === counter)
     else if (claimant !== before.claimant && !before.isClosed && former !== 0)
       this.#excuses.onClaim(pod, claimant, former)
   }

@@ -153,6 +153,13 @@ const ofTimes: readonly Row[] = [
     'closingHoldMs = 20_000',
     'closingHoldMs = 28_000',
   ],
+  [
+    'U15: a claimant of a final head outwaits a usual session',
+    'a final head is claimed within the sessions',
+    'archive/timing',
+    'finalHoldMs = 12_000',
+    'finalHoldMs = 9_000',
+  ],
 ]
 
 const anyStart = inScenario('lease', 'machine has slept')

@@ -263,7 +263,7 @@ export class Driver implements SessionHost {
     if (this.#isStopped) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       this.#onMayExit = resolve
-      this.#enqueue({ type: 'exit-requested' })
+      this.#enqueue({ type: 'exit-requested', hasStandby: this.clients.hasStandbys() })
     })
   }
 

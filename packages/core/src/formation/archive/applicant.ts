@@ -11,6 +11,7 @@ import type { Claimant } from './claim.ts'
 import { isClosedMarker } from './marker-access.ts'
 import {
   closedMarkerOf,
+  hasSurrendered,
   isForeign,
   loggedData,
   originOf,
@@ -85,12 +86,17 @@ export class Applicant {
     return this.#parts.watch.record.unchangedMs
   }
 
-  /** True if the other voter of this peer's pair has continued alone, and then closed the head. No quorum can return then. */
-  get isPairOver(): boolean {
+  /** True if no quorum is worth waiting for: the head is final, or the other voter of this peer's pair has continued alone, and closed it. */
+  get hasOwnerEnded(): boolean {
     const { state, watch } = this.#parts
-    const { vote = null } = watch.head?.pairing ?? {}
+    const { head } = watch
+    if (!head) return false
+    // A claim ends the final head, but must not set back the hold that has led to it.
+    const isClaimedAsFinal = head.finalAt !== undefined && head.claimant !== 0
+    if (isClaimedAsFinal || hasSurrendered(head, state.acceptedEpoch)) return true
+    const { vote = null } = head.pairing ?? {}
     const isOthers = vote?.directoryId !== state.options.formation?.directoryId
-    return watch.head?.isClosed === true && isOthers && countsIn(vote, state.configuration)
+    return head.isClosed && isOthers && countsIn(vote, state.configuration)
   }
 
   /** True if the peer has waited for long, and no end is in sight. */

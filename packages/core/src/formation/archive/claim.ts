@@ -5,7 +5,7 @@
  * A claim only keeps other claimants out. It changes neither the chain nor the owner, and an owner that still serves
  * removes it with its next renewal.
  *
- * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and only after
+ * Invariants: B3 a head is claimed only if it is missing or closed, is final (U15), or has not changed for the hold, and only after
  * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
  * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims.
  */
@@ -23,6 +23,7 @@ import {
   comparableLastOf,
   firstEpochAfter,
   firstGeneration,
+  hasSurrendered,
   isChainNewer,
   isForeign,
   joinLineages,
@@ -39,6 +40,7 @@ import {
   afterFailureMs,
   backoffMs,
   claimAfterMs,
+  finalHoldMs,
   headHoldMs,
   renewMs,
   strangerHoldMs,
@@ -158,19 +160,23 @@ export class Claim {
     if (this.#hasOwnClaim(head, ensembleId)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
       return { type: 'other-secret' }
-    const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
-    const holdMs =
-      head.isClosed && head.claimant === 0 ? sessionsMs : Math.max(headHoldMs, sessionsMs)
-    const overMs = unchangedMs - Math.max(holdMs, this.#leaseHoldMs(head, data))
+    const holdMs = this.#holdMsOf(head, data)
+    const overMs = unchangedMs - holdMs
     if (overMs < 0) return occupantOf(head)
     if (unchangedMs - failedAfterMs < Math.min(holdMs, afterFailureMs)) return occupantOf(head)
     return yields !== undefined && overMs < strayHoldMs ? { type: yields } : null
   }
 
-  /** With a registry, the owner may still serve while its lease lasts, and its sessions expire only after that (U1). */
-  #leaseHoldMs(head: Head, { sessionMs = 0 }: OwnData): number {
-    if (!this.#parts.options.isRegistry || head.isClosed) return 0
-    return claimAfterMs + Math.max(usualSessionMs, head.sessionMs, sessionMs)
+  /** Returns how long the head must stay unchanged. */
+  #holdMsOf(head: Head, { sessionMs = 0 }: OwnData): number {
+    const { state, options } = this.#parts
+    const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
+    if (head.isClosed && head.claimant === 0) return sessionsMs
+    if (head.isClosed || !options.isRegistry) return Math.max(headHoldMs, sessionsMs)
+    if (hasSurrendered(head, state.acceptedEpoch)) return Math.max(finalHoldMs, sessionsMs)
+    // The owner may still serve while its lease lasts, and its sessions expire only after that (U1).
+    const leaseHoldMs = claimAfterMs + Math.max(usualSessionMs, head.sessionMs, sessionMs)
+    return Math.max(headHoldMs, leaseHoldMs)
   }
 
   /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */
@@ -187,7 +193,7 @@ export class Claim {
    * at the time of the claim. A restore never returns: it ends with the effect `reopen`.
    */
   step(claimant: Claimant): Seed | ArchiveBlocker {
-    const { access, watch, options } = this.#parts
+    const { state, access, watch, options } = this.#parts
     const blocker = this.blockerOf(claimant)
     if (blocker !== null || access.reading === undefined) {
       this.polling.step(blocker)
@@ -196,7 +202,7 @@ export class Claim {
     const { data } = claimant
     const head = access.reading.head ?? this.newHead(data)
     if (!this.#hasOwnClaim(head, claimant.ensembleId))
-      assertMayClaim(access.reading, watch.record, data.sessionMs ?? 0, options)
+      assertMayClaim(access.reading, watch.record, { ...data, epoch: state.acceptedEpoch }, options)
     if (isChainNewer(head, data)) return this.#stepRestore(head, data)
     const ensembleId = head.claimant
     if (ensembleId !== 0 && [claimant.ensembleId, this.#claimedId].includes(ensembleId)) {

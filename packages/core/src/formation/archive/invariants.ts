@@ -14,22 +14,23 @@ import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../step/
 import type { Lease } from './lease.ts'
 import { headHoldMs, leaseMs, usualSessionMs } from './timing.ts'
 
-/** For a claim of a head that has no claim of this peer yet. `loggedSessionMs` is the longest timeout in the peer's log. */
+/** For a claim of a head that has no claim of this peer yet. `own` has the peer's epoch, and the longest timeout in its log. */
 export function assertMayClaim(
   reading: HeadReading,
   watched: WatchRecord,
-  loggedSessionMs: number,
+  own: { readonly epoch: number; readonly sessionMs?: number },
   { isRegistry }: ArchiveOptions,
 ): void {
   if (reading.head === null) return
-  const { isClosed, claimant, sessionMs } = reading.head
+  const { isClosed, finalAt, counter, epoch, claimant, sessionMs } = reading.head
   const unchangedMs = watched.version === reading.version ? watched.unchangedMs : 0
-  const isFree = isClosed && claimant === 0
+  const isFinal = finalAt === counter && own.epoch <= epoch
+  const isFree = isFinal || (isClosed && claimant === 0)
   assert(isFree || unchangedMs >= headHoldMs, 'B3: a head in use is claimed only after the hold')
   assert(unchangedMs >= sessionMs, "B3: a head is claimed only after its owner's sessions")
-  const mayServeMs = leaseMs + Math.max(usualSessionMs, sessionMs, loggedSessionMs)
+  const mayServeMs = leaseMs + Math.max(usualSessionMs, sessionMs, own.sessionMs ?? 0)
   assert(
-    !isRegistry || isClosed || unchangedMs > mayServeMs,
+    !isRegistry || isClosed || isFinal || unchangedMs > mayServeMs,
     'U1: a claimant outwaits the lease and then the longest session',
   )
 }

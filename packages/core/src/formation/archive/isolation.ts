@@ -30,8 +30,11 @@ export class Isolation {
   }
 
   /** Warns, and lets the next voter lead, which may reach the archive. Each peer does that once for each outage. */
-  step(): void {
-    const { state, zab } = this.#parts
+  step(isExiting: boolean): void {
+    const { state, zab, access } = this.#parts
+    // After a cancelled exit, pings can renew the lease only in a later epoch (U15).
+    if (this.#lease.isSurrendered && !isExiting && access.failure !== undefined)
+      return zab.endEpoch()
     const { id, nowMs, voters, outbox } = state
     const { blocker } = this
     if (this.#lease.isHeld) this.#hasActed = false

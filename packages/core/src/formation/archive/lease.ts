@@ -10,7 +10,7 @@
  * The lease belongs to the ensemble. Its peers pass it on in the answers to probes, so a new leader needs no archive.
  *
  * Invariants: U1 a partition between members never makes two owners; U7 an ensemble that may have been replaced first
- * tries the archive; U8 with `bucketOutage=stop`, only the head renews the lease.
+ * tries the archive; U8 with `bucketOutage=stop`, only the head renews the lease; U15 no lease outlasts a final head.
  */
 import type { Member } from '../../ensemble/configuration.ts'
 import type { Replica } from '../../state/replica.ts'
@@ -22,8 +22,10 @@ import { persistLeaderTimeMs } from '../support/timing.ts'
 import type { Claim } from './claim.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
-import { ownerOf } from './own-data.ts'
+import type { MarkerAccess } from './marker-access.ts'
+import { isFinalHead, ownerOf } from './own-data.ts'
 import {
+  finalHoldMs,
   lapseMs,
   leaseMs,
   maxClockJumpMs,
@@ -43,6 +45,7 @@ export interface LeaseParts {
   readonly watch: HeadWatch
   readonly file: WatchFile
   readonly claim: Claim
+  readonly marker: MarkerAccess
   readonly replica: () => Replica
 }
 
@@ -67,6 +70,9 @@ export class Lease {
   #untilMs = -Infinity
   /** When the lease was last renewed, even before a restart or a sleep. */
   #renewedMs = -Infinity
+  /** The last epoch in which this peer has renewed the lease itself, and the one in which it has surrendered it since. */
+  #renewedIn = 0
+  #surrenderedIn = 0
   #outageMs = 0
   #nextPersistMs = -Infinity
   #tickMs: number | undefined
@@ -81,7 +87,7 @@ export class Lease {
   }
 
   get leftMs(): number {
-    if (this.#needsHead && !this.isByHead) return 0
+    if (this.#isVoid || (this.#needsHead && !this.isByHead)) return 0
     return Math.max(0, Math.floor(this.#untilMs - this.#parts.state.nowMs))
   }
 
@@ -93,6 +99,12 @@ export class Lease {
   /** How long this peer has led while its requests failed, since the lease was last renewed (U7). */
   get outageMs(): number {
     return this.#outageMs
+  }
+
+  /** True on a leader that has sent a final head. In its epoch, only another write of the head renews the lease. */
+  get isSurrendered(): boolean {
+    const { state, zab } = this.#parts
+    return zab.servedLearners !== null && this.#surrenderedIn === state.currentEpoch
   }
 
   /** True on a follower whose leader has said that it has no lease. */
@@ -146,14 +158,22 @@ export class Lease {
   maybeRenewByHead(): void {
     const { state, access } = this.#parts
     const head = access.written
-    if (head?.claimant === 0 && !head.isClosed && ownerOf(head) === state.ensembleId)
-      this.#extend(access.writtenMs, leaseMs, head.sessionMs, true)
+    if (head?.claimant !== 0 || head.isClosed || ownerOf(head) !== state.ensembleId) return
+    if (isFinalHead(head)) return
+    this.#extend(access.writtenMs, leaseMs, head.sessionMs, true)
+    this.#renewedIn = Math.max(this.#renewedIn, head.epoch)
+    this.#surrenderedIn = 0
+  }
+
+  /** Call this when sending a final head, which may take effect even if the request fails. */
+  surrender(): void {
+    this.#surrenderedIn = this.#parts.state.currentEpoch
   }
 
   /** Only for a leader that nothing else pauses. */
   maybeRenewByRound(): void {
     const { state, watch, claim } = this.#parts
-    if (this.#needsHead) return
+    if (this.#needsHead || this.isSurrendered) return
     const round = this.#round
     if (round?.epoch !== state.currentEpoch || round.sessionMs !== this.#longestSessionMs)
       return this.#beginRound()
@@ -163,6 +183,7 @@ export class Lease {
     watch.discardHold()
     if (!watch.mayEcho()) return
     this.#extend(round.startMs, leaseMs, round.sessionMs, false)
+    this.#renewedIn = round.epoch
     this.#beginRound()
   }
 
@@ -183,6 +204,14 @@ export class Lease {
     if (isStep) this.#parts.file.write()
   }
 
+  /** Any member may still have a copy of the lease that an earlier leader has surrendered, and pass it on. */
+  get #isVoid(): boolean {
+    const { state, zab, marker } = this.#parts
+    if (this.isSurrendered) return true
+    const isInherited = zab.role === 'leader' && this.#renewedIn !== state.currentEpoch
+    return isInherited && marker.applied?.isFinal === true
+  }
+
   get #needsHead(): boolean {
     return this.#parts.options.stopsInOutage && this.#parts.zab.role === 'leader'
   }
@@ -192,8 +221,9 @@ export class Lease {
    * been replaced, and a network that has just started often fails at first.
    */
   get #isArchiveDown(): boolean {
-    const { state, access } = this.#parts
-    if (state.nowMs - this.#renewedMs >= lapseMs && this.#outageMs < leaseMs) return false
+    const { state, access, marker } = this.#parts
+    const safeMs = marker.applied?.isFinal === true ? finalHoldMs : lapseMs
+    if (state.nowMs - this.#renewedMs >= safeMs && this.#outageMs < leaseMs) return false
     return access.failedMs >= Math.max(this.#awakeSinceMs, state.nowMs - leaseMs)
   }
 

@@ -49,7 +49,7 @@ export function pauseOf(parts: TenureParts, tenure: Tenure | null, contact: Cont
   if (isOwnMarker && isClosedMarker(applied) && (leads || !marker.hasLaterSession))
     return 'closed-marker'
   if (leads && lease?.isHeld === false) return 'no-lease'
-  if (tenure?.requests.areAllExiting === true) return 'exiting'
+  if (tenure?.requests.holdsWrites === true) return 'exiting'
   return null
 }
 

@@ -2,7 +2,7 @@
  * The requests for a save that a leader has got, its own among them, and their answers. saves.ts has the asking side.
  *
  * Invariant B13: a peer that exits is released once its writes are saved, and the quorum no longer needs its vote. If
- * all exit, the leader pauses, and releases them once its whole log is saved.
+ * all exit, the leader pauses, and releases them once its whole log is saved. It gives a final head a moment too (U15).
  */
 import type { PeerId } from '../../ids.ts'
 import { maxFailureLength, type SaveMessage } from '../../step/messages.ts'
@@ -10,7 +10,8 @@ import type { Learner } from '../../zab/learner.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import type { Zxid } from '../../zxid.ts'
-import { exitLingerMs } from './timing.ts'
+import type { MarkerAccess } from './marker-access.ts'
+import { exitHoldMs, exitLingerMs } from './timing.ts'
 
 export type SaveRequest = Omit<Extract<SaveMessage, { type: 'save-request' }>, 'type'>
 export type SaveReply = Omit<Extract<SaveMessage, { type: 'save-reply' }>, 'type'>
@@ -21,6 +22,8 @@ export interface SaveProgress {
   readonly failure: string | undefined
   /** False if the head is closed or not this leader's, so that an exit has no upload to wait for. */
   readonly mayUpload: boolean
+  /** True while the leader is about to make the head final. */
+  readonly awaitsFinalHead: boolean
 }
 
 interface Asked {
@@ -31,15 +34,19 @@ interface Asked {
 }
 
 export class SaveRequests {
+  /** True if another process will take the leader's peer over after its exit. */
+  hasStandby = false
   readonly #state: ZabState
   readonly #zab: Zab
+  readonly #marker: MarkerAccess
   /** At most one for each member. */
   readonly #open = new Map<PeerId, Asked>()
   #exitsSinceMs = Infinity
 
-  constructor(state: ZabState, zab: Zab) {
+  constructor(state: ZabState, zab: Zab, marker: MarkerAccess) {
     this.#state = state
     this.#zab = zab
+    this.#marker = marker
   }
 
   get isEmpty(): boolean {
@@ -48,8 +55,11 @@ export class SaveRequests {
 
   /** The highest zxid that a peer waits for. */
   get upTo(): number {
-    if (this.areAllExiting) return this.#state.history.end.last
-    return Math.max(0, ...Array.from(this.#open.values(), ({ request }) => request.upTo))
+    if (!this.areAllExiting)
+      return Math.max(0, ...Array.from(this.#open.values(), ({ request }) => request.upTo))
+    const { last } = this.#state.history.end
+    // A final marker is not worth an upload.
+    return this.#marker.zxid === last && this.#marker.applied?.isFinal === true ? last - 1 : last
   }
 
   /** The highest zxid that an exiting peer waits for. */
@@ -63,6 +73,13 @@ export class SaveRequests {
     return (
       this.isExiting(this.#state.id) && this.#zab.syncedLearners.every((id) => this.isExiting(id))
     )
+  }
+
+  /** Writes after the last upload would be lost, unless a standby keeps them. Its calls must not time out before it takes over. */
+  get holdsWrites(): boolean {
+    if (!this.areAllExiting) return false
+    const isReleased = this.#open.get(this.#state.id)?.reply?.mayExit === true
+    return !this.hasStandby || isReleased || this.#isExitYoung
   }
 
   /** True while the leader exits, and should not hand over its vote yet. */
@@ -105,8 +122,14 @@ export class SaveRequests {
     }
   }
 
-  #mayExit(id: PeerId, { upTo }: SaveRequest, { savedUpTo, mayUpload }: SaveProgress): boolean {
-    if (this.areAllExiting) return !mayUpload || savedUpTo >= this.upTo
+  get #isExitYoung(): boolean {
+    return this.#state.nowMs < this.#exitsSinceMs + exitHoldMs
+  }
+
+  #mayExit(id: PeerId, { upTo }: SaveRequest, progress: SaveProgress): boolean {
+    const { savedUpTo, mayUpload, awaitsFinalHead } = progress
+    if (this.areAllExiting)
+      return !mayUpload || (savedUpTo >= this.upTo && !(awaitsFinalHead && this.#isExitYoung))
     return (!mayUpload || savedUpTo >= upTo) && !this.#needsVoteOf(id)
   }
 

@@ -23,9 +23,9 @@ export class Saves {
   request: SaveRequest = { upTo: 0 as Zxid, isExiting: false }
   /** With discovery: the leader, if it has announced that it has no archive. */
   leaderWithoutArchive: PeerId | undefined
+  /** True if another process will take this peer over after its exit. */
+  hasStandby = false
   readonly #parts: TenureParts
-  /** The peers that know no `save-request`. */
-  readonly #older = new Set<PeerId>()
   /** The last request that the current leader has got. */
   #sent: SaveRequest | null = null
   #failure: string | undefined
@@ -50,7 +50,7 @@ export class Saves {
 
   /** True if the leader would not answer, so that this peer reads the head until a regular upload is there. */
   get readsHead(): boolean {
-    return this.isWaiting && this.#older.has(this.#parts.zab.followed)
+    return this.isWaiting && this.#isOlder(this.#parts.zab.followed)
   }
 
   handle(event: SaveEvent): void {
@@ -60,6 +60,7 @@ export class Saves {
         if (event.upTo > upTo) this.request = { upTo: event.upTo, isExiting }
         return
       case 'exit-requested':
+        this.hasStandby = event.hasStandby
         this.#exitUpTo = this.#parts.replica().lastApplied
         this.request = { upTo: this.#exitUpTo, isExiting: true }
         return
@@ -67,11 +68,6 @@ export class Saves {
         this.#exitUpTo = null
         this.request = { upTo, isExiting: false }
     }
-  }
-
-  onLinkUp(peer: PeerId, protocolVersion = saveProtocolVersion): void {
-    if (protocolVersion < saveProtocolVersion) this.#older.add(peer)
-    else this.#older.delete(peer)
   }
 
   onReply({ upTo, failure, mayExit }: SaveReply): void {
@@ -115,14 +111,19 @@ export class Saves {
     const leader = zab.followed
     if (leader !== 0 || zab.servedLearners !== null) this.#syncedMs = state.nowMs
     if (leader === 0) this.#sent = null
-    else if (this.#older.has(leader)) this.#maybeReadHead()
+    else if (this.#isOlder(leader)) this.#maybeReadHead()
     else this.#maybeAsk(leader)
     if (this.#exitUpTo !== null) this.#maybeGiveUpExit(leader)
   }
 
+  /** Returns true if the peer knows no `save-request`. */
+  #isOlder(peer: PeerId): boolean {
+    return (this.#parts.versions.get(peer) ?? Infinity) < saveProtocolVersion
+  }
+
   /** Ends an exit for which no leader's release will come. */
   #maybeGiveUpExit(leader: PeerId): void {
-    if (this.#older.has(leader) || this.#syncedMs === -Infinity) this.#finishExit()
+    if (this.#isOlder(leader) || this.#syncedMs === -Infinity) this.#finishExit()
     else if (this.#parts.state.nowMs - this.#syncedMs > leaderlessMs)
       this.#finishExit('the ensemble has no leader')
   }

@@ -48,7 +48,7 @@ export interface HoldParts {
     | {
         readonly hasSeenChain: boolean
         readonly unchangedMs: number
-        readonly isPairOver: boolean
+        readonly hasOwnerEnded: boolean
         readonly terms: RestoreTerms
         replacesCorrupt(ensembleId: EnsembleId): boolean
       }
@@ -235,7 +235,7 @@ export class Hold {
 
   #setHoldMs(isUrgent: boolean): void {
     const usualMs = isUrgent ? closingHoldMs : recoveryHoldMs
-    const leftMs = this.#parts.applicant?.isPairOver === true ? 0 : usualMs - this.#earlierMs
+    const leftMs = this.#parts.applicant?.hasOwnerEnded === true ? 0 : usualMs - this.#earlierMs
     const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
     this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs - waitedMs)
   }
