@@ -9,6 +9,7 @@ import { nowMs } from '../../support/processes/waiting.ts'
 import { root } from '../../support/source-files.ts'
 import { checkNext, checkNodemon } from './dev-servers.ts'
 import { checkDrain } from './drain.ts'
+import { checkExit } from './exit.ts'
 import { checkHosts, hostsWithNest11 } from './hosts.ts'
 import { Project, run } from './project.ts'
 import { checkReportJob } from './report-job.ts'
@@ -16,13 +17,14 @@ import { checkOnWindows } from './windows.ts'
 
 type Check = (project: Project) => Promise<void>
 
-/** The README's first example and a drain, on a runtime of the npm registry. `command` starts with a path in its package. */
+/** The README's first example, a drain and a crash, on a runtime of the npm registry. `command` starts with a path in its package. */
 function onRuntime(runtime: string, [path = '', ...flags]: readonly string[]): Check {
   return async (project) => {
     await project.install([`runtime@npm:${runtime}`])
     const command = [join(project.folder, 'node_modules/runtime', path), ...flags]
     await checkReportJob(project, command)
     await checkDrain(project, command)
+    await checkExit(project, command)
   }
 }
 

@@ -8,6 +8,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
 import { systemClock, warn, warnAtExit } from '@conclave/runtime'
+import { hurryExit } from '../thread/app-side/process-exit.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 
@@ -131,6 +132,7 @@ function onSignal(signal: NodeJS.Signals): void {
     if (hasClosed && exitRequest !== undefined) exit(exitRequest.code ?? process.exitCode)
   } else if (!isDuplicate()) {
     process.off('exit', onEarlyExit)
+    hurryExit()
     exit(exitCodeOf(signal))
   }
 }

@@ -2,48 +2,134 @@
  * Delays the end of the process after an uncaught exception or `process.exit()`. The threads of its peers still run
  * then, so those with a bucket upload their last writes, and hand over a vote that the quorum needs. Nothing is closed:
  * sessions, members and the directory stay as after any crash.
+ *
+ * The delay has two parts around the application's own exit listeners. The first comes before them, because one of them
+ * may end the process. It is short, because a process manager may kill the process before they have run.
  */
 import { systemClock, warnAtExit } from '@conclave/runtime'
+import type { ExitProgress } from '../messages/messages.ts'
 import type { WorkerChannel } from './worker-channel.ts'
 
-const maxDelayMs = 3_000
-/** The part of that delay which is kept for a peer's answer. */
+const delayMs = { first: 1_000, whole: 3_000, hurried: 500 }
+/** The part of a delay which is kept for a peer's answer. */
 const answerMs = 100
 
 const threads = new Set<WorkerChannel>()
+let maxDelayMs = delayMs.whole
+/** Set between the two parts of the delay. */
+let unfinished: { readonly untilMs: number; readonly restoreExit: () => void } | undefined
 
 /** Returns a function that undoes this. */
 export function saveAtExit(thread: WorkerChannel): () => void {
-  if (threads.size === 0) process.on('exit', onExit)
+  if (threads.size === 0) listen()
   threads.add(thread)
   return () => {
     threads.delete(thread)
-    if (threads.size === 0) process.off('exit', onExit)
+    if (threads.size === 0) stopListening()
   }
 }
 
-function onExit(): void {
-  const untilMs = systemClock.nowMs() + maxDelayMs
-  const request = { type: 'exit', withinMs: maxDelayMs - answerMs } as const
-  // Ask all first, so that they share the delay.
-  const asked = Array.from(threads, (thread) => ({ thread, number: thread.sendNow(request) }))
-  for (const { thread, number } of asked) {
-    // This runs only if the process lives on: a later listener has thrown, or a program has emitted the event itself.
-    setImmediate(() => void thread.ask({ type: 'cancel-exit' }).catch(() => undefined))
-    const failure = failureOf(thread, number, untilMs)
+/** Shortens the delay for a user who insists on the exit. A healthy bucket still gets the last writes. */
+export function hurryExit(): void {
+  maxDelayMs = delayMs.hurried
+}
+
+function listen(): void {
+  process.prependListener('exit', beginExit).on('exit', finishExit)
+  process.on('newListener', onNewListener)
+  // Deno emits no `exit` for an uncaught error.
+  if ('Deno' in globalThis) process.on('uncaughtExceptionMonitor', onUncaught)
+}
+
+function stopListening(): void {
+  process.off('exit', beginExit).off('exit', finishExit)
+  process.off('newListener', onNewListener).off('uncaughtExceptionMonitor', onUncaught)
+}
+
+/** Keeps the two listeners at the ends. The new one is added only after this event. */
+function onNewListener(event: unknown, listener: unknown): void {
+  if (event !== 'exit' || listener === beginExit || listener === finishExit) return
+  queueMicrotask(() => {
+    if (threads.size === 0) return
+    process.off('exit', beginExit).prependListener('exit', beginExit)
+    process.off('exit', finishExit).on('exit', finishExit)
+  })
+}
+
+function onUncaught(): void {
+  if (process.listenerCount('uncaughtException') > 0) return
+  beginExit()
+  finishExit()
+}
+
+function beginExit(): void {
+  const sinceMs = systemClock.nowMs()
+  setImmediate(cancelExit)
+  const untilMs = sinceMs + maxDelayMs
+  const first = progressOf(Math.min(untilMs, sinceMs + delayMs.first), untilMs)
+  if (first.every(({ isDone }) => isDone)) return warnOfUnsaved(first)
+  unfinished ??= { untilMs, restoreExit: beforeNestedExit(finishExit) }
+}
+
+function finishExit(): void {
+  const untilMs = takeUnfinished()
+  if (untilMs === undefined) return
+  warnOfUnsaved(progressOf(untilMs, Math.max(untilMs, systemClock.nowMs() + answerMs)))
+}
+
+/** Runs only if the process lives on: a later listener has thrown, or a program has emitted the event itself. */
+function cancelExit(): void {
+  takeUnfinished()
+  for (const thread of threads) void thread.ask({ type: 'cancel-exit' }).catch(() => undefined)
+}
+
+/** Returns the end of the delay, if its second part is still to come. */
+function takeUnfinished(): number | undefined {
+  const taken = unfinished
+  unfinished = undefined
+  taken?.restoreExit()
+  return taken?.untilMs
+}
+
+/** A listener that calls `process.exit()` skips all later ones, so this calls `act` first. Returns a function that undoes this. */
+function beforeNestedExit(act: () => void): () => void {
+  // oxlint-disable-next-line no-restricted-properties, typescript/unbound-method
+  const original = process.exit
+  Reflect.set(process, 'exit', (...args: Parameters<typeof original>) => {
+    act()
+    return original.apply(process, args)
+  })
+  return () => Reflect.set(process, 'exit', original)
+}
+
+/**
+ * Blocks until all peers are done, or `answerByMs` has come. A thread that hangs gets until `untilMs`. Never throws: an
+ * error from here would replace the application's own, and its exit code.
+ */
+function progressOf(answerByMs: number, untilMs: number): ExitProgress[] {
+  const withinMs = Math.max(0, answerByMs - answerMs - systemClock.nowMs())
+  const silent = {
+    isDone: true,
+    failure: `the peer's thread has not answered within ${maxDelayMs} ms`,
+  }
+  return (
+    [...threads]
+      // Ask all first, so that they share the delay.
+      .map((thread) => ({ thread, number: thread.sendNow({ type: 'exit', withinMs }) }))
+      .map(({ thread, number }) => {
+        try {
+          return thread.awaitAnswer(number, untilMs) as ExitProgress
+        } catch {
+          return silent
+        }
+      })
+  )
+}
+
+function warnOfUnsaved(progress: readonly ExitProgress[]): void {
+  for (const { failure } of progress) {
     if (failure === undefined) continue
-    warnAtExit(
-      'CONCLAVE_BACKUP_FAILED',
-      `this process exits, but its last writes may not be backed up: ${failure}`,
-    )
-  }
-}
-
-/** Never throws: an error from here would replace the application's own, and its exit code. */
-function failureOf(thread: WorkerChannel, number: number, untilMs: number): string | undefined {
-  try {
-    return thread.awaitAnswer(number, untilMs) as string | undefined
-  } catch {
-    return `the peer's thread has not answered within ${maxDelayMs} ms`
+    const message = `this process exits, but its last writes may not be backed up: ${failure}`
+    warnAtExit('CONCLAVE_BACKUP_FAILED', message)
   }
 }

@@ -41,11 +41,18 @@ export type WorkerRequest =
   | { readonly type: 'end-backup'; readonly backup: number }
   | { readonly type: 'read'; readonly read: StateRead; readonly identities: readonly Identity[] }
 
+export interface ExitProgress {
+  /** True if the ensemble no longer needs the process. */
+  readonly isDone: boolean
+  /** Why writes are left unsaved, if they are. */
+  readonly failure: string | undefined
+}
+
 /** A request that blocks the application's thread until the answer is there. */
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
-  /** The answer comes within this time. If writes are left unsaved, it says why. */
+  /** Begins the exit, or continues it. An `ExitProgress` comes within this time. */
   | { readonly type: 'exit'; readonly withinMs: number }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 

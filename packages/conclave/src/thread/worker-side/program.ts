@@ -23,6 +23,7 @@ import { ApplicationSessions } from './application-sessions.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { DiagnosticsSource } from '../messages/diagnostics-relay.ts'
 import type {
+  ExitProgress,
   WorkerRequest,
   Reply,
   ToApplication,
@@ -60,6 +61,8 @@ class PeerService {
   readonly #backups: BackupTable
   readonly #sharedState: SharedPeerState
   readonly #urgentPort: MessagePort
+  /** While the process exits: the last write before that, and the end of the peer's wait. */
+  #exit: { readonly upTo: number; readonly done: Promise<string | undefined> } | undefined
   readonly #outbox: Outbox<ToApplication>
   readonly #diagnostics: DiagnosticsSource
   /** Cancels unanswered requests, by their number. */
@@ -124,13 +127,19 @@ class PeerService {
 
   async #prepareExit(number: number, withinMs: number): Promise<void> {
     const { driver } = this.#started
-    const { lastApplied } = driver.replica
+    const { upTo, done } = (this.#exit ??= {
+      upTo: driver.replica.lastApplied,
+      done: driver.prepareExit(),
+    })
     const whyLate = (): string | undefined => {
       const { archive } = driver.core.inspect()
-      if (archive === null || archive.savedUpTo >= lastApplied) return undefined
+      if (archive === null || archive.savedUpTo >= upTo) return undefined
       return archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
     }
-    const value = await Promise.race([driver.prepareExit(), sleep(withinMs).then(whyLate)])
+    const value = await Promise.race<ExitProgress>([
+      done.then((failure) => ({ isDone: true, failure })),
+      sleep(withinMs).then(() => ({ isDone: false, failure: whyLate() })),
+    ])
     this.#answerNow(number, { value })
   }
 
@@ -166,6 +175,7 @@ class PeerService {
       case 'close':
         return peer.close(new CloseBudget({ ...request, signal }, systemClock))
       case 'cancel-exit':
+        this.#exit = undefined
         this.#started.driver.cancelExit()
         return Promise.resolve()
       case 'save':
