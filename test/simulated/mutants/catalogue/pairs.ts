@@ -218,8 +218,8 @@ const rows: readonly Row[] = [
     [
       [
         'core/src/formation/recovery/hold',
-        'isPairOver === true ? 0 :',
-        'isPairOver === true ? usualMs :',
+        'hasOwnerEnded === true ? 0 :',
+        'hasOwnerEnded === true ? usualMs :',
       ],
     ],
   ],

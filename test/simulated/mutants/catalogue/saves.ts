@@ -198,7 +198,7 @@ const rows: readonly Row[] = [
     'hasSurrendered(head, state.acceptedEpoch)',
     'false',
     'final-head',
-    'within 15 s: 1',
+    'a replacement serves within 15 s',
   ],
   [
     'U15',
