@@ -82,19 +82,20 @@ export class RemoteCalls {
               error === wireErrors.ok
                 ? { type: 'done', value: request.read(body, zxid), zxid }
                 : { type: 'refused', error, zxid }
-            settled()
-            this.order.run(() => resolve(reply))
+            deliver(() => resolve(reply))
             this.noteRefusal(error)
           },
           onNoAnswer: (why, wasSent) => {
-            settled()
-            this.order.run(() => reject(this.#failure(why, wasSent, request.isWrite, subject)))
+            deliver(() => reject(this.#failure(why, wasSent, request.isWrite, subject)))
           },
         })
         this.#throwIfTooLarge(call, subject)
+        let isPending = true
         const release = onCancelled(options, this.clock, (cancellation) => {
-          this.#client.cancel(call)
-          this.#count(request.isWrite, -1)
+          if (isPending) {
+            this.#client.cancel(call)
+            this.#count(request.isWrite, -1)
+          }
           const isUnknown = request.isWrite && call.wasSent
           const so = isUnknown
             ? 'it was sent before, so it may be applied or not; read to know'
@@ -102,9 +103,14 @@ export class RemoteCalls {
           const outcome = isUnknown ? 'unknown' : 'not-applied'
           reject(cancellationError(cancellation, what, { outcome, path, so }))
         })
-        const settled = (): void => {
-          release?.()
+        // A reply can wait for the read of an earlier watch event, so the call stays cancellable until its delivery.
+        const deliver = (settle: () => void): void => {
+          isPending = false
           this.#count(request.isWrite, -1)
+          this.order.run(() => {
+            release?.()
+            settle()
+          })
         }
         this.#count(request.isWrite, 1)
         this.#hasAsked = true
