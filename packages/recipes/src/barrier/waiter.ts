@@ -14,6 +14,7 @@ import { createHash } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
+import { resumed } from '../support/ownership/ownership.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { confirmEnding, isTransient, retry, type Dependencies } from '../support/writes/retry.ts'
@@ -104,6 +105,7 @@ export class Waiter {
     const prefix = childPath(this.#path, `waiting-${this.#id}-${String(this.#size)}-`)
     for (;;) {
       signal.throwIfAborted()
+      if (session.state === 'suspended') await resumed(session, signal)
       this.#enteredIn = session
       try {
         // Do not pass the signal: reads do not wait for a cancelled write, so `#leave` could miss the znode.

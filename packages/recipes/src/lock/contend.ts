@@ -18,7 +18,7 @@ import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { ownerSignalOf } from '../support/ownership/owner.ts'
-import { certainty } from '../support/ownership/ownership.ts'
+import { resumed } from '../support/ownership/ownership.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 import { silenceError } from '../support/calls/wait-timeout.ts'
 import type { FindBlocker } from './blocker.ts'
@@ -97,6 +97,7 @@ export async function contend(
   let node: LockNode | undefined
   try {
     signal.throwIfAborted()
+    if (queue.session.state === 'suspended') await resumed(queue.session, signal)
     if (!waits && (await isTaken(request, signal))) return undefined
     for (;;) {
       signal.throwIfAborted()
@@ -134,8 +135,6 @@ async function isTaken(
   signal: LinkedSignal,
 ): Promise<boolean> {
   const { session, path } = queue
-  // Wait for a connection first. Otherwise the requests of timed-out calls would pile up during an outage.
-  if (session.state === 'suspended') await certainty(session, signal)
   const { numChildren = 0 } = (await orAborted(session.exists(path), signal)) ?? {}
   // Local reads are enough to go ahead. Only the answer "taken" needs a linearizable read.
   if (numChildren === 0 || findBlocker(await orAborted(queue.names(), signal)) === undefined)

@@ -275,3 +275,19 @@ test("a lock keeps its order where ZooKeeper's counter stops at its maximum", as
 
   expect(steps).toEqual(ids.flatMap((id) => [id, id]))
 })
+
+test('calls that begin while the session is suspended get the lock in their order afterwards', async () => {
+  await using group = await ensemble()
+  const session = await group.peer(3).session({ sessionTimeoutMs: 10_000 })
+  const lock = new Lock(session, '/a', { clock: group.clock })
+  for (const id of [1, 2]) group.crash(id)
+  await group.until(() => session.state === 'suspended')
+  const expected = Array.from({ length: 20 }, (_, index) => index)
+  const order: number[] = []
+  const calls = Promise.all(expected.map((index) => lock.run(() => order.push(index))))
+  await group.restart(1)
+  await group.until(() => session.state === 'connected')
+  await calls
+
+  expect(order).toEqual(expected)
+})

@@ -112,6 +112,22 @@ export async function certainty(session: Session, signal: Abortable): Promise<Ab
   }
 }
 
+/**
+ * Waits until a suspended session can be expected to answer. Await it before a request that cannot be cancelled, or
+ * the requests of calls that have timed out pile up during an outage.
+ */
+export async function resumed(session: Session, signal: Abortable): Promise<void> {
+  const over = link(signal)
+  try {
+    // The time of the test kit passes only while a request is pending. If it fails, the caller's own request says why.
+    const synced = session.sync({ signal: over.signal }).catch(() => undefined)
+    await Promise.race([certainty(session, over), synced])
+    signal.throwIfAborted()
+  } finally {
+    over.abort(undefined)
+  }
+}
+
 /** Resolves after the next change of the session's state. */
 async function connected(session: Session, signal: Abortable): Promise<void> {
   const either = link(session.alive, signal)

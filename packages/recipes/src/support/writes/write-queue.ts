@@ -235,7 +235,7 @@ export class Lane<
   onSettled(): void {
     this.#settledCount += 1
     this.#wokenCount += 1
-    if (this.#settledCount > 64 + this.#writes.length / 2) this.#dropSettled()
+    if (this.#settledCount > this.#writes.length / 2) this.#dropSettled()
   }
 
   async #writeAll(): Promise<void> {
