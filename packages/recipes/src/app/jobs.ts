@@ -2,6 +2,7 @@
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { checkOptions, withCaller } from '@conclave/runtime'
+import { remainingLimits } from '../support/calls/deadline.ts'
 import { checkOnceCall, type OnceCall } from '../jobs/once/once-call.ts'
 import { OnceRun } from '../jobs/once/once-run.ts'
 import { Once, type OnceRecord } from '../jobs/once/once.ts'
@@ -147,19 +148,22 @@ export function beginJob(
   void loop.monitor.watch(ended.signal)
   void work.ended.then(() => ended.abort())
   const withSession = <T>(
-    call: Call | undefined,
-    task: (session: Session) => Promise<T>,
+    call: ReadOptions | undefined,
+    task: (session: Session, options: ReadOptions) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, call, async (signal) => task(await reconnecting.session(signal)))
+    reconnecting.during(what, call, async (signal) => {
+      const remaining = remainingLimits(call, reconnecting.clock)
+      return task(await reconnecting.session(signal), { read: call?.read, ...remaining() })
+    })
   const operation = (method: Operation) => (call?: Call) =>
     reconnecting.writing(what, call, async (signal) =>
       orAborted(operate(await reconnecting.session(signal), job, method, { signal }), signal),
     )
   return {
     ...work.handle(),
-    lastRun: (options) => withSession(options, (one) => controlOf(one, job).lastRun(options)),
-    history: (options) => withSession(options, (one) => controlOf(one, job).history(options)),
-    nextRun: (options) => withSession(options, (one) => loop.nextRun(one, options)),
+    lastRun: (options) => withSession(options, (one, rest) => controlOf(one, job).lastRun(rest)),
+    history: (options) => withSession(options, (one, rest) => controlOf(one, job).history(rest)),
+    nextRun: (options) => withSession(options, (one, rest) => loop.nextRun(one, rest)),
     runNow: operation('runNow'),
     pause: operation('pause'),
     resume: operation('resume'),

@@ -87,7 +87,7 @@ const semaphoreSize = /^[1-9]\d{0,6}$/
 /**
  * Reads who has which lock, which jobs have run, who has which partitions, and which members are present. It costs one
  * scan of the znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if
- * `path` does not exist.
+ * `path` does not exist. `timeoutMs` limits each of its reads.
  */
 export async function overview(
   session: ZnodeSource,

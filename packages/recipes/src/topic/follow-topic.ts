@@ -2,6 +2,7 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { checkCallOptions } from '@conclave/runtime'
+import { remainingLimits } from '../support/calls/deadline.ts'
 import { link } from '../support/abort-signals.ts'
 import { systemClock as clock } from '../support/clock.ts'
 import { systemEntropy as entropy } from '../support/entropy.ts'
@@ -22,6 +23,7 @@ export async function followTopic<T = unknown>(
 ): Promise<Subscription<T>> {
   checkCallOptions(options, subscribeKeys)
   const { since, signal, timeoutMs } = options
+  const remaining = remainingLimits(options, clock)
   const root = await session.find(path, { read: 'linearizable', signal, timeoutMs })
   if (root === undefined || headerOf(root.data) === undefined) {
     const message = `there is no topic at ${path}: it exists while a service uses it; check the name`
@@ -31,5 +33,5 @@ export async function followTopic<T = unknown>(
   const guest = { sessions, clock, entropy, onError: () => undefined, isGuest: true }
   const topic = new Topic<T>(new Topics(parentOf(path), guest), path, undefined)
   const over = signal === undefined ? session.alive : link(session.alive, signal).signal
-  return topic.subscribe({ since, signal: over, timeoutMs })
+  return topic.subscribe({ ...remaining(), since, signal: over })
 }

@@ -160,7 +160,7 @@ export class ExactWriter {
     } catch (error) {
       if (!isRetryableRefusal(error)) turn.onWrite('unknown')
       if (isOutcomeUnknown(error)) change.inDoubt = { text, before: stored }
-      else if (codeOf(error) === 'NO_NODE') await this.#createParent(session)
+      else if (codeOf(error) === 'NO_NODE') await this.#createParent(session, signal)
       else if (!isRetryableRefusal(error)) throw error
       if (session.alive.aborted) throw error
       return undefined
@@ -230,11 +230,11 @@ export class ExactWriter {
     return set !== undefined && 'stat' in set ? set.stat : undefined
   }
 
-  async #createParent(session: Session): Promise<void> {
+  async #createParent(session: Session, signal: AbortSignal): Promise<void> {
     const parent = this.#path.slice(0, this.#path.lastIndexOf('/'))
     if (parent === '') return
     try {
-      await session.create(parent, undefined, { parents: true })
+      await session.create(parent, undefined, { parents: true, signal })
     } catch (error) {
       if (codeOf(error) !== 'NODE_EXISTS' && !isOutcomeUnknown(error)) throw error
     }

@@ -83,15 +83,17 @@ export class LargeChange {
     const { session, path, signal } = value
     if (this.#uploadId !== undefined) {
       await remove(value, this.#uploadId)
-      await unmark(value, this.#uploadId)
+      await orAborted(unmark(value, this.#uploadId), signal)
       this.#uploadId = undefined
     }
     const text = await this.#textFor(value, stored ?? unset)
     if (Buffer.byteLength(text) <= chunkBytes && !isManifest(text)) return text
     // Chunks need a parent, so create the znode with a placeholder, and start over.
     if (stored === undefined) {
-      await retry(value, () =>
-        session.create(path, unset, { parents: true, signal }).catch(ignoring('NODE_EXISTS')),
+      await retry(
+        value,
+        () => session.create(path, unset, { parents: true, signal }).catch(ignoring('NODE_EXISTS')),
+        { signal },
       )
       throw outOfDate
     }

@@ -1,5 +1,5 @@
 import type { Session } from 'conclave'
-import { Once, type Owner } from 'conclave/recipes'
+import { join, Once, type Owner } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 
@@ -243,4 +243,17 @@ describe('Once', () => {
     await expect(result).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
     expect(owners).toHaveLength(1)
   })
+})
+
+test('a call that times out while it claims a failed run leaves the run to the next call', async () => {
+  await using group = await ensemble()
+  const app = await join(group.peer(3), '/shop', { clock: group.clock, onError: () => undefined })
+  await expect(app.once('a', () => Promise.reject(new Error('failed')))).rejects.toThrow('failed')
+  group.partition([3])
+
+  await expect(app.once('a', () => 1, { timeoutMs: 200 })).rejects.toMatchObject({
+    code: 'TIMEOUT',
+  })
+  group.heal()
+  expect(await app.once('a', () => 2)).toBe(2)
 })

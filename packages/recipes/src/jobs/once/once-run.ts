@@ -226,7 +226,9 @@ export class OnceRun<T> {
       this.#replaced = found === undefined || this.#looksExpired(found) ? idle : found.stored
       if (found === undefined) return await this.#beginFirst(znode, certain, either)
       const { keepMs } = found.stored
-      const begin: Begin = (also) => znode.begin({ keepMs }, found.version, certain, also)
+      const replaced = { ...this.#replaced, keepMs }
+      const begin: Begin = (also) =>
+        claimed(znode, znode.begin({ keepMs }, found.version, certain, also), replaced, either)
       if (!this.#looksExpired(found)) return await begin()
       const run = await beginIfExpired(
         { ...this.#context.runner, session },
@@ -249,12 +251,7 @@ export class OnceRun<T> {
     signal: Abortable,
   ): Promise<Run | undefined> {
     const { keepMs } = this.#call
-    const begun = znode.begin({ keepMs }, { keepMs }, certain)
-    const run = await orAborted(begun, signal).catch((error: unknown) => {
-      // The caller has given up. If the run starts anyway, reset the record, so that another member can take over.
-      begun.then((late) => late && znode.end(late, idle)).catch(() => undefined)
-      throw error
-    })
+    const run = await claimed(znode, znode.begin({ keepMs }, { keepMs }, certain), idle, signal)
     // Another member was faster, or the ancestors are missing.
     if (run === undefined) await orAborted(znode.create({ ...idle, keepMs }, keepMs), signal)
     return run
@@ -275,7 +272,7 @@ export class OnceRun<T> {
     try {
       for (;;) {
         signal.throwIfAborted()
-        const reading = await orAborted(znode.read(), signal)
+        const reading = await orAborted(znode.read({ signal: signal.signal }), signal)
         const decided = reading && this.#decide(reading)
         if (decided !== 'wait') return decided
         this.#holder = reading?.stored.by
@@ -449,4 +446,20 @@ function jsonOf(value: unknown): string | undefined | null {
 function failureOf(stored: StoredRun, path: string): Error {
   const advice = 'fix the cause, then delete this znode'
   return new Error(`once ${path} ${describeFailure(stored)}; ${advice}`)
+}
+
+/**
+ * Waits for a claim until the signal aborts. If the claim succeeds after that, restores the record that it has
+ * `replaced`, so that another member can take over.
+ */
+function claimed(
+  znode: RunZnode,
+  begun: Promise<Run | undefined>,
+  replaced: StoredRun,
+  signal: Abortable,
+): Promise<Run | undefined> {
+  return orAborted(begun, signal).catch((error: unknown) => {
+    begun.then((late) => late && znode.end(late, replaced)).catch(() => undefined)
+    throw error
+  })
 }

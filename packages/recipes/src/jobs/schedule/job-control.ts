@@ -8,6 +8,7 @@ import {
 } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
+import { remainingLimits } from '../../support/calls/deadline.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { allRuns, jobRecordOf, type JobRecord } from '../runs/history.ts'
@@ -67,9 +68,13 @@ export class JobControl {
 
   /** Reads the last attempt and the job's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
+    const remaining = remainingLimits(options, this.#runner.clock)
     const reading = await this.#read(options)
     if (reading === undefined) return []
-    const { details } = await readDetails(this.#session, this.path, options)
+    const { details } = await readDetails(this.#session, this.path, {
+      read: options?.read,
+      ...remaining(),
+    })
     return allRuns(details.history, reading.stored).flatMap((stored) => jobRecordOf(stored) ?? [])
   }
 

@@ -7,6 +7,7 @@
  * is one run at a time: a scheduled time that comes during a run, or between its attempts, counts as missed.
  */
 import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
+import { remainingLimits } from '../../support/calls/deadline.ts'
 import type { Grace } from '../../support/calls/grace.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 import { isConflict, isTransient } from '../../support/writes/retry.ts'
@@ -131,8 +132,9 @@ export class JobLoop {
   /** Reads when the next attempt or run is due by the schedule of this member; `undefined` if none is. */
   async nextRun(session: Session, options?: ReadOptions): Promise<Date | undefined> {
     const { path, schedule, runner } = this.#job
+    const remaining = remainingLimits(options, runner.clock)
     const record = await new RunZnode(session, path, runner).read(options)
-    const { details } = await readDetails(session, path, options)
+    const { details } = await readDetails(session, path, { read: options?.read, ...remaining() })
     const nowMs = runner.clock.now()
     const step = record && this.#nextStep(record, details, nowMs)
     if (step?.type === 'paused') return undefined

@@ -5,6 +5,7 @@
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkOptions, durationOption, wordOption } from '@conclave/runtime'
+import { Deadline, remainingLimits } from '../../support/calls/deadline.ts'
 import { safely } from '../../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
@@ -143,13 +144,17 @@ export async function operate(
   method: Operation,
   call: Call | undefined,
 ): Promise<void> {
-  for (;;) {
+  const { clock } = job.runner
+  const remaining = remainingLimits(call, clock)
+  for (let limits = call; ; limits = remaining()) {
     try {
-      await controlOf(session, job)[method](call)
+      await controlOf(session, job)[method](limits)
       return
     } catch (error) {
       if (codeOf(error) !== 'NO_NODE') throw error
-      await new JobLoop(job).create(session)
+      // If this wait is cancelled, the next round rejects.
+      const deadline = new Deadline(remaining(), clock, `${method}()`)
+      await deadline.awaitAtMost(new JobLoop(job).create(session))
     }
   }
 }

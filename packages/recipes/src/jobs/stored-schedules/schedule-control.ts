@@ -56,12 +56,14 @@ export class PlanControl {
 
   /** Reads the schedule with its last run. Returns `undefined` if there is none. */
   get(options?: ReadOptions): Promise<StoredPlan | undefined> {
-    return describeSchedule(this.#dependencies.session, this.path, options)
+    const { session, clock } = this.#dependencies
+    return describeSchedule(session, this.path, options, clock)
   }
 
   /** Reads the last attempt and the schedule's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
-    const found = await readWithRecord(this.#dependencies.session, this.path, options)
+    const { session, clock } = this.#dependencies
+    const found = await readWithRecord(session, this.path, options, clock)
     return found === undefined ? [] : runsOf(found.record).flatMap((one) => jobRecordOf(one) ?? [])
   }
 
@@ -74,7 +76,8 @@ export class PlanControl {
         const message = `there is no plan ${show(this.#key)} at ${path}: check the key, or set the plan`
         throw new CoordinationError('NO_NODE', message, { path })
       }
-      const hasRecord = (await session.exists(reading.recordPath)) !== undefined
+      const hasRecord =
+        (await session.exists(reading.recordPath, { signal: options.signal })) !== undefined
       const write = (requests: Requests): Transaction => {
         const txn = session.txn().set(path, withRequests(reading, requests), reading.stat.version)
         // A deleted and recreated schedule could have the same version. So also check its record, the child znode that

@@ -5,7 +5,8 @@
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
-import { systemClock } from '../../support/clock.ts'
+import { remainingLimits } from '../../support/calls/deadline.ts'
+import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy } from '../../support/entropy.ts'
 import { jobRecordOf, type JobRecord } from '../runs/history.ts'
 import { openRequestMs } from '../runs/requests.ts'
@@ -79,7 +80,7 @@ const reader = { id: '', clock: systemClock, entropy: systemEntropy }
 /**
  * Reads a page of the schedules at `path`, such as `/shop/schedules/tenant-report` for `app.schedules('tenant-report')`
  * in `/shop`. The page is empty if there are none. Rejects with `BAD_ARGUMENT` for a znode that holds no valid
- * schedule.
+ * schedule. It takes many reads, and `timeoutMs` limits each step.
  */
 export async function listPlans<Data = unknown>(
   session: Session,
@@ -116,8 +117,9 @@ export async function describeSchedule<Data>(
   session: Session,
   path: string,
   options?: ReadOptions,
+  clock?: Clock,
 ): Promise<StoredPlan<Data> | undefined> {
-  const found = await readWithRecord(session, path, options)
+  const found = await readWithRecord(session, path, options, clock)
   return found && storedScheduleOf<Data>(path, found.reading, found.record)
 }
 
@@ -126,11 +128,16 @@ export async function readWithRecord(
   session: Session,
   path: string,
   options?: ReadOptions,
+  clock = systemClock,
 ): Promise<ScheduleState | undefined> {
+  const remaining = remainingLimits(options, clock)
   const reading = await readSchedule(session, path, options)
   if (reading === undefined) return undefined
   const { stored = idleRecord, version } =
-    (await new RunZnode(session, reading.recordPath, reader).read(options)) ?? {}
+    (await new RunZnode(session, reading.recordPath, reader).read({
+      read: options?.read,
+      ...remaining(),
+    })) ?? {}
   return { reading, record: stored, version }
 }
 

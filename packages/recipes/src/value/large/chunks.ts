@@ -44,7 +44,7 @@ export async function upload(
   const data = await compress(text, clock)
   const uploadPath = childPath(path, uploadPrefix + id)
   const create = (write: () => Promise<unknown>): Promise<unknown> =>
-    retry(value, () => write().catch(ignoring('NODE_EXISTS')))
+    retry(value, () => write().catch(ignoring('NODE_EXISTS')), { signal })
   await create(() =>
     session
       .txn()
@@ -130,6 +130,6 @@ export async function remove(value: ValueZnode, id: string): Promise<void> {
     }
   }
   while ((await session.exists(uploadPath, { signal })) !== undefined) {
-    await retry(value, () => deleteAll().catch(ignoring('NO_NODE')))
+    await retry(value, () => deleteAll().catch(ignoring('NO_NODE')), { signal })
   }
 }
