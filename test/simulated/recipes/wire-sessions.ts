@@ -32,11 +32,12 @@ import { PeerClock } from '../../../packages/conclave/src/testing/peer-clock.ts'
 export const wireKinds = ['port', 'socket', 'older-port', 'older-socket'] as const
 export type WireKind = (typeof wireKinds)[number]
 
-const latencyMs = 0.2
 /** A peer without a quorum serves its clients for longer than the shorter one. */
 const sessionTimeoutsMs = [3_000, 10_000]
 
 export class WireSessions {
+  /** Called before a client sends a frame other than a ping. */
+  onRequest: (() => void) | undefined
   readonly #group: TestEnsemble
   readonly #kind: WireKind
   readonly #random: Random
@@ -49,7 +50,7 @@ export class WireSessions {
     this.#random = new Random(group.seed, 'connect', 0)
     for (const { id } of group.peers) {
       const clock = (): PeerClock => new PeerClock(group.inside(id).time, this.#random)
-      this.#members.set(id, { process: clock(), network: clock() })
+      this.#members.set(id, { process: clock(), network: clock(), latencyMs: 0.2 })
     }
   }
 
@@ -101,8 +102,10 @@ export class WireSessions {
       if (!isRunning) socket.destroy()
       else void this.#endpointOf(id).then((endpoint) => socket.open(endpoint))
       return {
-        write: (frame) =>
-          socket.fromClient(this.#kind.startsWith('older') ? withoutLease(frame) : frame),
+        write: (frame) => {
+          if (frame.readInt32BE(4) >= 0) this.onRequest?.()
+          socket.fromClient(this.#kind.startsWith('older') ? withoutLease(frame) : frame)
+        },
         close: () => socket.closeByClient(),
       }
     }
@@ -131,6 +134,8 @@ function withoutLease(frame: Buffer): Buffer {
 interface MemberClocks {
   readonly process: PeerClock
   readonly network: PeerClock
+  /** The network's delay in each direction. Lowering it would reorder the frames in flight. */
+  latencyMs: number
 }
 
 /** One connection. To the endpoint it is a socket, with the members that it uses. */
@@ -165,7 +170,7 @@ class MemorySocket extends EventEmitter {
 
   fromClient(frame: Buffer | null): void {
     const bytes = frame && Buffer.from(frame)
-    this.#member.network.after(latencyMs, () => {
+    this.#member.network.after(this.#member.latencyMs, () => {
       this.#unread.push(bytes)
       this.#readSoon()
     })
@@ -217,7 +222,7 @@ class MemorySocket extends EventEmitter {
   }
 
   #toClient(tell: (listener: WireListener) => void): void {
-    const { network, process } = this.#member
+    const { network, process, latencyMs } = this.#member
     network.after(latencyMs, () => process.after(0, () => this.#listener && tell(this.#listener)))
   }
 }

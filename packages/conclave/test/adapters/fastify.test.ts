@@ -1,7 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import type { PeerId } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
 import { conclave } from 'conclave/fastify'
 import type { App } from 'conclave/recipes'
@@ -117,7 +116,7 @@ describe('a peer that starts more slowly than pluginTimeout allows', () => {
 
   /** Locks the directory, so that no peer can start in it. */
   async function blockerOf(dir: string) {
-    const blocker = await openDirectory({ path: dir, peerId: 1 as PeerId, clock: systemClock })
+    const blocker = await openDirectory({ path: dir, peerId: 1, clock: systemClock })
     onTestFinished(() => blocker.close())
     return blocker
   }
