@@ -30,7 +30,13 @@ export {
 export { backupStopped } from './backup/stopped-backup.ts'
 export { salvageStore } from './salvage/salvage.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
-export { assertOwner, isInUse, readIdentity, type RestartNote } from './directory/directory.ts'
+export {
+  assertOwner,
+  isInUse,
+  openDirectory,
+  readIdentity,
+  type RestartNote,
+} from './directory/directory.ts'
 export { isDead, isElsewhere, ownProcess, ownProcessInNamespace } from './directory/former-owner.ts'
 export {
   blockingFiles,
