@@ -44,6 +44,7 @@ export async function mishaps(
       loseMachines,
       freeze,
       stopAll,
+      exitAll,
       keepPromise,
       keepPromise,
       keepPromise,
@@ -190,6 +191,26 @@ async function freeze(deployment: Deployment): Promise<void> {
   await world.advance(world.pick([10_000, 42_000, 42_000]))
   for (const wake of wakers) wake()
   await world.advance(world.pick([0, 7_000, 7_000]))
+  deployment.calmDown()
+}
+
+/** Some restart on their directories, perhaps without the bucket, while a new pod or one of them claims the final head (U15). */
+async function exitAll(deployment: Deployment): Promise<void> {
+  const { world, service, pods } = deployment
+  const kept = world.pick([[], deployment.some(), pods])
+  const exit = async (pod: Pod): Promise<void> => {
+    await world.sleep(world.pick([0, 20, 1_000]))
+    if (pod.replica.isRunning) await service.exit(pod)
+    if (!kept.includes(pod)) service.lose(pod)
+  }
+  await Promise.all(pods.map(exit))
+  const added = kept.length === 0 || world.pick([true, false]) ? [await add(deployment)] : []
+  await world.advance(world.pick([0, 8_000, 14_000]))
+  deployment.denyBucket(kept.slice(0, world.pick([0, 1, 3])), world.pick(outages))
+  for (const pod of kept) if (service.stopped.includes(pod)) await service.start(pod)
+  await world.advance(3_000)
+  deployment.cutOff(world.pick([added, kept.slice(-1)]))
+  await world.advance(world.pick([0, 16_000]))
   deployment.calmDown()
 }
 

@@ -114,7 +114,9 @@ async function exit(deployment: Deployment): Promise<void> {
   auditor.require()
   const isAnyLeft = service.running.length > 0
   if (!isAnyLeft) await service.add()
-  await service.timeToWrite(isAnyLeft ? brieflyMs : afterExitMs + sessionMsIn(deployment))
+  // A replica that has only just joined leaves its entry behind, and counts as alive until that expires.
+  const waitMs = deployment.entryKeys.length > 0 ? takeoverMs : afterExitMs
+  await service.timeToWrite(isAnyLeft ? brieflyMs : waitMs + sessionMsIn(deployment))
 }
 
 async function killOne(deployment: Deployment): Promise<void> {
