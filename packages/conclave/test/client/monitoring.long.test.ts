@@ -47,7 +47,7 @@ test('the probes and metrics of a client report its session', async () => {
   ])
   await app.close()
   expect(await statuses()).toEqual([200, 503, 404])
-  expect(() => httpHandler(app.peer!)).toThrow('Pass the app itself')
+  expect(() => httpHandler(app.peer)).toThrow('Pass the app itself')
 })
 
 test('the same handler serves the routes of the peer on a replica', async () => {
