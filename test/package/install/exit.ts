@@ -1,7 +1,7 @@
 /** A process on another runtime ends by an uncaught error, and must upload its last write first. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync } from 'node:fs'
+import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { Archive, FolderPlace, loadCurrent } from '@conclave/storage'
@@ -26,6 +26,7 @@ export async function checkExit(project: Project, command: readonly string[]): P
   for (const [name, ending] of Object.entries(endings)) {
     project.write('exit.mjs', program + ending)
     const folder = mkdtempSync(join(project.folder, 'run-'))
+    mkdirSync(join(folder, 'bucket'))
     const service = project.startWith(command, 'exit.mjs', folder)
     const [printed, ended] = await Promise.all([text(service.stderr!), once(service, 'close')])
     assert.deepEqual(ended, [1, null], printed)
