@@ -7,7 +7,12 @@ export { CorruptHead } from './archive/head-file.ts'
 export { entriesFolder, Registry } from './archive/registry.ts'
 export { maxAddressCount } from './archive/registration.ts'
 export { MemoryPlace } from './archive/memory-place.ts'
-export { TransientError, type Place, type StoredObject } from './archive/place.ts'
+export {
+  TransientError,
+  type Place,
+  type StoredObject,
+  type VersionedObject,
+} from './archive/place.ts'
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'

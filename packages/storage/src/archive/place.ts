@@ -1,10 +1,17 @@
-/** Where an archive keeps its objects: a bucket, a folder or memory. Keys are relative, with `/` between their parts. */
+/** Where an archive keeps its objects: a bucket, a database, a folder or memory. Keys are relative, with `/` between their parts. */
 
 export interface StoredObject {
   readonly key: string
   readonly bytes: number
   /** It is in a storage class that cannot be read at once, such as Glacier. */
   readonly isOffline?: boolean
+  readonly isInherited?: boolean
+}
+
+export interface VersionedObject {
+  readonly bytes: Uint8Array
+  readonly version: string
+  readonly isInherited?: boolean
 }
 
 /** A request has failed, but may succeed a second later, for example because it was throttled. */
@@ -13,15 +20,22 @@ export class TransientError extends Error {}
 /** Every method rejects with an error whose message says what has failed, and what to do. A missing place is a failure.
  * `signal` cancels a request, if the place can. */
 export interface Place {
+  /**
+   * Set for a database. Its requests are cheap, but it can lose its last writes or all of them, and be copied. After each such event,
+   * and after a restart, all versions are new, and the objects from before are *inherited*.
+   */
+  readonly database?:
+    | {
+        /** True if the operator has declared it the new place of a running service, so that it is no mere copy. */
+        readonly isMoveTarget: boolean
+      }
+    | undefined
   /** Returns `null` if the object does not exist. */
   get(key: string, signal?: AbortSignal): Promise<Uint8Array | null>
   /** Writes an object atomically and durably. */
   put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>
   /** Reads an object that only `swap` writes. */
-  getVersioned(
-    key: string,
-    signal?: AbortSignal,
-  ): Promise<{ readonly bytes: Uint8Array; readonly version: string } | null>
+  getVersioned(key: string, signal?: AbortSignal): Promise<VersionedObject | null>
   /**
    * Replaces the object if it has this version, or creates it if `version` is `null`. Returns the new version, or `null`
    * after a conflict. A conflict and a failure both leave open whether the write took effect.

@@ -18,12 +18,14 @@ const maxAttempts = 4
 class Unanswered extends Error {}
 
 export class TimedPlace implements Place {
+  readonly database: Place['database']
   readonly #place: Place
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
   #isClosed = false
 
   constructor(place: Place, clock: Clock) {
+    this.database = place.database
     this.#place = place
     this.#clock = clock
   }
