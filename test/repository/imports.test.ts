@@ -38,6 +38,7 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
     'fastify',
     'google-auth-library',
     'node-cron',
+    'pg',
     'prom-client',
     'socket.io-adapter',
   ],

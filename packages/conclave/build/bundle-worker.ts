@@ -9,7 +9,7 @@ import { build, type BuildOptions, type Plugin } from 'esbuild'
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** The optional packages that a bundle would otherwise take in. */
-export const cloudSdks = ['@aws-sdk/client-s3', '@azure/*', 'google-auth-library']
+export const cloudSdks = ['@aws-sdk/client-s3', '@azure/*', 'google-auth-library', 'pg']
 
 /** The module that says where the program is. */
 export const workerScriptModule = /platform[\\/]worker-script\.ts$/

@@ -5,7 +5,7 @@ import { Client } from 'pg'
 import { Ensemble, type Member } from '../../support/processes/ensemble.ts'
 import { bundled } from '../../support/processes/one-file.ts'
 import { until } from '../../support/processes/waiting.ts'
-import { startPostgres } from '../../system/fencing/postgres-server.ts'
+import { startPostgres } from '../../support/postgres/postgres-server.ts'
 
 const deadlineMs = 120_000
 const secret = randomBytes(32).toString('hex')

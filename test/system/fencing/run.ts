@@ -13,7 +13,7 @@ import { changeBalance } from '../../../examples/fencing.ts'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { asOneFile } from '../../support/processes/one-file.ts'
 import { nodeCommand, ServiceProcess } from '../../support/processes/service-process.ts'
-import { startPostgres } from './postgres-server.ts'
+import { startPostgres } from '../../support/postgres/postgres-server.ts'
 import type { OwnerRequest } from './stalled-owner.ts'
 
 const directory = mkdtempSync(joinPath(tmpdir(), 'conclave-fencing-'))

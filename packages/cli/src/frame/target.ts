@@ -39,6 +39,7 @@ export function targetOf(flags: {
   // In `unix:2181`, unix is a host.
   const [, place, chroot] = /^unix:(?!\d+(?:[,/]|$))(.+?)(:\/.*)?$/.exec(to) ?? []
   if (place !== undefined) return localTarget(place, chroot)
+  if (/^\s*postgres(ql)?:\/\//i.test(to)) return { type: 'service', servers: to, bucket: to }
   refusePassword(to)
   if (/^\s*(s3|gs|az|file):\//i.test(to)) return { type: 'service', servers: to, bucket: to }
   if (/^\s*(dns|srv):\/\/|^[^/]*\?/i.test(to)) return { type: 'service', servers: to }

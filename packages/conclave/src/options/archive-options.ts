@@ -1,6 +1,13 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
+import {
+  labelOfTable,
+  postgresTableOf,
+  tableSettings,
+  type PostgresTable,
+} from './postgres-options.ts'
+import { isPostgresUrl, splitPostgresUrl } from './postgres-url.ts'
 import { warnOnce } from './weak-credentials.ts'
 
 interface CloudPlace {
@@ -10,6 +17,7 @@ interface CloudPlace {
 }
 
 export type ArchivePlace =
+  | PostgresTable
   | { readonly type: 'file'; readonly path: string }
   | (CloudPlace & {
       readonly type: 's3'
@@ -22,7 +30,7 @@ export type ArchivePlace =
   | (CloudPlace & { readonly type: 'az'; readonly account: string; readonly container: string })
 
 export interface ArchiveLocation {
-  /** The URL without its settings, for messages. */
+  /** The URL for messages: it names the place, and has no password and no other settings. */
   readonly label: string
   readonly place: ArchivePlace
   /** How far back an operator can go. */
@@ -30,6 +38,8 @@ export interface ArchiveLocation {
 }
 
 const defaultKeepDays = 3
+/** A database has backups of its own, and its space costs more. */
+const tableKeepDays = 1 / 24
 
 type Refuse = (advice: string) => never
 
@@ -41,11 +51,22 @@ const schemes = new Map([
   ['az:', { settings: ['endpoint'], placeOf: azureContainerOf }],
 ])
 
-/** Returns true for the URL of a bucket or a folder. */
+/** Returns true for the URL of a bucket, a database or a folder. */
 export function isArchiveUrl(value: unknown): value is string {
-  return (
-    typeof value === 'string' && schemes.has(/^\s*(\w+:)\//.exec(value)?.[1]?.toLowerCase() ?? '')
-  )
+  const [, scheme = ''] = (typeof value === 'string' && /^\s*(\w+:)\//.exec(value)) || []
+  return schemes.has(scheme.toLowerCase()) || isPostgresUrl(value)
+}
+
+/** Returns Conclave's settings in a URL that `archiveOption` accepts. */
+export function settingsIn(url: string): readonly (readonly [string, string])[] {
+  return isPostgresUrl(url)
+    ? (splitPostgresUrl(url)?.ownSettings ?? [])
+    : [...new URL(String(url).trim()).searchParams]
+}
+
+/** Returns the server of a bucket, if its URL names one. */
+export function endpointOf(place: ArchivePlace): string | undefined {
+  return 'endpoint' in place ? place.endpoint : undefined
 }
 
 /**
@@ -62,11 +83,12 @@ export function archiveOption(
   const refuse = (advice: string): never => {
     throw badSecretOption(key, given, advice)
   }
+  if (isPostgresUrl(text)) return tableLocationOf(text, key, otherSettings, refuse)
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
   const scheme = schemes.get(url?.protocol ?? '')
   if (url === undefined || scheme === undefined) {
     return refuse(
-      "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop' or 'file:///mnt/backups/shop'",
+      "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop', 'postgres://user:password@host/shop' or 'file:///mnt/backups/shop'",
     )
   }
   const known = ['keepDays', ...scheme.settings, ...otherSettings]
@@ -75,14 +97,48 @@ export function archiveOption(
     refuse(
       `it has the setting ${JSON.stringify(unknown)}, but only these exist: ${known.join(', ')}`,
     )
-  const keepDays = Number(url.searchParams.get('keepDays') ?? defaultKeepDays)
-  if (!(keepDays > 0 && keepDays <= 3_650))
-    refuse('keepDays must be a number above 0, and at most 3650')
+  const keepMs = keepMsOf(url.searchParams.get('keepDays') ?? defaultKeepDays, refuse)
   const place = scheme.placeOf(url, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
   maybeWarnOfLeftover(text as string, key, label)
   maybeWarnOfLostSetting(url, key, scheme.settings, label)
-  return { label, place, keepMs: keepDays * 86_400_000 }
+  return { label, place, keepMs }
+}
+
+function tableLocationOf(
+  text: string,
+  key: string,
+  otherSettings: readonly string[],
+  refuse: Refuse,
+): ArchiveLocation {
+  const url =
+    splitPostgresUrl(text) ??
+    refuse(
+      "expected 'postgres://user:password@host:5432/database?setting=value&setting=value'. In a password or a value, write / ? # & @ as %2F %3F %23 %26 %40",
+    )
+  const known = ['keepDays', ...tableSettings, ...otherSettings]
+  const own = new Map(url.ownSettings)
+  const unknown = [...own.keys()].find((one) => !known.includes(one))
+  if (unknown !== undefined)
+    refuse(
+      `it has the setting ${JSON.stringify(`conclave.${unknown}`)}, but only these can follow "conclave.": ${known.join(', ')}`,
+    )
+  const keepMs = keepMsOf(own.get('keepDays') ?? tableKeepDays, refuse)
+  const place = postgresTableOf(url, refuse)
+  // `port` is also the database's.
+  for (const bare of known.filter((one) => one !== 'port' && url.settings.has(one))) {
+    warnOnce(
+      'CONCLAVE_BAD_OPTION',
+      `option ${key} ignores its setting ${bare}, because the URL of a database needs conclave.${bare}`,
+    )
+  }
+  return { label: labelOfTable(place), place, keepMs }
+}
+
+function keepMsOf(given: string | number, refuse: Refuse): number {
+  const keepDays = Number(given)
+  if (keepDays > 0 && keepDays <= 3_650) return keepDays * 86_400_000
+  return refuse('keepDays must be a number above 0, and at most 3650')
 }
 
 /** Warns of what a shell would have removed, but an env file has kept. A service may already have its data there. */

@@ -22,7 +22,7 @@ import {
   type Bag,
 } from '@conclave/runtime'
 import type { StoredIdentity } from '@conclave/storage'
-import { archiveOption, isArchiveUrl, type ArchiveLocation } from './archive-options.ts'
+import { archiveOption, isArchiveUrl, settingsIn, type ArchiveLocation } from './archive-options.ts'
 
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {
@@ -186,7 +186,7 @@ export function backupOption(given: unknown, discovery: Discovery | null): Archi
 
 /** Adds the settings that a registry implies, and refuses those that contradict them. */
 function withRegistrySettings(given: Bag): Bag {
-  const query = [...new URL(String(given['discover']).trim()).searchParams]
+  const query = settingsIn(String(given['discover']))
   const bag = withSettings(
     given,
     query.filter(([key]) => registryKeys.includes(key)),

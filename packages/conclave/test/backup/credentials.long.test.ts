@@ -17,7 +17,7 @@ import { until } from '../../../../test/support/processes/waiting.ts'
 import type { ArchivePlace } from '../../src/options/archive-options.ts'
 import { authority, certificate } from '../certificates.ts'
 
-type Cloud = Exclude<ArchivePlace['type'], 'file'>
+type Cloud = Exclude<ArchivePlace['type'], 'file' | 'postgres'>
 type Save = (name: string, text: string) => string
 
 const program = await bundled('packages/conclave/test/backup/credentials-program.ts')

@@ -226,6 +226,7 @@ export class Archive {
   }
 
   async #delete({ id, objects }: StoredChain): Promise<void> {
+    if (this.place.deleteBelow) return this.place.deleteBelow(folderOf(id))
     // The snapshot goes first, so that a chain that is partly deleted does not look usable.
     for (const { key } of objects.toReversed()) await this.place.delete(key)
     // A folder that stays, for example with somebody else's file, only costs a request.

@@ -52,6 +52,8 @@ export interface Place {
   folders(folder: string, signal?: AbortSignal): Promise<string[]>
   /** Deletes an object, if it exists. */
   delete(key: string, signal?: AbortSignal): Promise<void>
+  /** Deletes all objects below a folder in one atomic request, if the place can. */
+  deleteBelow?(folder: string, signal?: AbortSignal): Promise<void>
   /** Deletes an empty folder. Only a place whose folders can outlast their objects needs it. */
   deleteFolder?(folder: string, signal?: AbortSignal): Promise<void>
   /** Frees its connections. */

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { Pool } from 'pg'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
-import { startPostgres } from '../../fencing/postgres-server.ts'
+import { startPostgres } from '../../../support/postgres/postgres-server.ts'
 import type { FencedNotice } from './fenced-process.ts'
 import { withReplicas, type Replica, type Replicas, type Setup, type Work } from './replicas.ts'
 

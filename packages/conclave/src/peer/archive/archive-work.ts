@@ -62,7 +62,7 @@ export interface ArchiveParts extends ArchiveHost {
 }
 
 /** Retention runs after a new snapshot, but not more often than this. */
-const pruneMs = 3_600_000
+const pruneMs = { bucket: 3_600_000, database: 60_000 }
 /** A peer that waits for the head reads it more often than this. */
 const recentReadMs = 10_000
 /** A restore that has lost writes skips as many epochs as one after a crash, so that topics notice. */
@@ -186,7 +186,7 @@ export class ArchiveWork {
   #maybePrune(): void {
     const { archive, clock, location, warn } = this.#parts
     if (clock.nowMs() < this.#nextPruneMs) return
-    this.#nextPruneMs = clock.nowMs() + pruneMs
+    this.#nextPruneMs = clock.nowMs() + pruneMs[archive.place.database ? 'database' : 'bucket']
     archive.prune(clock.wallMs() - location.keepMs).catch((error: unknown) => {
       if (this.#isClosed) return
       warn(

@@ -6,9 +6,10 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { AzurePlace } from './clouds/azure-place.ts'
 import { GooglePlace } from './clouds/google-place.ts'
 import { S3Place } from './clouds/s3-place.ts'
+import { PostgresPlace } from './postgres/postgres-place.ts'
 import { TimedPlace } from './timed-place.ts'
 
-/** Makes no request yet. Throws `BAD_OPTION` if a cloud's SDK is needed and missing. End with `place.close()`. */
+/** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation): Archive {
   return new Archive(new TimedPlace(openPlace(place), systemClock), () => systemEntropy.seed())
 }
@@ -23,5 +24,7 @@ function openPlace(place: ArchivePlace): Place {
       return new GooglePlace(place)
     case 'az':
       return new AzurePlace(place)
+    case 'postgres':
+      return new PostgresPlace(place)
   }
 }

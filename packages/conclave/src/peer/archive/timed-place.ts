@@ -10,7 +10,8 @@ import { entriesFolder, TransientError, type Place, type StoredObject } from '@c
 const briefMs = 5_000
 /** For objects of up to a few MiB, and for long lists. */
 const transferMs = 60_000
-const briefBytes = 64 * 1024
+/** An object up to this size has the brief limit. */
+export const briefBytes = 64 * 1024
 /** R2 and Google allow one write a second to a key. */
 const retryMs = 1_100
 const maxAttempts = 4
@@ -19,6 +20,7 @@ class Unanswered extends Error {}
 
 export class TimedPlace implements Place {
   readonly database: Place['database']
+  readonly deleteBelow?: (folder: string) => Promise<void>
   readonly #place: Place
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
@@ -28,6 +30,9 @@ export class TimedPlace implements Place {
     this.database = place.database
     this.#place = place
     this.#clock = clock
+    const deleteBelow = place.deleteBelow?.bind(place)
+    if (deleteBelow === undefined) return
+    this.deleteBelow = (folder) => this.#within(transferMs, (signal) => deleteBelow(folder, signal))
   }
 
   get(key: string): Promise<Uint8Array | null> {

@@ -1,6 +1,7 @@
 /** The settings that say which service a peer belongs to. It tells them to the processes that share its directory. */
 import type { RequestListener } from 'node:http'
 import { formatAddress } from '@conclave/core/internal'
+import { endpointOf } from '../../options/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { fingerprinter } from '../archive/fingerprints.ts'
 
@@ -20,7 +21,7 @@ export interface ServiceSettings {
 export function settingsOf(options: PeerOptions): ServiceSettings {
   const { discovery, network, ignoredSecrets, archive } = options
   const secrets = network?.secret ?? (archive && ignoredSecrets) ?? []
-  const endpoint = archive?.place.type === 'file' ? undefined : archive?.place.endpoint
+  const endpoint = archive === null ? undefined : endpointOf(archive.place)
   const server = endpoint === undefined ? '' : ` at ${new URL(endpoint).host}`
   return {
     form: formOf(options),

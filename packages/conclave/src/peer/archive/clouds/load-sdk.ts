@@ -1,4 +1,4 @@
-/** Loads the SDK of a cloud, which is an optional dependency: the application's, or else the one beside Conclave. */
+/** Loads the SDK of a cloud or the driver of a database, which is an optional dependency: the application's, or else the one beside Conclave. */
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { argv } from 'node:process'
@@ -46,6 +46,8 @@ function loadBeside(name: SdkName): unknown {
           return require('@azure/storage-blob')
         case 'google-auth-library':
           return require('google-auth-library')
+        case 'pg':
+          return require('pg')
       }
     }
     return (require('!!./webpack-sdks.cjs!./webpack-sdks.cjs') as BundledSdks)[name]?.()

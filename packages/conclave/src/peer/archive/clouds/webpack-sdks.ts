@@ -7,6 +7,7 @@ const sdkNames = [
   '@azure/identity',
   '@azure/storage-blob',
   'google-auth-library',
+  'pg',
 ] as const
 
 export type SdkName = (typeof sdkNames)[number]

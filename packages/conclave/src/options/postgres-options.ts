@@ -1,0 +1,157 @@
+/**
+ * Checks a `postgres://` URL: how to connect, as libpq and Prisma understand it, and where the objects are. Settings of other
+ * drivers are ignored. No message shows the password.
+ */
+import { env } from 'node:process'
+import type { PostgresUrl } from './postgres-url.ts'
+
+export interface PostgresServer {
+  /** A name, an address, or the folder of a socket file. */
+  readonly host: string
+  readonly port: number
+}
+
+export interface PostgresTls {
+  readonly isRequired: boolean
+  /** What the server's certificate must prove. */
+  readonly verifies: 'nothing' | 'authority' | 'host'
+  readonly needsChannelBinding: boolean
+  /** Paths, under the names of Node's options. */
+  readonly files: Readonly<Record<'ca' | 'cert' | 'key' | 'pfx', string | undefined>>
+  readonly passphrase: string | undefined
+}
+
+export interface PostgresLogin {
+  /** The first that is a primary is used. */
+  readonly servers: readonly PostgresServer[]
+  readonly database: string
+  readonly user: string
+  readonly password: string | undefined
+  /** The server's command-line options. Some platforms route by them. */
+  readonly options: string | undefined
+  readonly tls: PostgresTls | null
+}
+
+export interface PostgresTable {
+  readonly type: 'postgres'
+  readonly login: PostgresLogin
+  readonly schema: string
+  readonly table: string
+  /** Separates the services in one table. */
+  readonly prefix: string
+  readonly isMoveTarget: boolean
+}
+
+type Refuse = (advice: string) => never
+/** Returns a setting of the URL, or else libpq's variable for it. */
+type Lookup = (key: string, variable?: string) => string | undefined
+
+/** The settings of the place, which follow `conclave.`. */
+export const tableSettings = ['prefix', 'table', 'movedTo']
+
+/** Migration tools own the schema `public`, and Supabase publishes it. */
+const defaultTable = 'conclave.objects'
+const sslModes = ['disable', 'allow', 'prefer', 'require', 'no-verify', 'verify-ca', 'verify-full']
+
+export function postgresTableOf(url: PostgresUrl, refuse: Refuse): PostgresTable {
+  const own = new Map(url.ownSettings)
+  const login = loginOf(url, refuse)
+  const [, schema, table] =
+    /^([a-z_][a-z\d_]{0,62})\.([a-z_][a-z\d_]{0,62})$/.exec(own.get('table') ?? defaultTable) ?? []
+  if (schema === undefined || table === undefined)
+    return refuse(`conclave.table must be a schema and a table in lower case: '${defaultTable}'`)
+  const prefix = own.get('prefix') ?? ''
+  if (own.has('prefix') && !/^[\w./-]{1,200}$/.test(prefix))
+    refuse("conclave.prefix must have 1 to 200 letters, digits or _ . / -, such as 'shop'")
+  const movedTo = own.get('movedTo') ?? ''
+  const isMoveTarget = movedTo !== '' && isNamedBy(movedTo, login, refuse)
+  return { type: 'postgres', login, schema, table, prefix, isMoveTarget }
+}
+
+/** Returns a URL that names the place, without the user, the password and the settings of the connection. */
+export function labelOfTable({ login, schema, table, prefix }: PostgresTable): string {
+  const hosts = login.servers.map(
+    ({ host, port }) => `${isSocket(host) ? encodeURIComponent(host) : bracketed(host)}:${port}`,
+  )
+  const query = [
+    ...(`${schema}.${table}` === defaultTable ? [] : [`conclave.table=${schema}.${table}`]),
+    ...(prefix === '' ? [] : [`conclave.prefix=${prefix}`]),
+  ].join('&')
+  return `postgres://${hosts.join()}/${encodeURIComponent(login.database)}${query && `?${query}`}`
+}
+
+export function isSocket(host: string): boolean {
+  return host.startsWith('/')
+}
+
+function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
+  const lookUp: Lookup = (key, variable = '') =>
+    url.settings.get(key) ?? (env[variable] || undefined)
+  const user = lookUp('user') ?? (url.user || env['PGUSER'] || env['USER'] || 'postgres')
+  return {
+    servers: serversOf(url, refuse),
+    database: lookUp('dbname') ?? (url.database || env['PGDATABASE'] || user),
+    user,
+    password: lookUp('password') ?? (url.password || undefined),
+    options: lookUp('options'),
+    tls: tlsOf(lookUp, refuse),
+  }
+}
+
+function serversOf({ hosts, settings }: PostgresUrl, refuse: Refuse): readonly PostgresServer[] {
+  const listOf = (key: 'host' | 'port', variable: string): readonly string[] =>
+    (settings.get(key) ?? (hosts.map((one) => one[key]).join() || env[variable] || '')).split(',')
+  const ports = listOf('port', 'PGPORT')
+  return listOf('host', 'PGHOST').map((host, at) => {
+    const port = Number(ports[ports.length === 1 ? 0 : at] || 5_432)
+    if (!(Number.isInteger(port) && port >= 1 && port <= 65_535))
+      refuse('the port must be a number from 1 to 65,535')
+    return { host: host || 'localhost', port }
+  })
+}
+
+function tlsOf(lookUp: Lookup, refuse: Refuse): PostgresTls | null {
+  const root = lookUp('sslrootcert', 'PGSSLROOTCERT')
+  const mode = sslModeOf(lookUp, root === 'system')
+  if (!sslModes.includes(mode)) refuse(`sslmode must be one of ${sslModes.join(', ')}`)
+  if (mode === 'disable') return null
+  const [key, accepts] = [lookUp('sslkey', 'PGSSLKEY'), lookUp('sslaccept')]
+  // Without a key, sslcert is Prisma's name for the authority.
+  const ca = root === 'system' ? undefined : (root ?? (key ? undefined : lookUp('sslcert')))
+  const cert = key && lookUp('sslcert', 'PGSSLCERT')
+  const needsChannelBinding = lookUp('channel_binding', 'PGCHANNELBINDING') === 'require'
+  // Anybody can get a certificate from a public authority, so that only counts together with the host.
+  const verifiesHost =
+    mode === 'verify-full' || accepts === 'strict' || (mode === 'verify-ca' && ca === undefined)
+  const acceptsAny = ca === undefined || mode === 'no-verify' || accepts === 'accept_invalid_certs'
+  return {
+    isRequired: verifiesHost || needsChannelBinding || !['allow', 'prefer'].includes(mode),
+    verifies: verifiesHost ? 'host' : acceptsAny ? 'nothing' : 'authority',
+    needsChannelBinding,
+    files: { ca, cert, key, pfx: lookUp('sslidentity') },
+    passphrase: lookUp('sslpassword'),
+  }
+}
+
+function sslModeOf(lookUp: Lookup, hasSystemRoot: boolean): string {
+  if (hasSystemRoot) return 'verify-full'
+  const ssl = lookUp('ssl')
+    ?.replace(/^(true|1)$/, 'require')
+    .replace(/^(false|0)$/, 'disable')
+  return lookUp('sslmode') ?? ssl ?? (env['PGSSLMODE'] || 'prefer')
+}
+
+/** Returns true if `HOST/DATABASE` or `HOST:PORT/DATABASE` names this database. */
+function isNamedBy(movedTo: string, { servers, database }: PostgresLogin, refuse: Refuse): boolean {
+  const [, hosts, name] = /^(?!\w+:\/\/)(.+)\/([^/]+)$/.exec(movedTo) ?? []
+  if (hosts === undefined)
+    return refuse("conclave.movedTo must be the new host and database: 'db.internal/shop'")
+  const own = servers
+    .flatMap(({ host, port }) => [bracketed(host), `${bracketed(host)}:${port}`])
+    .map((one) => one.toLowerCase())
+  return name === database && hosts.split(',').every((one) => own.includes(one.toLowerCase()))
+}
+
+function bracketed(host: string): string {
+  return host.includes(':') && !isSocket(host) ? `[${host}]` : host
+}

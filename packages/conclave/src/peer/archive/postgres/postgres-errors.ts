@@ -1,0 +1,76 @@
+/** Interprets the errors of PostgreSQL and its driver, and says what to do about them. */
+import { messageOf } from '@conclave/core/internal'
+import type { PostgresTable } from '../../../options/postgres-options.ts'
+import { failure } from '../clouds/failure.ts'
+
+/** Returns the SQLSTATE, or the code of Node's error, or an empty string. */
+export function codeOf(error: unknown): string {
+  return (error as Partial<NodeJS.ErrnoException> | undefined)?.code ?? ''
+}
+
+export function isMissingTable(error: unknown): boolean {
+  return ['42P01', '3F000'].includes(codeOf(error))
+}
+
+/** Returns true if another replica has created the schema or the table at the same time. */
+export function isLostCreation(error: unknown): boolean {
+  return ['23505', '42P06', '42P07', '42710'].includes(codeOf(error))
+}
+
+/** Returns true if a concurrent write has failed the statement, because the database's default isolation is stricter than usual. */
+export function isSerializationFailure(error: unknown): boolean {
+  return codeOf(error) === '40001'
+}
+
+/** Returns the error to report. `isCreating` if the statement was the one that creates the table. */
+export function postgresFailure(error: unknown, place: PostgresTable, isCreating: boolean): Error {
+  const advice = adviceOnStatement(error, place, isCreating) ?? adviceOnConnection(error, place)
+  return failure(advice, error)
+}
+
+function adviceOnStatement(
+  error: unknown,
+  { login, schema, table }: PostgresTable,
+  isCreating: boolean,
+): string | undefined {
+  const [role, name] = [JSON.stringify(login.user), `${schema}.${table}`]
+  switch (codeOf(error)) {
+    case '42501':
+      if ((error as { readonly severity?: string }).severity === 'FATAL')
+        return `the user may not connect: run \`GRANT CONNECT ON DATABASE "${login.database}" TO ${role}\``
+      return isCreating
+        ? `the user may not create the table ${name}: let the database's owner run \`CREATE SCHEMA IF NOT EXISTS ${schema}; GRANT USAGE, CREATE ON SCHEMA ${schema} TO ${role}\`, or name a schema that the user owns, with conclave.table=SCHEMA.${table}`
+        : `access is denied: let the table's owner run \`GRANT USAGE ON SCHEMA ${schema} TO ${role}; GRANT SELECT, INSERT, UPDATE, DELETE ON ${name} TO ${role}\`. A client needs only USAGE and SELECT`
+    case '42703':
+      return `the table ${name} is not Conclave's: name one that does not exist yet in conclave.table`
+    case '25006':
+      return 'the server is a standby, or read-only: use the URL of the primary'
+    case '53100':
+      return "the server's disk is full: free some space"
+    case '55P03':
+    case '57014':
+      return `the server has cancelled a statement: look for a lock on ${name}, and check statement_timeout and lock_timeout`
+    default:
+      return undefined
+  }
+}
+
+function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
+  const [code, message] = [codeOf(error), messageOf(error)]
+  // PgBouncer has one code for all of its errors.
+  if (code === '3D000' || /no such database|database ".*" does not exist/.test(message))
+    return `the database ${login.database} does not exist: create it, or correct its name`
+  if (code === '53300' || /no more connections/.test(message))
+    return 'the server has no free connection: raise its limit, or use a pooler. Each replica needs up to two'
+  if (code.startsWith('28') || /password|authentication failed/.test(message))
+    return "the login is refused: check the user, the password, sslmode and the server's pg_hba.conf"
+  if (code === 'UNBOUND')
+    return 'the server cannot do what channel_binding=require asks: use sslmode=verify-full instead'
+  if (/not support SSL/.test(message))
+    return 'the server has no TLS, which the URL demands: turn it on there, or use sslmode=prefer'
+  if (/CERT|SIGNATURE/.test(code))
+    return "the server's certificate is not trusted: name the file of its authority in sslrootcert, and use a host that the certificate has"
+  if ((error as Partial<NodeJS.ErrnoException>).syscall === 'open')
+    return 'a file for TLS cannot be read: check sslrootcert, sslcert and sslkey'
+  return 'the request has failed: check the host, the port, the network, and that the server runs'
+}

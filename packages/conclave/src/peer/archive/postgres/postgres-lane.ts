@@ -1,0 +1,113 @@
+/**
+ * Runs statements one after the other, on at most one connection to the primary. No statement relies on the session's state, so
+ * a pooler may give each to another server process. A failure ends the connection, which may lead to a former primary.
+ */
+import { messageOf } from '@conclave/core/internal'
+import { systemClock, type CancelTimer } from '@conclave/runtime'
+import {
+  isSocket,
+  type PostgresLogin,
+  type PostgresServer,
+  type PostgresTls,
+} from '../../../options/postgres-options.ts'
+import { codeOf, isMissingTable } from './postgres-errors.ts'
+import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
+
+/** Longer than the time between renewals of the head, so the leader stays connected. */
+const idleMs = 15_000
+/** With several hosts, a silent one must leave time for the next. */
+const hostMs = 2_000
+
+export class PostgresLane {
+  readonly #driver: Driver
+  readonly #login: PostgresLogin
+  /** The first has answered last, or is the next to try. */
+  readonly #servers: PostgresServer[]
+  #session: PostgresSession | undefined
+  /** The callers bound its length: each waits for its statement, and `signal` drops one that has timed out. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #cancelIdle: CancelTimer | undefined
+  #isClosed = false
+
+  constructor(driver: Driver, login: PostgresLogin) {
+    this.#driver = driver
+    this.#login = login
+    this.#servers = [...login.servers]
+  }
+
+  /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
+  query(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
+    const rows = this.#queue.then(() => this.#run(text, values, signal))
+    this.#queue = rows.catch(() => undefined)
+    return rows
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#disconnect()
+  }
+
+  readonly #disconnect = (): void => {
+    this.#cancelIdle?.()
+    void this.#session?.end()
+  }
+
+  async #run(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
+    signal?.throwIfAborted()
+    this.#cancelIdle?.()
+    signal?.addEventListener('abort', this.#disconnect)
+    try {
+      const session = this.#session?.isUsable ? this.#session : await this.#connect(signal)
+      return await session.query(text, values)
+    } catch (error) {
+      if (!isMissingTable(error)) this.#disconnect()
+      throw error
+    } finally {
+      signal?.removeEventListener('abort', this.#disconnect)
+      if (this.#session?.isUsable) this.#cancelIdle = systemClock.after(idleMs, this.#disconnect)
+    }
+  }
+
+  async #connect(signal: AbortSignal | undefined): Promise<PostgresSession> {
+    const failures: unknown[] = []
+    for (const server of this.#servers.slice()) {
+      try {
+        return await this.#connectTo(server, signal)
+      } catch (error) {
+        failures.push(error)
+        this.#servers.push(...this.#servers.splice(0, 1))
+        signal?.throwIfAborted()
+      }
+    }
+    // A refused login says more than a standby or a dead host beside it.
+    throw failures.find((one) => /^(28|3D|53)/.test(codeOf(one))) ?? failures[0]
+  }
+
+  async #connectTo(server: PostgresServer, signal?: AbortSignal): Promise<PostgresSession> {
+    const tls = isSocket(server.host) ? null : this.#login.tls
+    try {
+      return await this.#open(server, tls, signal)
+    } catch (error) {
+      // 28000: pg_hba.conf may admit this user only without TLS.
+      const refusesTls = codeOf(error) === '28000' || /not support SSL/.test(messageOf(error))
+      if (tls === null || tls.isRequired || !refusesTls) throw error
+      return this.#open(server, null, signal)
+    }
+  }
+
+  async #open(
+    server: PostgresServer,
+    tls: PostgresTls | null,
+    signal: AbortSignal | undefined,
+  ): Promise<PostgresSession> {
+    await this.#session?.end()
+    signal?.throwIfAborted()
+    if (this.#isClosed) throw new Error('the peer has closed')
+    const session = new PostgresSession(this.#driver, this.#login, server, tls)
+    this.#session = session
+    const cancelTimer =
+      this.#servers.length > 1 ? systemClock.after(hostMs, this.#disconnect) : undefined
+    await session.open().finally(cancelTimer)
+    return session
+  }
+}

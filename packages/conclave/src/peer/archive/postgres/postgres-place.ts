@@ -1,0 +1,137 @@
+/**
+ * A place in a table of PostgreSQL, through the optional dependency `pg`. A missing table is empty, and the first write of an
+ * object creates it, so a reader needs no right but SELECT. postgres-statements.ts explains versions and inherited rows.
+ */
+import { randomBytes } from 'node:crypto'
+import { entriesFolder, type Place, type StoredObject } from '@conclave/storage'
+import type { PostgresTable } from '../../../options/postgres-options.ts'
+import { loadSdk } from '../clouds/load-sdk.ts'
+import { briefBytes } from '../timed-place.ts'
+import {
+  isLostCreation,
+  isMissingTable,
+  isSerializationFailure,
+  postgresFailure,
+} from './postgres-errors.ts'
+import { PostgresLane } from './postgres-lane.ts'
+import type { Driver, Row } from './postgres-session.ts'
+import { statementsFor, type Statements } from './postgres-statements.ts'
+
+/** The requests with a short time limit have their own connection, so a renewal of the head never waits behind a snapshot. */
+type LaneName = 'brief' | 'bulk'
+
+const maxAttempts = 4
+
+export class PostgresPlace implements Place {
+  readonly database: Place['database']
+  readonly #table: PostgresTable
+  readonly #statements: Statements
+  readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
+
+  constructor(table: PostgresTable) {
+    const driver = loadSdk('pg', 'a backup at postgres://') as Driver
+    this.database = { isMoveTarget: table.isMoveTarget }
+    this.#table = table
+    this.#statements = statementsFor(table)
+    this.#lanes = {
+      brief: new PostgresLane(driver, table.login),
+      bulk: new PostgresLane(driver, table.login),
+    }
+  }
+
+  async get(key: string, signal?: AbortSignal): Promise<Uint8Array | null> {
+    const lane = key.startsWith(entriesFolder) ? 'brief' : 'bulk'
+    const [row] = await this.#run('get', [key], lane, signal)
+    return row === undefined ? null : bytesOf(row)
+  }
+
+  async getVersioned(key: string, signal?: AbortSignal): ReturnType<Place['getVersioned']> {
+    const [row] = await this.#run('get', [key], 'brief', signal)
+    if (row === undefined) return null
+    return { bytes: bytesOf(row), version: row['version'] ?? '', ...inheritanceOf(row) }
+  }
+
+  async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
+    const lane = bytes.length > briefBytes ? 'bulk' : 'brief'
+    await this.#run('put', newRow(key, bytes), lane, signal)
+  }
+
+  async swap(
+    key: string,
+    bytes: Uint8Array,
+    version: string | null,
+    signal?: AbortSignal,
+  ): Promise<string | null> {
+    const [row] = await (version === null
+      ? this.#run('insert', newRow(key, bytes), 'brief', signal)
+      : this.#run('replace', [...newRow(key, bytes), version], 'brief', signal))
+    return row?.['version'] ?? null
+  }
+
+  async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
+    const lane = maxCount === undefined ? 'bulk' : 'brief'
+    const rows = await this.#run('list', [folder, maxCount ?? null], lane, signal)
+    return rows.map((row) => ({
+      key: row['key'] ?? '',
+      bytes: Number(row['size']),
+      ...inheritanceOf(row),
+    }))
+  }
+
+  async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
+    return (await this.#run('folders', [folder], 'bulk', signal)).map((row) => row['name'] ?? '')
+  }
+
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    await this.#run('delete', [key], 'brief', signal)
+  }
+
+  async deleteBelow(folder: string, signal?: AbortSignal): Promise<void> {
+    await this.#run('deleteBelow', [folder], 'bulk', signal)
+  }
+
+  close(): void {
+    for (const lane of Object.values(this.#lanes)) lane.close()
+  }
+
+  async #run(
+    name: keyof Statements,
+    values: readonly unknown[],
+    laneName: LaneName,
+    signal: AbortSignal | undefined,
+  ): Promise<Row[]> {
+    const lane = this.#lanes[laneName]
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await lane.query(this.#statements[name], [this.#table.prefix, ...values], signal)
+      } catch (error) {
+        const isMissing = isMissingTable(error)
+        if (isMissing && name !== 'put' && name !== 'insert') return []
+        if (attempt === maxAttempts || !(isMissing || isSerializationFailure(error)))
+          throw postgresFailure(error, this.#table, false)
+        if (isMissing) await this.#createTable(lane, signal)
+      }
+    }
+  }
+
+  async #createTable(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await lane.query(this.#statements.createTable, [], signal)
+    } catch (error) {
+      if (!isLostCreation(error)) throw postgresFailure(error, this.#table, true)
+    }
+  }
+}
+
+/** The id is random, because a counter would repeat itself after the database has gone back. */
+function newRow(key: string, { buffer, byteOffset, length }: Uint8Array): readonly unknown[] {
+  return [key, randomBytes(12).toString('base64url'), Buffer.from(buffer, byteOffset, length)]
+}
+
+function bytesOf(row: Row): Uint8Array {
+  return Buffer.from(row['bytes'] ?? '', 'base64')
+}
+
+function inheritanceOf(row: Row): Pick<StoredObject, 'isInherited'> {
+  return row['inherited'] === 't' ? { isInherited: true } : {}
+}

@@ -1,0 +1,161 @@
+/** One connection to one server of PostgreSQL, with TLS as the URL asks. postgres-lane.ts decides when to open and end it. */
+import { readFileSync } from 'node:fs'
+import type { Duplex } from 'node:stream'
+import type { ConnectionOptions } from 'node:tls'
+import { systemClock } from '@conclave/runtime'
+import type * as Sdk from 'pg'
+import {
+  isSocket,
+  type PostgresLogin,
+  type PostgresServer,
+  type PostgresTls,
+} from '../../../options/postgres-options.ts'
+
+export type Driver = typeof Sdk
+/** Every value is text, as the server has sent it. */
+export type Row = Readonly<Record<string, string>>
+
+/** What `pg` has for cancelling, but does not declare. */
+interface Cancellable {
+  readonly processID: number | null
+  readonly secretKey: number | null
+}
+interface Canceller extends Sdk.Connection {
+  connect(portOrPath: number | string, host?: string): void
+  cancel(processID: number | null, secretKey: number | null): void
+}
+
+/** How long the server gets to take a cancellation, or a farewell. */
+const partingMs = 1_000
+/** The application may have replaced the global parsers of `pg`. */
+const asText = { getTypeParser: () => (text: string) => text } as Sdk.CustomTypesConfig
+
+export class PostgresSession {
+  readonly #driver: Driver
+  readonly #server: PostgresServer
+  readonly #client: Sdk.Client
+  readonly #needsChannelBinding: boolean
+  #isBusy = false
+  #isBroken = false
+  #ending: Promise<void> | undefined
+
+  constructor(
+    driver: Driver,
+    { database, user, password, options }: PostgresLogin,
+    server: PostgresServer,
+    tls: PostgresTls | null,
+  ) {
+    this.#driver = driver
+    this.#server = server
+    this.#needsChannelBinding = tls?.needsChannelBinding ?? false
+    this.#client = new driver.Client({
+      ...server,
+      database,
+      user,
+      password,
+      options,
+      application_name: 'conclave',
+      ssl: tls !== null && tlsOptionsOf(tls),
+      enableChannelBinding: this.#needsChannelBinding,
+      types: asText,
+    })
+    this.#client.on('error', () => (this.#isBroken = true))
+  }
+
+  get isUsable(): boolean {
+    return !this.#isBroken && this.#ending === undefined
+  }
+
+  /** Connects and logs in. Rejects if the server is a standby, whose rows may be old. */
+  async open(): Promise<void> {
+    await new Promise((resolve, reject) => {
+      // `pg` never settles `connect()` after `end()`.
+      this.#client.once('end', () => reject(new Error('the connection has ended')))
+      if (this.#needsChannelBinding) this.#demandChannelBinding(reject)
+      this.#client.connect().then(resolve, reject)
+    })
+    const [row] = await this.query('SELECT pg_is_in_recovery() AS standby')
+    if (row?.['standby'] === 't')
+      throw Object.assign(new Error('it is a standby'), { code: '25006' })
+  }
+
+  /** Runs one unnamed statement. */
+  async query(text: string, values: readonly unknown[] = []): Promise<Row[]> {
+    this.#isBusy = true
+    try {
+      // Without the comment, Pgpool-II sends reads to standbys.
+      return (await this.#client.query<Row>(`/*NO LOAD BALANCE*/ ${text}`, [...values])).rows
+    } finally {
+      this.#isBusy = false
+    }
+  }
+
+  /** Cancels the statement in flight, and closes the connection. Never rejects. */
+  end(): Promise<void> {
+    return (this.#ending ??= this.#end())
+  }
+
+  get #socket(): Duplex {
+    return this.#client.connection.stream
+  }
+
+  async #end(): Promise<void> {
+    // A server that waits for a lock does not notice a closed socket, and a pooler only cancels for a client that is connected.
+    if (this.#isBusy) await this.#cancel()
+    this.#client.end().catch(() => undefined)
+    await closeOf(this.#socket)
+  }
+
+  #cancel(): Promise<void> {
+    const { processID, secretKey } = this.#client as unknown as Cancellable
+    const { host, port } = this.#server
+    const canceller = new this.#driver.Connection() as Canceller
+    canceller.on('error', () => undefined)
+    canceller.once('connect', () => canceller.cancel(processID, secretKey))
+    if (isSocket(host)) canceller.connect(`${host}/.s.PGSQL.${port}`)
+    else canceller.connect(port, host)
+    return closeOf(canceller.stream)
+  }
+
+  /** `pg` binds the channel if the server offers that, but would also send its password to a server that does not. */
+  #demandChannelBinding(reject: (error: Error) => void): void {
+    const { connection } = this.#client
+    let isBound = false
+    const refuse = (): void => {
+      reject(Object.assign(new Error('it has not bound the channel'), { code: 'UNBOUND' }))
+      this.#socket.destroy()
+    }
+    connection.once('authenticationCleartextPassword', refuse)
+    connection.once('authenticationMD5Password', refuse)
+    connection.once('authenticationSASL', ({ mechanisms }: { mechanisms: readonly string[] }) => {
+      if (!mechanisms.includes('SCRAM-SHA-256-PLUS')) refuse()
+    })
+    connection.once('authenticationSASLFinal', () => (isBound = true))
+    connection.once('readyForQuery', () => isBound || refuse())
+  }
+}
+
+/** Resolves when the server has closed the socket, or else destroys it. */
+function closeOf(socket: Duplex): Promise<void> {
+  if (socket.destroyed) return Promise.resolve()
+  return new Promise((resolve) => {
+    const cancelTimer = systemClock.after(partingMs, () => socket.destroy())
+    socket.once('close', () => {
+      cancelTimer()
+      resolve()
+    })
+  })
+}
+
+/** Reads the files for each connection, because they may have been renewed. */
+function tlsOptionsOf({ verifies, files, passphrase }: PostgresTls): ConnectionOptions {
+  const contents = Object.entries(files).flatMap(([name, path]) =>
+    path === undefined ? [] : [[name, readFileSync(path)] as const],
+  )
+  return {
+    ...Object.fromEntries(contents),
+    passphrase,
+    rejectUnauthorized: verifies !== 'nothing',
+    ...(verifies !== 'host' && { checkServerIdentity: () => undefined }),
+  }
+}

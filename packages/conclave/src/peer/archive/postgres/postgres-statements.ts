@@ -1,0 +1,69 @@
+/**
+ * The SQL of a place in PostgreSQL. In every statement `$1` is the prefix, and `$2` a key or a folder.
+ *
+ * A row records its *origin*: the run of the server, the database, and the file of the table. A restart, a failover, a restore
+ * and a copy each change one of them. A version is the row's random id and the *current* origin, so none outlasts such an event.
+ */
+import type { PostgresTable } from '../../../options/postgres-options.ts'
+
+export type Statements = Readonly<
+  Record<
+    | 'createTable'
+    | 'get'
+    | 'put'
+    | 'insert'
+    | 'replace'
+    | 'list'
+    | 'folders'
+    | 'delete'
+    | 'deleteBelow',
+    string
+  >
+>
+
+const atKey = 'prefix = $1 AND key = $2'
+/** Keys are ASCII. Unlike LIKE, a range uses the index for any parameter. */
+const beforeEnd = 'key < $2 || chr(127)'
+const inFolder = `prefix = $1 AND key >= $2 AND ${beforeEnd}`
+/** Makes this commit wait for the disk, even if the role or the database has turned that off. */
+const flush = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
+
+export function statementsFor({ schema, table }: PostgresTable): Statements {
+  const name = `"${schema}"."${table}"`
+  // A copy from a template can take over the name of its database, but not the oid.
+  const origin = `concat_ws('-',
+    (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
+    (SELECT oid FROM pg_database WHERE datname = current_database()),
+    pg_relation_filenode('${name}'))`
+  const version = `id || '@' || ${origin}`
+  const inherited = `origin <> ${origin} AS inherited`
+  const insert = `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, $3, ${origin}, $4)
+    ON CONFLICT (prefix, key) DO`
+  const change = `SET id = $3, origin = ${origin}, bytes = $4`
+  const written = `RETURNING ${version} AS version, ${flush}`
+  return {
+    // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
+    createTable: `DO $$ BEGIN
+      IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
+      CREATE TABLE ${name} (
+        prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL,
+        PRIMARY KEY (prefix, key));
+      ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
+    END $$`,
+    get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
+    put: `${insert} UPDATE ${change} ${written}`,
+    insert: `${insert} NOTHING ${written}`,
+    replace: `UPDATE ${name} ${change} WHERE ${atKey} AND ${version} = $5 ${written}`,
+    list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
+    // Reads one key of each folder, and skips the rest: '0' is the character after '/'.
+    folders: `WITH RECURSIVE found (rest) AS (
+        SELECT substr(min(key), length($2) + 1) FROM ${name} WHERE ${inFolder}
+        UNION ALL
+        SELECT (SELECT substr(min(key), length($2) + 1) FROM ${name} WHERE prefix = $1 AND ${beforeEnd}
+          AND key >= $2 || CASE WHEN rest LIKE '%/%' THEN split_part(rest, '/', 1) || '0' ELSE rest || chr(1) END)
+        FROM found WHERE rest IS NOT NULL)
+      SELECT split_part(rest, '/', 1) AS name FROM found WHERE rest LIKE '%/%'`,
+    delete: `DELETE FROM ${name} WHERE ${atKey}`,
+    deleteBelow: `DELETE FROM ${name} WHERE ${inFolder}`,
+  }
+}
