@@ -4,6 +4,7 @@ import { upheavals, type Upheaved } from './backup/upheavals.ts'
 import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
+import { databaseMishaps } from './registry/database-mishaps.ts'
 import { mishaps } from './registry/mishaps.ts'
 import { smallDeploys } from './small-deploys.ts'
 import { replaceAfterMs, World, type Replica } from './world.ts'
@@ -29,6 +30,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
  * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
  * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas. Even seeds have `bucketOutage=stop`.
+ * `database`: the registry is a database, which goes back in time.
  */
 export const runKinds = [
   'faults',
@@ -39,6 +41,7 @@ export const runKinds = [
   'setbacks',
   'backup',
   'registry',
+  'database',
 ] as const
 export type RunKind = (typeof runKinds)[number]
 
@@ -55,6 +58,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     setbacks,
     backup: seed % 4 === 0 ? upheavals : losses,
     registry: () => mishaps(world, seed % 2 === 0 ? 'stop' : 'continue', seed % 4 < 2),
+    database: () => databaseMishaps(world, seed % 2 === 0 ? 'stop' : 'continue'),
   }
   try {
     const ending = await runs[kind](world)

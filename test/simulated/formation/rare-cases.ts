@@ -32,6 +32,7 @@ const expected: Record<RunKind, readonly string[]> = {
     'a copied head',
     'a deleted head',
   ],
+  database: [...ofBucket, 'a casting vote', 'a database that goes back', 'an emptied database'],
 }
 
 export function missedCases(

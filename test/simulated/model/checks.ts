@@ -55,6 +55,8 @@ const ofOwnership = checksOf('ownership.pml', {
     'no-clocks': { REPLICAS: 3, MEMBERS: 1, HAS_CLOCKS: 0 },
     exits: { REPLICAS: 2, MEMBERS: 2, EXITS: 1 },
     'stop-and-exits': { REPLICAS: 3, MEMBERS: 2, STOPS: 1, EXITS: 1 },
+    database: { REPLICAS: 2, MEMBERS: 2, GOES_BACK: 1 },
+    'stop-and-database': { REPLICAS: 3, MEMBERS: 1, STOPS: 1, GOES_BACK: 1 },
   },
   admitted: { 'second-owner': [{ REPLICAS: 2, MEMBERS: 1 }, 'U1'] },
   rules: {
@@ -87,6 +89,9 @@ const ofOwnership = checksOf('ownership.pml', {
     FINAL_ENDS_ROUNDS: ['exits', 'U1'],
     FINAL_FOR_ITS_EPOCH: ['exits', 'U1'],
     WRITE_ENDS_FINAL: ['exits', 'U1'],
+    VERSION_HAS_ORIGIN: ['database', 'B3'],
+    INHERITED_IS_OPEN: ['database', 'U1'],
+    ONLY_ANCESTORS: ['stop-and-database', 'U8'],
     SAVED_BY_HEAD: ['no-clocks', 'B12'],
     SAVED_BY_OWNER: ['no-clocks', 'B12'],
     NEWEST_DATA: ['no-clocks', 'B12'],

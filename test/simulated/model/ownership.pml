@@ -11,6 +11,8 @@
  * - Only FIRST has a long session, closes the head, exits, or renews its lease by pings. If a successor did the last, the replicas
  *   of FIRST would be new to it, and could become the second owner that bucketOutage=continue admits.
  * - In the settings with exits, it has two epochs and no long session, and does not close the head.
+ * - A database goes back once, to any head of FIRST, or loses it. Until then the replicas have reached each other, so only the owner's
+ *   ensemble is left. These settings have no long session, which the earlier head would not know.
  * - Data exists only in the setting without clocks, where each ensemble makes one write.
  * - Time has whole ticks. The lease, the margin and a usual session take one each, and a long session two.
  *
@@ -42,6 +44,9 @@
 #ifndef EXITS           /* The leader can write a final head. */
 #define EXITS 0
 #endif
+#ifndef GOES_BACK       /* The place is a database. */
+#define GOES_BACK 0
+#endif
 #ifndef WITHOUT         /* The rule that is left out. */
 #define WITHOUT 0
 #endif
@@ -55,6 +60,7 @@ mtype = {
   ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM,
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN,
   WAIT_AFTER_FINAL, MARKER_BEFORE_FINAL, FINAL_ENDS_LEASE, FINAL_ENDS_ROUNDS, FINAL_FOR_ITS_EPOCH, WRITE_ENDS_FINAL,
+  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, ONLY_ANCESTORS,
   SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA
 }
 #define KEEPS(rule) (WITHOUT != rule)
@@ -120,6 +126,10 @@ bool isMarkerFinal
 #define SURRENDERED 2
 byte title
 
+/* For a database. */
+bool isInherited
+byte forgotten = NOBODY         /* The owner when it went back. */
+
 /* What only the checks know. */
 byte headAge
 byte sessionLeft[REPLICAS + 1]  /* Above 0 while a session of the ensemble may hold a lock. */
@@ -145,7 +155,9 @@ byte i, count                   /* 0 between two steps. */
 #define awaitsLongSession(r) ((head.hasLongSession && KEEPS(SESSION_IN_HEAD)) || \
   (logsLongSession[r] && !head.isClosed && KEEPS(SESSION_IN_LOG)))
 #define sessionWait(r) (sessionTime(awaitsLongSession(r)) + MARGIN)
-#define holdTime(r) (head.isClosed && head.claimant == NOBODY  \
+/* INHERITED_IS_OPEN: an inherited head may have been opened since. Only a new replica with bucketOutage=continue waits less. */
+#define isClosedNow (head.isClosed && (!isInherited || !KEEPS(INHERITED_IS_OPEN)))
+#define holdTime(r) (isClosedNow && head.claimant == NOBODY    \
   -> (KEEPS(WAIT_AFTER_CLOSE) -> sessionWait(r) : 0)           \
   : (head.finalIn > 0 && (joined[r] <= head.finalIn || !KEEPS(FINAL_FOR_ITS_EPOCH)) \
     -> (KEEPS(WAIT_AFTER_FINAL) -> sessionWait(r) : 0)         \
@@ -242,8 +254,10 @@ proctype replica(byte r) {
       leaseAge[r + 1] = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); checkOwners() }
 
   /* The owner's writes. ONLY_OWN_HEAD: a leader needs its ensemble in the head, as the owner or as the claimant.
-     NEWEST_DATA: it never replaces a chain by data that lacks one of its writes. */
-  :: d_step { isFree && leads(r) && (head.owner == own || head.claimant == own || !KEEPS(ONLY_OWN_HEAD)) &&
+     NEWEST_DATA: it never replaces a chain by data that lacks one of its writes.
+     ONLY_ANCESTORS: an owner that the database has forgotten takes the head back, but not from a later one. */
+  :: d_step { isFree && leads(r) && (head.owner == own || head.claimant == own || !KEEPS(ONLY_OWN_HEAD) ||
+        (forgotten == own && (head.owner == FIRST || !KEEPS(ONLY_ANCESTORS)))) &&
       (has(data[own], head.chain) || !KEEPS(NEWEST_DATA)) ->
       printf("replica %d sends an open head of ensemble %d\n", r, own)
       sendAsOwner(r, false) }
@@ -311,7 +325,7 @@ proctype replica(byte r) {
       endRound(); checkOwners() }
 
   /* Sessions. */
-  :: d_step { HAS_CLOCKS && !EXITS && leader == r && serves(FIRST) && !hasLongSession ->
+  :: d_step { HAS_CLOCKS && !EXITS && !GOES_BACK && leader == r && serves(FIRST) && !hasLongSession ->
       printf("replica %d begins a long session\n", r)
       hasLongSession = true; logsLongSession[r] = true; checkOwners() }
   :: d_step { isMember(r) && hasLongSession && !logsLongSession[r] ->
@@ -329,7 +343,8 @@ proctype replica(byte r) {
       saved = saved | data[own]; checkSaves() }
 
   /* Elections and crashes. */
-  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] == hasLongSession && epoch < 2 ->
+  :: d_step { isMember(r) && leader == NOBODY && logsLongSession[r] == hasLongSession && epoch < 2 &&
+      (forgotten == NOBODY || forgotten == FIRST) ->
       printf("replica %d is elected\n", r)
       giveUp(r); leader = r
       title = INHERITED; epoch = epoch + EXITS; joined[r] = epoch; checkOwners() }
@@ -350,7 +365,7 @@ proctype bucket(byte s) {
       B3 = !HAS_CLOCKS || swap[s].next.claimant == NOBODY || swap[s].next.claimant == head.claimant ||
         headAge > (head.isClosed || head.finalIn > 0 -> 0 : LEASE_TIME) + (head.isClosed -> sessionTime(head.hasLongSession) : USUAL_SESSION)
       assert(B3)
-      copy(head, swap[s].next); headAge = 0
+      copy(head, swap[s].next); headAge = 0; isInherited = false
       /* Only the answer to an open head of the owner has an effect. */
       if
       :: s != LATE && head.claimant == NOBODY && !head.isClosed && (head.finalIn == 0 || !KEEPS(WRITE_ENDS_FINAL)) ->
@@ -371,6 +386,32 @@ proctype bucket(byte s) {
       }
       i = 0; checkSaves() }
   od
+}
+
+/* A missing head is like a closed one. VERSION_HAS_ORIGIN: every version is new, so no swap in flight lands, and no hold continues. */
+inline goBack(closed) {
+  printf("the database goes back: closed %d\n", closed)
+  forgotten = head.owner; isInherited = true; headAge = 0
+  head.owner = FIRST; head.claimant = NOBODY; head.isClosed = closed
+  for (i : 0 .. REPLICAS) {
+    if
+    :: swap[i].stage == IN_FLIGHT -> clear(swap[i])
+    :: else
+    fi
+  }
+  for (i : 0 .. REPLICAS - 1) { watched[i] = (KEEPS(VERSION_HAS_ORIGIN) -> 0 : MAX_HOLD); stored[i] = 0; hasClaimed[i] = false }
+  i = 0
+}
+
+#define isOwnerOrNew(r) (r >= REPLICAS || !leads(r) || ensemble[r] == head.owner)
+#define mayGoBack (GOES_BACK && forgotten == NOBODY && isOwnerOrNew(0) && isOwnerOrNew(1) && isOwnerOrNew(2))
+
+proctype database() {
+end:
+  if
+  :: d_step { mayGoBack -> goBack(false) }
+  :: d_step { mayGoBack -> goBack(true) }
+  fi
 }
 
 proctype clock() {
@@ -394,5 +435,9 @@ init {
     for (r : 0 .. REPLICAS - 1) { ensemble[r] = (r < MEMBERS -> FIRST : NOBODY); run replica(r) }
     for (r : 0 .. REPLICAS) { run bucket(r) }
     run clock()
+    if
+    :: GOES_BACK -> run database()
+    :: else
+    fi
   }
 }

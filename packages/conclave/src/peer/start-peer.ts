@@ -230,6 +230,7 @@ function archiveOptions(
     formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
     isRegistry: discovery?.source.type === 'registry',
+    isDatabase: host?.archive.place.database !== undefined,
     stopsInOutage: discovery?.stopsInOutage === true,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,

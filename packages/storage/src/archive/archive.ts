@@ -61,9 +61,17 @@ export class Archive {
   /** Also rejects for a head that is corrupt, or has a newer format. */
   async readHead(): Promise<HeadReading> {
     const found = await this.place.getVersioned(headKey)
-    if (found !== null)
-      return { head: decodeHead(found.bytes, found.version), version: found.version }
-    return { head: null, hasChains: await this.hasChains() }
+    if (found === null) return { head: null, hasChains: await this.hasChains() }
+    const { bytes, version, isInherited } = found
+    const head = decodeHead(bytes, version)
+    if (isInherited !== true) return { head, version }
+    // The record of the casting vote may be lost, and the owner may have returned after its exit.
+    const { pairing: _pairing, finalAt: _finalAt, ...rest } = head
+    const members = head.profile?.members ?? []
+    if (members.length === 0 || this.place.database?.isMoveTarget === true)
+      return { head: rest, version, inherited: { members: [] } }
+    const profile = head.profile && { ...head.profile, members: [] }
+    return { head: { ...rest, profile }, version, inherited: { members } }
   }
 
   async hasChains(): Promise<boolean> {

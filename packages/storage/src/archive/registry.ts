@@ -21,6 +21,8 @@ export class Registry {
   /** The content of the listed keys, which never changes. `null` if it is not a registration, and `undefined` until it could be read. */
   #contents = new Map<string, Registration | null | undefined>()
   #listedSinceMs = new Map<string, number>()
+  /** The listed keys whose replicas may use the original of this database (U16). A living one renews its entry here. */
+  #inherited = new Set<string>()
 
   constructor(archive: Archive) {
     this.#archive = archive
@@ -66,12 +68,15 @@ export class Registry {
   async #keys(): Promise<readonly string[]> {
     const objects = await this.#archive.place.list(entriesFolder, maxEntryCount)
     const entries = objects.filter(({ key, bytes }) => entryKey.test(key) && bytes <= maxEntryBytes)
+    this.#inherited = new Set(entries.flatMap(({ key, isInherited }) => (isInherited ? key : [])))
     return entries.slice(0, maxEntryCount).map(({ key }) => key)
   }
 
   async #entries(nowMs: number | undefined): Promise<readonly Registration[]> {
     const keys = await (nowMs === undefined ? this.#keys() : this.sweep(nowMs))
     const read = async (key: string): Promise<[string, Registration | null | undefined]> => {
+      // Its replica may live, so the listing counts as partial, and removes no member (U2).
+      if (this.#inherited.has(key)) return [key, undefined]
       const known = this.#contents.get(key)
       if (known !== undefined) return [key, known]
       // One entry that cannot be read must not hide the others.

@@ -45,6 +45,12 @@ export class Auditor {
     this.#unsaved = []
   }
 
+  /** A database has gone back. Its saved writes count again once a head names them, and a running owner is not displaced. */
+  onGoneBack(): void {
+    this.#unsaved = [...this.saved.splice(0), ...this.#unsaved]
+    this.#changedMs = this.#service.world.nowMs
+  }
+
   /** Makes the owner's writes so far the `required` ones. */
   require(isKept: (write: Write) => boolean = () => true): void {
     const owner = ownerOf(this.#bucket.head)
@@ -97,6 +103,7 @@ export class Auditor {
     if (!pod.replica.isRunning || ownerOf(head) === 0) return
     const { id, leader, ensembleId, epoch, configuration } = factsOf(pod)
     if (leader !== id || ownerOf(head) === ensembleId) return
+    if (this.#bucket.database && configuration?.supersedes?.includes(ownerOf(head))) return
     // The owner that an operator has declared lost is no successor.
     if (this.#fromOperator.has(ensembleId) && configuration?.supersedes?.includes(ownerOf(head)))
       return

@@ -1,7 +1,7 @@
 /** A bucket in virtual time. Each pod reaches it over its own connection, which can be slow, lossy or down. */
 import type { Head } from '@conclave/core/internal'
 import { Random } from '@conclave/sim'
-import { MemoryPlace, type Place } from '@conclave/storage'
+import { MemoryPlace, type Place, type StoredObject } from '@conclave/storage'
 import {
   decodeHead,
   encodeHead,
@@ -12,6 +12,16 @@ import type { World } from '../world.ts'
 
 /** `refuses` answers with an error, `hangs` not at all, and `read-only` refuses writes. */
 export type Outage = 'refuses' | 'hangs' | 'read-only'
+
+/** The objects that a place has got from another one, or from its own past. */
+const inherited = new WeakSet<object>()
+
+/** Replaces all objects of `place`, which gives them new versions. */
+function inherit(objects: MemoryPlace['objects'], place: MemoryPlace): void {
+  place.objects.clear()
+  for (const [key, { bytes }] of objects) void place.put(key, bytes)
+  for (const stored of place.objects.values()) inherited.add(stored)
+}
 
 export class Bucket {
   readonly place = new MemoryPlace()
@@ -35,6 +45,8 @@ export class Bucket {
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
+  /** Set this before the first pod starts. */
+  database: Place['database']
   readonly #copy = new MemoryPlace()
   readonly #world: World
   readonly #random: Random
@@ -51,13 +63,23 @@ export class Bucket {
 
   makeCopy(): void {
     this.#world.note('the bucket is copied')
-    this.#copy.objects.clear()
-    for (const [key, { bytes }] of this.place.objects) void this.#copy.put(key, bytes)
+    inherit(this.dump(), this.#copy)
   }
 
   empty(): void {
     this.#world.note('the bucket is emptied')
     this.place.objects.clear()
+  }
+
+  /** Returns what a database needs to go back to now. */
+  dump(): MemoryPlace['objects'] {
+    return new Map(this.place.objects)
+  }
+
+  /** A database restarts with these objects, which are then inherited. Requests in flight fail their conditions. */
+  goBack(objects = this.dump()): void {
+    this.#world.note(`the database starts again with ${objects.size} objects`)
+    inherit(objects, this.place)
   }
 
   /** Restores an earlier version of the head. */
@@ -70,9 +92,19 @@ export class Bucket {
   connect(pod: Pod): Place {
     const isWatched = this.originOf(pod) !== 'copy'
     const place = isWatched ? this.place : this.#copy
+    const { database } = this
+    const mark = <T extends object>(found: T, key: string): T =>
+      database && inherited.has(place.objects.get(key)!) ? { ...found, isInherited: true } : found
+    const list = async (folder: string): Promise<StoredObject[]> =>
+      (await place.list(folder)).map((one) => mark(one, one.key))
+    const getVersioned = async (key: string): ReturnType<Place['getVersioned']> => {
+      const found = place.objects.get(key)
+      return found === undefined ? null : mark(found, key)
+    }
     return {
+      database,
       get: (key) => this.#request(pod, key, 'read', () => place.get(key)),
-      list: (folder) => this.#request(pod, folder, 'read', () => place.list(folder)),
+      list: (folder) => this.#request(pod, folder, 'read', () => list(folder)),
       folders: (folder) => this.#request(pod, folder, 'read', () => place.folders(folder)),
       put: async (key, bytes) => {
         if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
@@ -83,7 +115,7 @@ export class Bucket {
         if (pod.replica.isRunning) await this.#request(pod, key, 'write', () => place.delete(key))
       },
       getVersioned: async (key, signal) => {
-        const found = await this.#request(pod, key, 'read', () => place.getVersioned(key))
+        const found = await this.#request(pod, key, 'read', () => getVersioned(key))
         if (found && isWatched && !signal?.aborted)
           this.onRead(decodeHead(found.bytes, found.version), pod)
         return found

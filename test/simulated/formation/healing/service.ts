@@ -239,6 +239,12 @@ export class Service {
       archive: this.bucket && {
         archive: archiveIn(this.bucket.connect(pod), given),
         origin: this.bucket.originOf(pod),
+        greet: async (_, members) =>
+          this.running.some(
+            (one) =>
+              one.replica.isReady &&
+              members.some(({ directoryId }) => directoryId === factsOf(one).directoryId),
+          ),
         prepareStore: (restore) => pod.disk.prepare(restore),
       },
       // After the step that has asked for it.

@@ -1,6 +1,6 @@
 /** A service whose option `ensemble` is the URL of its bucket, and what its scenarios and random runs do to it. */
 import type { Head } from '@conclave/core/internal'
-import { entriesFolder } from '@conclave/storage'
+import { entriesFolder, type MemoryPlace } from '@conclave/storage'
 import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { Auditor } from '../backup/auditor.ts'
@@ -58,6 +58,19 @@ export class Deployment {
   get isPair(): boolean {
     const { statuses } = this.world
     return statuses.length === 2 && statuses.every((one) => one.pair && one.failuresTolerated === 1)
+  }
+
+  /** Makes the place a database. Call this before the first pod starts. */
+  onDatabase(): this {
+    this.bucket.database = { isMoveTarget: false }
+    this.warden.isStrict = true
+    return this
+  }
+
+  /** Restarts the database, by default with all that it has. */
+  goBack(dump?: MemoryPlace['objects']): void {
+    this.auditor.onGoneBack()
+    this.bucket.goBack(dump)
   }
 
   beginDurableWork(): void {

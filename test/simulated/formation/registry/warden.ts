@@ -69,7 +69,9 @@ export class Warden {
   /** Returns when a later owner has first written. */
   #replacedMs(ensembleId: number): number {
     if (this.#firstMs.size === 1) return Infinity
-    const lineage = this.#bucket.head?.lineage ?? []
+    const { database, head } = this.#bucket
+    // A database forgets owners.
+    const lineage = database ? [...this.#firstMs.keys()] : (head?.lineage ?? [])
     const later = lineage.slice(lineage.indexOf(ensembleId) + 1)
     return Math.min(...later.map((id) => this.#firstMs.get(id) ?? Infinity))
   }

@@ -10,6 +10,7 @@ import {
   type Head,
   type Member,
   type PeerCore,
+  type Registration,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import {
@@ -44,6 +45,8 @@ export interface ArchiveHost {
   readonly archive: Archive
   /** For simulations, whose buckets share one URL. Default: that of the option. */
   readonly origin?: string
+  /** With a network: returns true if one of the members that this head has named serves with the peer's secret. Never rejects. */
+  readonly greet?: ((head: Head, members: readonly Registration[]) => Promise<boolean>) | undefined
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */
   readonly prepareStore: (restore: PreparedRestore) => Promise<void>
 }
@@ -138,12 +141,16 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive, clock } = this.#parts
+    const { archive, clock, greet } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await archive.probe()
       const reading = await archive.readHead()
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
-      return { reading }
+      if (reading.head === null || !reading.inherited || !effect.greets || !greet)
+        return { reading }
+      const { members } = reading.inherited
+      const isServed = await greet(reading.head, members)
+      return { reading: { ...reading, inherited: { members, isServed } } }
     }
     const version = await archive.writeHead(effect.head, effect.version)
     return version === null ? {} : { reading: { head: effect.head, version } }

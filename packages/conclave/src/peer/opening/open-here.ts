@@ -8,6 +8,7 @@ import { containerMemory, sharedMemory, systemClock, warn } from '@conclave/runt
 import { storeChannel } from '../../platform/diagnostics.ts'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
+import { greeter } from '../archive/greeting.ts'
 import { openArchive } from '../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
@@ -93,7 +94,11 @@ export async function openHere(
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     archive: archive
-      ? { archive, prepareStore: (restore) => replacement.prepare(restore) }
+      ? {
+          archive,
+          greet: options.network === null ? undefined : greeter(options.network, systemClock),
+          prepareStore: (restore) => replacement.prepare(restore),
+        }
       : undefined,
     guests: application?.guests,
   })

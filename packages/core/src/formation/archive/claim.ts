@@ -7,7 +7,8 @@
  *
  * Invariants: B3 a head is claimed only if it is missing or closed, is final (U15), or has not changed for the hold, and only after
  * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
- * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims.
+ * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims; U16 a head that a database has
+ * lost or inherited is claimed only after a living owner would have written it.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Random } from '../../random.ts'
@@ -42,6 +43,7 @@ import {
   claimAfterMs,
   finalHoldMs,
   headHoldMs,
+  overdueMs,
   renewMs,
   strangerHoldMs,
   strayHoldMs,
@@ -126,7 +128,7 @@ export class Claim {
   /** Returns why the claimant could not claim the head now, or `null` if it could. */
   blockerOf(claimant: Claimant): ArchiveBlocker | null {
     const { data, mayRestore, mayStartEmpty } = claimant
-    const { access, options } = this.#parts
+    const { access, watch, options } = this.#parts
     const { reading, failure } = access
     if (reading === undefined)
       return failure === undefined ? { type: 'reading' } : { type: 'failing', failure }
@@ -136,7 +138,8 @@ export class Claim {
     if (head !== null && isForeign(head, data, options.name))
       return { type: 'foreign', name: head.name, hasData: !data.isPristine }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
-    if (head === null) return null
+    if (head === null) return watch.missingMs < this.#doubtMsOf(data) ? { type: 'empty' } : null
+    if (reading.inherited?.isServed === true) return { type: 'copied' }
     if (this.isDrill(head, data)) return { type: 'drill' }
     if (isChainNewer(head, data) && !mayRestore) return { type: 'data-is-older' }
     return this.#waitFor(head, claimant)
@@ -156,13 +159,16 @@ export class Claim {
 
   /** Returns the blocker that only time removes, if there is one. */
   #waitFor(head: Head, { data, ensembleId, yields }: Claimant): ArchiveBlocker | null {
-    const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = this.#parts.watch.record
+    const { watch, access } = this.#parts
+    const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = watch.record
     if (this.#hasOwnClaim(head, ensembleId)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
       return { type: 'other-secret' }
     const holdMs = this.#holdMsOf(head, data)
     const overMs = unchangedMs - holdMs
     if (overMs < 0) return occupantOf(head)
+    const isInherited = access.reading?.head && access.reading.inherited !== undefined
+    if (isInherited && unchangedMs < this.#doubtMsOf(data)) return { type: 'inherited' }
     if (unchangedMs - failedAfterMs < Math.min(holdMs, afterFailureMs)) return occupantOf(head)
     return yields !== undefined && overMs < strayHoldMs ? { type: yields } : null
   }
@@ -177,6 +183,17 @@ export class Claim {
     // The owner may still serve while its lease lasts, and its sessions expire only after that (U1).
     const leaseHoldMs = claimAfterMs + Math.max(usualSessionMs, head.sessionMs, sessionMs)
     return Math.max(headHoldMs, leaseHoldMs)
+  }
+
+  /**
+   * Returns how long a head that is missing or inherited must stay so. A database may have forgotten an owner that serves.
+   * That writes again within a renewal. But if it cannot, a member must outwait its lease (U1), as all must with `bucketOutage=stop` (U8).
+   */
+  #doubtMsOf({ isPristine, sessionMs = 0 }: OwnData): number {
+    const { isDatabase, isRegistry, stopsInOutage } = this.#parts.options
+    if (!isDatabase || !isRegistry) return 0
+    if (isPristine && !stopsInOutage) return overdueMs
+    return claimAfterMs + Math.max(usualSessionMs, sessionMs)
   }
 
   /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */

@@ -62,7 +62,7 @@ export class HeadAccess {
     const { nowMs, outbox } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
     this.#request = { kind, sentMs: nowMs }
-    outbox.add({ type: 'read-head', probes: kind === 'probe', withinMs })
+    outbox.add({ type: 'read-head', probes: kind === 'probe', greets: kind !== 'read', withinMs })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */

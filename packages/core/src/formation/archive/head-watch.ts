@@ -29,6 +29,8 @@ export class HeadWatch {
   head: Head | null | undefined
   /** When a read has last shown that another peer has written the head. */
   changedMs = -Infinity
+  /** Since when every read of this run has found no head, without a failure. */
+  #missingSinceMs = Infinity
   readonly #state: ZabState
   readonly #file: WatchFile
   #record: WatchRecord
@@ -52,6 +54,10 @@ export class HeadWatch {
     return liveOwner !== 0 && this.head?.lineage.at(-1) === liveOwner
   }
 
+  get missingMs(): number {
+    return Math.max(0, this.#state.nowMs - this.#missingSinceMs)
+  }
+
   get holdsClaim(): boolean {
     const { claimant } = this.#record
     return claimant !== 0 && this.head?.claimant === claimant
@@ -67,6 +73,7 @@ export class HeadWatch {
   /** Forgets everything, because the peer follows a leader. */
   clear(): void {
     this.head = undefined
+    this.#missingSinceMs = Infinity
     this.#countedUpToMs = null
     this.#failingSinceMs = Infinity
     this.#note(blank)
@@ -75,6 +82,7 @@ export class HeadWatch {
 
   /** Forgets how long the head has not changed, after an outage or a sign that the owner lives. */
   restartHold(): void {
+    this.#missingSinceMs = Infinity
     this.#countedUpToMs = null
     this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })
   }
@@ -88,6 +96,7 @@ export class HeadWatch {
 
   /** A failure pauses the hold. An outage resets it, because the owner could not renew the head either. */
   onFailed(sentMs: number): void {
+    this.#missingSinceMs = Infinity
     this.#failingSinceMs = Math.min(this.#failingSinceMs, sentMs)
     if (this.#state.nowMs - this.#failingSinceMs >= outageMs) return this.restartHold()
     this.#countedUpToMs = null
@@ -104,12 +113,14 @@ export class HeadWatch {
 
   onRead(reading: HeadReading, counts: boolean, sentMs: number): void {
     this.#failingSinceMs = Infinity
+    const { nowMs } = this.#state
     if (reading.head === null) {
+      const sinceMs = this.head === null ? Math.min(this.#missingSinceMs, nowMs) : nowMs
       this.clear()
       this.head = null
+      this.#missingSinceMs = sinceMs
       return
     }
-    const { nowMs } = this.#state
     const { head, version } = reading
     const before = this.#record.service === head.service ? this.#record : blank
     const isSame = before.version === version
@@ -130,6 +141,7 @@ export class HeadWatch {
     this.head = head
     // A version is certain only from the answer of its first read to the request of its last one.
     this.#countedUpToMs = isCounting ? sentMs : counts ? nowMs : null
+    if (reading.inherited?.isServed === true) this.restartHold()
   }
 
   /** Compares only the heads of one run: a change during a stop may be long ago. */

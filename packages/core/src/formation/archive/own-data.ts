@@ -129,6 +129,13 @@ export function isHeir(head: Head, data: OwnData): boolean {
   return isRecovered && data.lineage.slice(0, -1).includes(ownerOf(head))
 }
 
+/** Returns true if the head is from before the ensemble took it over, although the ensemble has served since (U16). */
+export function hasForgotten(head: Head, { marker, ensembleId, lineage }: OwnData): boolean {
+  const hasServed = marker?.ensembleId === ensembleId && marker.closedAt === null
+  const isAncestors = head.lineage.length === 0 || lineage.slice(0, -1).includes(ownerOf(head))
+  return hasServed && isAncestors && marker.generation >= head.generation
+}
+
 /** Returns true if the ensemble has written the marker itself, in the head's generation. */
 export function hasOwnMarker(head: Head, { marker, ensembleId }: OwnData): boolean {
   return marker?.ensembleId === ensembleId && marker.generation === head.generation

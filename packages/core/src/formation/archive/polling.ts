@@ -20,6 +20,8 @@ interface PollingParts {
 const passing: readonly ArchiveBlocker['type'][] = [
   'in-use',
   'claimed',
+  'empty',
+  'inherited',
   'stray',
   'unreached',
   'other-secret',

@@ -6,6 +6,7 @@ export type ArchiveBlocker =
   | { readonly type: 'failing' | 'stopped'; readonly failure: string }
   | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
   | { readonly type: 'claimed'; readonly hostname: string | null }
+  | { readonly type: 'empty' | 'inherited' | 'copied' }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
   | { readonly type: 'leader-isolated' | 'leader-stopped' | 'stray' | 'unreached' }
@@ -56,6 +57,12 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
       return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
+    case 'empty':
+      return `${label} has no data, so this replica waits whether a running service fills it again. That is normal for a first deploy, and takes 12 s, or at most 30`
+    case 'inherited':
+      return `${label} has been restarted, restored or copied, so this replica waits whether a running service writes to it. That takes 12 s, or at most 30`
+    case 'copied':
+      return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, add conclave.movedTo=HOST/DATABASE to the URL. After a restart, this ends by itself`
     case 'claimed': {
       const detail =
         blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`

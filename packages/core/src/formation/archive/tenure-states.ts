@@ -19,6 +19,8 @@ export interface TenureFacts {
   readonly isInUse?: boolean
   /** `conclave recover` has declared the owner lost. */
   readonly isHeir?: boolean
+  /** A database has gone back to before this ensemble owned the head. */
+  readonly isForgotten?: boolean
   /** The data is from a backup file, and its ensemble has seen another owner alive. */
   readonly isDrill?: boolean
   /** The chain has writes of this very ensemble that its disks lack. */
@@ -52,6 +54,7 @@ const transitions = [
   },
   { to: 'foreign', when: (facts) => facts.head === 'foreign' },
   { to: 'repairing', when: (facts) => facts.head === 'deleted' && facts.isInUse },
+  { to: 'taking-back', when: (facts) => facts.isForgotten },
   { to: 'outdated', isDisplaced: true, when: (facts) => facts.isOlderCopy },
   { to: 'staying-out', isDisplaced: true, when: (facts) => facts.isDrill },
   { to: 'taking-over', when: (facts) => facts.head === 'unused' || facts.isHeir },

@@ -18,6 +18,7 @@ import {
   maxBytesPerMs,
   maxRunCountOf,
   minLogBytes,
+  paceOf,
   pollMs,
   renewMs,
 } from './timing.ts'
@@ -145,8 +146,9 @@ export class Uploads {
   }
 
   #begin(head: Head, { isUrgent, isAwaited }: Demand): void {
-    const { state, checkpoints, replica, wallMs } = this.#parts
+    const { state, options, checkpoints, replica, wallMs } = this.#parts
     const { nowMs, history, outbox } = state
+    const pace = paceOf(options)
     const chain = this.#lagging ?? this.chainFor(head)
     const { lastApplied, tree } = replica()
     const upTo = Math.min(lastApplied, history.durable.last) as Zxid
@@ -158,10 +160,11 @@ export class Uploads {
     const needsSnapshot = chain === null || backlogBytes > maxLogBytes
     const isOutgrown =
       needsSnapshot ||
-      (!isUrgent && (chain.runCount >= maxRunCountOf(dataBytes) || chain.logBytes > maxLogBytes))
+      (!isUrgent &&
+        (chain.runCount >= maxRunCountOf(dataBytes, pace) || chain.logBytes > maxLogBytes))
     const isAllowed = isUrgent || (isAwaited && needsSnapshot) || nowMs >= this.#nextSnapshotMs
     if (isOutgrown && isAllowed && this.#snapshot === null) {
-      this.#nextMs = nowMs + renewMs
+      this.#nextMs = nowMs + pace.uploadMs
       this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
       this.#snapshot = { awaits: { zxid: lastApplied, upToMs: wallMs() } }
       this.#lagging = null
@@ -171,7 +174,7 @@ export class Uploads {
       ? !needsSnapshot
       : this.#snapshot === null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)
     if (chain === null || !extendsChain) return
-    this.#nextMs = nowMs + renewMs
+    this.#nextMs = nowMs + Math.min(Math.max(pace.uploadMs, backlogBytes / maxBytesPerMs), renewMs)
     this.#log = {}
     if (this.#snapshot !== null) this.#snapshot.isOvertaken = true
     outbox.add({ type: 'upload-log', chain, upTo, upToMs: wallMs() })

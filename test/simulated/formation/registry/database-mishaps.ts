@@ -1,0 +1,94 @@
+/**
+ * Random runs of a service whose place is a database that goes back in time (U16). The replicas always reach each other,
+ * so nothing excuses a second owner. In the end all are killed, and the database must have every write that a head has named.
+ */
+import type { World } from '../world.ts'
+import { Deployment } from './deployment.ts'
+
+export async function databaseMishaps(
+  world: World,
+  bucketOutage: 'continue' | 'stop',
+): Promise<'restored'> {
+  const deployment = new Deployment(world, { bucketOutage }).onDatabase()
+  const { bucket, service } = deployment
+  const dumps = [bucket.dump()]
+  const { onHead } = bucket
+  bucket.onHead = (...change) => {
+    onHead(...change)
+    // The heads of a start or a stop are few, and matter most.
+    if (change[0].isClosed || change[0].claimant !== 0 || world.random.integer(0, 9) === 0)
+      dumps.push(bucket.dump())
+  }
+  await service.addMany(world.pick([1, 2, 2, 3]))
+  await deployment.settle()
+  for (let count = world.pick([1, 2]); count > 0; count -= 1) {
+    await world.pick([deploy, stopAndStart, exitAndStart, cutOffBriefly])(deployment)
+    await world.advance(world.random.integer(0, 4_000))
+    const dump = world.pick([
+      bucket.dump(),
+      dumps[0]!,
+      dumps.at(-1)!,
+      world.pick(dumps),
+      world.pick(dumps),
+    ])
+    await goBack(deployment, dump)
+    await deployment.settle()
+    // A database has one past.
+    dumps.splice(dumps.includes(dump) ? dumps.indexOf(dump) + 1 : dumps.length)
+    await world.until('a backup', () => world.leader?.peer.status().backup?.ageMs === 0, 15_000)
+  }
+  for (const pod of deployment.pods) service.lose(pod)
+  await service.add()
+  await deployment.settle()
+  return 'restored'
+}
+
+async function deploy(deployment: Deployment): Promise<void> {
+  if (!(await deployment.rollOut())) throw new Error('U4: the rollout is stuck')
+  await deployment.settle()
+}
+
+async function stopAndStart(deployment: Deployment): Promise<void> {
+  const { pods } = deployment
+  await deployment.retire(pods)
+  await deployment.service.addMany(pods.length)
+  await deployment.settle()
+}
+
+async function exitAndStart(deployment: Deployment): Promise<void> {
+  const { pods } = deployment
+  await deployment.exit(pods)
+  await deployment.service.addMany(pods.length)
+  await deployment.settle()
+}
+
+/** One of a pair takes the casting vote, which the database may then forget. */
+async function cutOffBriefly(deployment: Deployment): Promise<void> {
+  deployment.cutOff(deployment.some(1).slice(0, 1))
+  await deployment.world.advance(deployment.world.pick([400, 3_000]))
+  deployment.calmDown()
+}
+
+/** Meanwhile a replica may start, restart or be killed. */
+async function goBack(
+  deployment: Deployment,
+  dump: Parameters<Deployment['goBack']>[0],
+): Promise<void> {
+  const { world, service, pods } = deployment
+  world.covered.push(dump?.size === 0 ? 'an emptied database' : 'a database that goes back')
+  const victim = world.pick(pods)
+  const interference = world.pick([
+    () => service.add(),
+    () => service.add(),
+    () => deployment.restart(victim),
+    () => pods.length > 1 && service.lose(victim),
+    () => undefined,
+  ])
+  deployment.denyBucket(pods, world.pick(['refuses', 'hangs'] as const))
+  await world.advance(world.pick([0, 0, 3_000, 12_000]))
+  deployment.goBack(dump)
+  deployment.denyBucket([])
+  await world.advance(world.pick([0, 0, 2_000]))
+  await interference()
+  await world.advance(13_000)
+}
