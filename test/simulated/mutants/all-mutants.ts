@@ -6,6 +6,7 @@ import { assertionMutants } from './catalogue/assertions.ts'
 import { saveMutants } from './catalogue/saves.ts'
 import { ownerMutants } from './catalogue/owners.ts'
 import { pairMutants } from './catalogue/pairs.ts'
+import { databaseMutants } from './catalogue/databases.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
@@ -58,6 +59,7 @@ export const allMutants: readonly Mutant[] = [
   ...setbackMutants,
   ...archiveMutants,
   ...registryMutants,
+  ...databaseMutants,
   ...ownerMutants,
   ...pairMutants,
   ...saveMutants,

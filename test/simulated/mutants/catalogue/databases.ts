@@ -1,0 +1,82 @@
+/** Mutants of the rules for a database, which goes back in time and is copied. */
+import { mutantsOf, type Row } from './registry.ts'
+
+const archive = 'core/src/formation/archive'
+
+const bugs = [
+  [
+    'a missing head is claimed at once',
+    `${archive}/claim`,
+    'watch.missingMs < this.#doubtMsOf(data)',
+    'false',
+    'gets no second service',
+  ],
+  [
+    'an inherited head is claimed as if it were closed',
+    `${archive}/claim`,
+    'isInherited && unchangedMs <',
+    'false && unchangedMs <',
+    'closed head of an ancestor',
+  ],
+  [
+    'bucketOutage=stop has the short wait',
+    `${archive}/claim`,
+    'isPristine && !stopsInOutage',
+    'isPristine',
+    'delays the first start',
+  ],
+  [
+    'a replica starts beside the original',
+    `${archive}/claim`,
+    "if (reading.inherited?.isServed === true) return { type: 'copied' }",
+    '',
+    'neither joins nor starts',
+  ],
+  [
+    'the owner yields to its ancestor',
+    `${archive}/tenure`,
+    'options.isDatabase && hasForgotten(head, data)',
+    'false',
+    'closed head of an ancestor',
+  ],
+  [
+    'a head names an upload that is lost',
+    `${archive}/archiver`,
+    'options.isDatabase && !isContinuous',
+    'false',
+    'loses an upload',
+  ],
+  [
+    'an inherited head gives the casting vote',
+    'storage/src/archive/archive',
+    'pairing: _pairing, ',
+    '',
+    'forgets the casting vote',
+  ],
+  [
+    'an inherited head names its members',
+    'storage/src/archive/archive',
+    'this.place.database?.isMoveTarget === true',
+    'true',
+    'neither joins nor starts',
+  ],
+  [
+    'an inherited entry names its replica',
+    'storage/src/archive/registry',
+    'this.#inherited.has(key)',
+    'false',
+    'neither joins nor starts',
+  ],
+] as const
+
+const rows = bugs.map(([bug, file, from, to, test]): Row => [
+  'U16',
+  bug,
+  file,
+  from,
+  to,
+  'database',
+  test,
+])
+
+export const databaseMutants = mutantsOf(rows, 2000)
