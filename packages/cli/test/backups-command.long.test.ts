@@ -37,6 +37,36 @@ test('lists, exports, rewinds and resets a backup', async () => {
   expect(await exported()).toMatchObject({ znodeCount: 6 })
 })
 
+test('move lets a service continue at another URL and return, but never sets it back', async () => {
+  const [first, second] = [await backedUp(), pathToFileURL(await folderWith({})).href]
+  const move = (from: string, to: string) => run(['backups', 'move', from, to])
+  const createAt = async (backup: string, path: string): Promise<void> => {
+    await using peer = await open({
+      dir: await folderWith({}),
+      id: 1,
+      ensemble: 'standalone',
+      backup,
+    })
+    await (await peer.session()).create(path)
+  }
+
+  expect((await move(first, second)).out).toContain('The new URL has the data')
+  expect((await move(first, second)).code).toBe(0)
+  await createAt(second, '/app/moved')
+  expect((await move(first, second)).notes).toContain('has already continued there')
+  expect((await move(second, first)).code).toBe(0)
+  await createAt(first, '/app/moved/back')
+})
+
+test('move leaves the data of another service alone', async () => {
+  const [own, other] = [await backedUp(), await backedUp()]
+  const objects = (): unknown => readdirSync(fileURLToPath(other), { recursive: true })
+  const before = objects()
+
+  expect((await run(['backups', 'move', own, other])).notes).toContain('another service uses it')
+  expect(objects()).toEqual(before)
+})
+
 test.each([
   [['reset'], 'reset URL --force'],
   [['rewind'], 'rewind URL TIME'],
@@ -45,6 +75,8 @@ test.each([
   [['rewind', '2999-01-01 00:00'], `local time: ${new Date(2999, 0).toISOString()} in UTC`],
   [['rewind', '2d'], 'it has no data'],
   [['reset', '--force'], 'it has no data: check the prefix'],
+  [['move'], 'move URL NEW_URL'],
+  [['move', 'file:///unused'], 'it has no data: check the prefix'],
   [['restore'], 'unknown action restore'],
 ])('explains the mistake in %j', async ([action = '', ...rest], advice) => {
   const { code, notes } = await run([
@@ -58,13 +90,15 @@ test.each([
   expect(notes).toContain(advice)
 })
 
-test('list and doctor notice a snapshot that was deleted', async () => {
+test('list, move and doctor notice a snapshot that was deleted', async () => {
   const url = await backedUp()
   const folder = fileURLToPath(url)
   for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
     if (name.includes('snapshot')) rmSync(join(folder, name))
 
   expect((await run(['backups', 'list', url])).out).toMatch(/^incomplete: /)
+  const elsewhere = pathToFileURL(await folderWith({})).href
+  expect((await run(['backups', 'move', url, elsewhere])).notes).toContain('are missing')
   expect(await run(['doctor', '--backup', url])).toMatchObject({
     code: 1,
     out: expect.stringContaining('were deleted') as string,

@@ -25,6 +25,7 @@ export {
   type ServiceReplica,
 } from './admin/backup/inspect-service.ts'
 export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
+export { moveBackup } from './admin/backup/move.ts'
 export {
   backupDirectory,
   checkDirectory,

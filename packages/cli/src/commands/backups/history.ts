@@ -13,6 +13,7 @@ const forms = {
   rewind: 'rewind URL TIME',
   reset: 'reset URL --force',
   export: 'export URL FILE',
+  move: 'move URL NEW_URL',
 }
 const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -20,9 +21,13 @@ const afterChange = `Running replicas stop serving within 10 s. With volumes=fal
 replace all others by empty ones. Nothing is deleted: to undo this, rewind to the time before it.
 `
 
+const afterMove = `The new URL has the data. Roll it out now, with the same secret: replicas that start with it join the running ones.
+Until the old replicas have stopped, their writes go only to the old URL. Nothing is deleted there.
+`
+
 export const backups = defineCommand({
   name: 'backups',
-  about: 'Lists, rewinds, resets or exports the backup in a bucket',
+  about: 'Lists, rewinds, resets, exports or moves the backup in a bucket',
   form: 'ACTION URL [VALUE]',
   flags: {
     at: { value: 'TIME', about: 'with export: the data of this time; default: the newest' },
@@ -34,12 +39,14 @@ export const backups = defineCommand({
   },
   details: `URL is the option backup of the service. list shows the times that it has kept. rewind makes the data of TIME the
 newest, and reset an empty tree; the replicas then restore that. export writes a file for conclave restore.
+move prepares another URL for a rollout of the same service. It makes no copy for tests: replicas there join the running ones.
 TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d. Without a zone, it is local time.`,
   examples: [
     'backups list s3://bucket/shop',
     'backups rewind s3://bucket/shop 15m',
     'backups reset s3://bucket/shop --force',
     'backups export s3://bucket/shop monday.backup --at 2027-01-31T14:30Z',
+    'backups move s3://bucket/shop s3://other-bucket/shop',
   ],
   async run(invocation) {
     const {
@@ -66,6 +73,9 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
     } else if (action === 'export') {
       const at = flags.at === undefined ? undefined : timeIn(flags.at, screen)
       await saveBackup(library.exportBackup(url, { at, signal }), value ?? '', invocation)
+    } else if (action === 'move') {
+      await library.moveBackup(url, value ?? '', { signal })
+      await screen.write(isJson ? jsonLine({ moved: true }) : afterMove)
     } else if (action === 'rewind') {
       const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? '', screen), change)
       const text = `The backup now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`

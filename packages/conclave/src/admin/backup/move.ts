@@ -1,0 +1,86 @@
+/**
+ * Prepares another bucket or database for a service, so that a rollout to its URL continues the service. history.ts has the
+ * operations on one place.
+ *
+ * The new head names the running members, so new replicas join them. The first of those that leads then continues the chain.
+ */
+import type { Call } from '@conclave/core'
+import { CoordinationError, type Head } from '@conclave/core/internal'
+import { systemClock } from '@conclave/runtime'
+import { runsUpTo, type Archive } from '@conclave/storage'
+import { resolveCall } from '../../options/options.ts'
+import { usingArchive } from './using-archive.ts'
+
+interface Content {
+  readonly head: Head
+  readonly objects: ReadonlyMap<string, Uint8Array>
+}
+
+const what = 'moveBackup()'
+const maxParallelRequests = 4
+
+/**
+ * Copies the current data of a service, and the addresses of its replicas, from the URL `from` to the URL `to`. Replicas that
+ * start with `to` then join the running ones, so this is no way to make a copy for tests. It changes nothing at `from`, and
+ * needs the memory of the compressed data. Rejects with `BAD_BACKUP` if `from` has no complete data, or if `to` has anything
+ * but an earlier state of the same service.
+ */
+export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
+  const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), systemClock.nowMs()]
+  const content = await usingArchive(what, from, call, read)
+  const leftMs = timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - systemClock.nowMs()))
+  await usingArchive(what, to, { signal, timeoutMs: leftMs }, (archive) => write(archive, content))
+}
+
+async function read(archive: Archive): Promise<Content> {
+  const { head } = await archive.readHead()
+  if (!head?.chain) throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
+  const incomplete = (): Error =>
+    new CoordinationError(
+      'BAD_BACKUP',
+      'objects of its current data are missing: wait until the service has uploaded them again',
+    )
+  const stored = await archive.chain(head.chain.id)
+  if (!stored?.snapshot || !(await archive.isComplete(head.chain))) throw incomplete()
+  const objects = new Map<string, Uint8Array>()
+  const wanted = [...stored.snapshot.parts, ...runsUpTo(stored, head.chain.end.last)]
+  await forEach(wanted, async ({ key }) => {
+    const bytes = await archive.place.get(key)
+    if (bytes === null) throw incomplete()
+    objects.set(key, bytes)
+  })
+  return { head, objects }
+}
+
+async function write(archive: Archive, { head, objects }: Content): Promise<void> {
+  const found = await archive.readHead()
+  if (found.head !== null) refuseUnlessEarlier(found.head, head)
+  await archive.checkConditionalWrites()
+  // Until the head follows, these make a new replica wait instead of starting empty.
+  await forEach([...objects], ([key, bytes]) => archive.place.put(key, bytes))
+  // A casting vote belongs to one head (U13), and only the original head shows that a cancelled exit has a lease again (U15).
+  const next = { ...head, pairing: undefined, finalAt: undefined }
+  if ((await archive.writeHead(next, found.head === null ? null : found.version)) === null)
+    throw new CoordinationError(
+      'BAD_BACKUP',
+      'its head has changed during the copy: stop the replicas that use it, and try again',
+    )
+}
+
+/** Lets a service return to a place that it has left, and an operator repeat the copy. */
+function refuseUnlessEarlier(found: Head, head: Head): void {
+  if (found.service !== head.service)
+    throw new CoordinationError('BAD_BACKUP', 'another service uses it: choose another prefix')
+  const isAncestor = found.lineage.slice(-1).every((owner) => head.lineage.includes(owner))
+  const ahead = found.epoch - head.epoch || found.counter - head.counter
+  if (!isAncestor || ahead > 0)
+    throw new CoordinationError(
+      'BAD_BACKUP',
+      'the service has already continued there: check the order of the URLs, or choose another prefix',
+    )
+}
+
+async function forEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  for (let at = 0; at < items.length; at += maxParallelRequests)
+    await Promise.all(items.slice(at, at + maxParallelRequests).map(work))
+}
