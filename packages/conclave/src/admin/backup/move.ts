@@ -22,7 +22,7 @@ const maxParallelRequests = 4
 /**
  * Copies the current data of a service, and the addresses of its replicas, from the URL `from` to the URL `to`. Replicas that
  * start with `to` then join the running ones, so this is no way to make a copy for tests. It changes nothing at `from`, and
- * needs the memory of the compressed data. Rejects with `BAD_BACKUP` if `from` has no complete data, or if `to` has anything
+ * needs the memory of the compressed data. Rejects with `BAD_BACKUP` if `from` has no complete and current data, or if `to` has anything
  * but an earlier state of the same service.
  */
 export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
@@ -33,17 +33,26 @@ export async function moveBackup(from: string, to: string, call?: Call): Promise
 }
 
 async function read(archive: Archive): Promise<Content> {
-  const { head } = await archive.readHead()
-  if (!head?.chain) throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
+  const reading = await archive.readHead()
+  if (!reading.head?.chain)
+    throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
+  const { head, inherited } = reading
+  const { chain } = reading.head
+  // Such a head names no members (U16), so new replicas would continue the service beside the running ones.
+  if (inherited !== undefined && !head.isClosed)
+    throw new CoordinationError(
+      'BAD_BACKUP',
+      'the service has not written to it since it was restarted, restored or copied: wait 10 s, or start a replica with this URL first',
+    )
   const incomplete = (): Error =>
     new CoordinationError(
       'BAD_BACKUP',
       'objects of its current data are missing: wait until the service has uploaded them again',
     )
-  const stored = await archive.chain(head.chain.id)
-  if (!stored?.snapshot || !(await archive.isComplete(head.chain))) throw incomplete()
+  const stored = await archive.chain(chain.id)
+  if (!stored?.snapshot || !(await archive.isComplete(chain))) throw incomplete()
   const objects = new Map<string, Uint8Array>()
-  const wanted = [...stored.snapshot.parts, ...runsUpTo(stored, head.chain.end.last)]
+  const wanted = [...stored.snapshot.parts, ...runsUpTo(stored, chain.end.last)]
   await forEach(wanted, async ({ key }) => {
     const bytes = await archive.place.get(key)
     if (bytes === null) throw incomplete()
