@@ -7,14 +7,15 @@ export class Relay {
   /** The method and the path of each request. */
   readonly requests: string[] = []
   onRequest: ((request: string, fromHost: string | undefined) => void) | undefined
+  /** Where new connections lead. */
+  serverPort: number
   readonly #listener = createServer({ noDelay: true }, (client) =>
     this.#onConnection(client),
   ).unref()
-  readonly #serverPort: number
   #awaited: RegExp | null = null
 
   constructor(serverEndpoint: string) {
-    this.#serverPort = Number(new URL(serverEndpoint).port)
+    this.serverPort = Number(new URL(serverEndpoint).port)
   }
 
   /** Returns the endpoint. The relay keeps no process alive. */
@@ -23,14 +24,15 @@ export class Relay {
     return `http://${isIPv6(host) ? `[${host}]` : host}:${(this.#listener.address() as AddressInfo).port}`
   }
 
-  /** Waits for the next request with this method for an object of a chain. It reaches the server, but gets no answer. */
+  /** Waits for the next request with this method, or its SQL, for an object of a chain. It reaches the server, but gets no answer. */
   stall(method: 'GET' | 'PUT'): Promise<void> {
-    this.#awaited = new RegExp(`^${method} [^ ?]+/chains/`)
+    const statement = method === 'PUT' ? 'INSERT INTO' : 'SELECT encode'
+    this.#awaited = new RegExp(`^${method} [^ ?]+/chains/|${statement}[^]+chains/`)
     return until(`a ${method} of a chain`, () => this.#awaited === null, 180_000)
   }
 
   #onConnection(client: Socket): void {
-    const server = connect(this.#serverPort, '127.0.0.1').setNoDelay()
+    const server = connect(this.serverPort, '127.0.0.1').setNoDelay()
     // The connection of a machine that has lost its power stays open for many minutes.
     for (const socket of [client, server]) socket.unref()
     client.pipe(server).pipe(client)

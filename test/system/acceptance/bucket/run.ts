@@ -1,6 +1,6 @@
 /**
  * `npm run acceptance:bucket [-- --short] [names]`: the option `backup` with three real replicas under writes, and a real
- * object store: see server.ts.
+ * object store or database: see server.ts.
  */
 import assert from 'node:assert/strict'
 import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
@@ -8,9 +8,9 @@ import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { Relay } from './relay.ts'
 import { s3ClientOf } from './s3-servers.ts'
-import { cloud } from './server.ts'
+import { cloud, isDatabase } from './server.ts'
 import { Shop } from './shop.ts'
-import { contract, doctor, rewind } from './tools.ts'
+import { contract, doctor, refusal, rewind } from './tools.ts'
 import { bucketName as Bucket, secrets } from './vendor.ts'
 
 interface Extent {
@@ -124,7 +124,7 @@ const outage: ProgramOf<Extent> = ({ outageMs }, say) =>
 const mistakes: ProgramOf<Extent> = (_, say) =>
   Shop.run(async (shop) => {
     const cases: [NodeJS.ProcessEnv, string][] = [
-      [shop.server.wrongCredentials, 'the credentials are refused'],
+      [shop.server.wrongCredentials, refusal],
       [{ BACKUP: shop.server.urlOf('shop', 'missing') }, 'missing does not exist'],
     ]
     // Without credentials, Azure's SDK would ask a metadata server.
@@ -224,6 +224,8 @@ const runner = new Runner(
   { rounds: 20, outageMs: 300_000 },
   { rounds: 1, outageMs: 45_000 },
 )
-const usual = runner.isShort ? ['kills', 'stops', 'mistakes'] : Object.keys(programs)
+const onlyForBuckets = isDatabase(cloud) ? ['rollouts', 'truncations', 'contract'] : []
+const all = Object.keys(programs).filter((name) => !onlyForBuckets.includes(name))
+const usual = runner.isShort ? ['kills', 'stops', 'mistakes'] : all
 await runner.run(runner.named.length > 0 ? runner.named : usual, 2)
 runner.finish()

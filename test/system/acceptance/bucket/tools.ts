@@ -5,7 +5,11 @@ import { promisify } from 'node:util'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
+import { cloud, isDatabase } from './server.ts'
 import { Shop } from './shop.ts'
+
+/** What Conclave says about wrong credentials. */
+export const refusal = isDatabase(cloud) ? 'the login is refused' : 'the credentials are refused'
 
 /** Runs a program with only these variables. Rejects with its output. */
 async function run(source: string, env: NodeJS.ProcessEnv, ...args: string[]): Promise<string> {
@@ -34,7 +38,7 @@ export const doctor: ProgramOf<unknown> = (_, say) =>
     const check = (env: NodeJS.ProcessEnv, bucket?: string): Promise<string> =>
       run(conclave, env, 'doctor', '--backup', server.urlOf('shop', bucket))
     await check(server.credentials)
-    await assert.rejects(check(server.wrongCredentials), /the credentials are refused/)
+    await assert.rejects(check(server.wrongCredentials), new RegExp(refusal))
     await assert.rejects(check(server.credentials, 'missing'), /missing does not exist/)
     say('passes, and names wrong credentials and a missing bucket')
   })

@@ -14,3 +14,12 @@ export interface Vendor {
   /** Rejects until the server answers. */
   createBucket(): Promise<unknown>
 }
+
+/** A server that answers. */
+export interface Running extends Pick<Vendor, 'urlOf' | 'credentialsOf'> {
+  readonly port: number
+  /** Makes it accept connections, and answer nothing. */
+  freeze(): void
+  thaw(): void
+  stop(): void
+}

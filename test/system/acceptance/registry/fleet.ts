@@ -1,6 +1,5 @@
-/** The replicas of one service, from the built package, and their MinIO. Each replica gets a new machine and an empty directory. */
+/** The replicas of one service, from the built package, and their MinIO or database. Each replica gets a new machine and an empty directory. */
 import assert from 'node:assert/strict'
-import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -13,7 +12,7 @@ import type { Release } from '../../../support/releases.ts'
 import { root } from '../../../support/source-files.ts'
 import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
-import { Server } from '../bucket/server.ts'
+import { Server, type Cloud } from '../bucket/server.ts'
 import { bucketName } from '../bucket/vendor.ts'
 import { releasedProgram } from '../released-program.ts'
 import { exitCodes, type Crash } from './bug.ts'
@@ -80,8 +79,8 @@ export class Fleet {
   readonly #launches = new Map<number, Launch>()
   readonly #shells: ServiceProcess[] = []
   readonly #stopped = new Set<number>()
+  readonly #endings: (() => unknown)[] = []
   #credentials: Server['credentials']
-  #restartedServer: ChildProcess | undefined
   #lastId = 0
 
   constructor(folder: string, server: Server, layout: Layout) {
@@ -93,9 +92,13 @@ export class Fleet {
   }
 
   /** Runs `work` with an empty bucket, and ends all processes afterwards. An error gets the replicas' last words. */
-  static async run<T>(layout: Layout, work: (fleet: Fleet) => Promise<T>): Promise<T> {
+  static async run<T>(
+    layout: Layout,
+    work: (fleet: Fleet) => Promise<T>,
+    kind?: Cloud,
+  ): Promise<T> {
     const folder = mkdtempSync(join(tmpdir(), 'conclave-registry-'))
-    const fleet = new Fleet(folder, await Server.start(folder), layout)
+    const fleet = new Fleet(folder, await Server.start(folder, kind), layout)
     try {
       const endpoint = await fleet.relay.listen(fleet.subnet.gateway)
       fleet.variables = { ENSEMBLE: fleet.server.urlOf('shop', bucketName, endpoint) }
@@ -105,7 +108,7 @@ export class Fleet {
     } finally {
       await Promise.all([...fleet.#replicas.values(), ...fleet.#shells].map((one) => one.kill()))
       fleet.server.stop()
-      fleet.#restartedServer?.kill('SIGKILL')
+      for (const end of fleet.#endings) await end()
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
     }
   }
@@ -113,6 +116,20 @@ export class Fleet {
   /** The replicas that should be running, the oldest first. */
   get ids(): number[] {
     return [...this.#replicas.keys()].filter((id) => !this.#stopped.has(id))
+  }
+
+  /** Calls `end` after the replicas have ended. */
+  atEnd(end: () => unknown): void {
+    this.#endings.push(end)
+  }
+
+  /** Starts a further server, whose credentials the next replicas get too. Returns it with its URL for them. */
+  async addServer(kind: Cloud): Promise<{ readonly server: Server; readonly url: string }> {
+    const server = await Server.start(mkdtempSync(join(this.folder, 'server-')), kind)
+    this.atEnd(() => server.stop())
+    this.#credentials = { ...this.#credentials, ...server.credentials }
+    const endpoint = await new Relay(server.endpoint).listen(this.subnet.gateway)
+    return { server, url: server.urlOf('shop', bucketName, endpoint) }
   }
 
   /** Starts replicas at the same time, and waits until each has written. */
@@ -193,11 +210,8 @@ export class Fleet {
     const secret = 'the-next-secret-of-this-test'
     this.server.stop()
     await until('MinIO has ended', async () => !(await isUp()))
-    this.#restartedServer = minio(
-      join(this.folder, 'server'),
-      Number(new URL(endpoint).port),
-      secret,
-    )
+    const restarted = minio(join(this.folder, 'server'), Number(new URL(endpoint).port), secret)
+    this.atEnd(() => restarted.kill('SIGKILL'))
     this.#credentials = { ...this.#credentials, AWS_SECRET_ACCESS_KEY: secret }
     await until('MinIO answers', isUp)
   }

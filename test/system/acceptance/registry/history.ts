@@ -8,10 +8,15 @@ type Entry = Notice & { readonly id: number }
 export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`
 
 export class History {
-  readonly #entries: Entry[] = []
+  #entries: Entry[] = []
 
   add(id: number, notice: Notice): void {
     this.#entries.push({ ...notice, id })
+  }
+
+  /** Drops the reports of a replica whose work is known to be lost. */
+  forget(id: number): void {
+    this.#entries = this.#entries.filter((one) => one.id !== id)
   }
 
   /** Returns the entries of one type, ordered by time. */
@@ -21,9 +26,9 @@ export class History {
       .sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** Returns the longest time between two writes of the service. */
-  longestPauseMs(sinceMs: number): number {
-    const times = [sinceMs, ...this.of('count', sinceMs).map(({ atMs }) => atMs)]
+  /** Returns the longest time between two writes of the service, or two of its results. */
+  longestPauseMs(sinceMs: number, type: 'count' | 'result' = 'count'): number {
+    const times = [sinceMs, ...this.of(type, sinceMs).map(({ atMs }) => atMs)]
     return Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]!))
   }
 

@@ -14,14 +14,18 @@ const security = 'docs/production/security.md'
 const withoutSecret = { SECRET: undefined }
 
 /** Returns the page's only block of code with these words. */
-function block(page: string, words: string, language = 'sh'): string {
+export function block(page: string, words: string, language = 'sh'): string {
   const blocks = readCode(page, language).filter((code) => code.includes(words))
   assert.equal(blocks.length, 1, `blocks of ${page} with ${words}`)
   return blocks[0]!
 }
 
 /** Runs commands that must succeed, and returns their output. */
-async function run(fleet: Fleet, commands: string, env?: NodeJS.ProcessEnv): Promise<string> {
+export async function run(
+  fleet: Fleet,
+  commands: string,
+  env?: NodeJS.ProcessEnv,
+): Promise<string> {
   const shell = fleet.shell(commands, env)
   await until(`the end of ${commands}`, () => !shell.isUp, 180_000)
   assert.equal(await shell.ended, 0)

@@ -1,16 +1,20 @@
 /**
  * `npm run acceptance:registry [-- --short] [names]`: replicas whose option `ensemble` is a bucket, each in a network namespace.
  * Outcomes are judged, and times only printed. Needs a build, root, iproute2, nftables, curl, dnsmasq, `minio` and, for `alerts`, `promtool`.
+ * With `CLOUD=postgres` or `CLOUD=pgbouncer` the place is a database, and the long form is the events of databases and the moves.
  */
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { cloud, isDatabase } from '../bucket/server.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
-import { Runner } from '../runner.ts'
+import { Runner, type ProgramOf } from '../runner.ts'
 import { alerts } from './alerts.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
 import { eitherOfTwo, exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
+import { databaseEvents, underEvent } from './database-events.ts'
 import { replicaBeforeDurable, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
+import { moves, movesWithDump } from './moves.ts'
 import { bucketAccess, drill, recoverMap, restoreFile, rewind, rotateSecret } from './procedures.ts'
 import { program, type StepsOf } from './program.ts'
 import { isolate } from './subnet.ts'
@@ -70,7 +74,8 @@ function isolatedVoters(
   return async (fleet, say) => {
     const { history, subnet } = fleet
     const current = fleet.program
-    if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&voters=1` }
+    const setting = isDatabase(cloud) ? 'conclave.voters=1' : 'voters=1'
+    if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting}` }
     fleet.program = released === 'first' ? await replicaBeforeDurable() : current
     await fleet.start()
     fleet.program = released === 'others' ? await replicaBeforeDurable() : current
@@ -219,8 +224,17 @@ const programs = {
   'bucket-access': program('ipv4', bucketAccess),
   alerts: program('ipv4', alerts),
 }
+const databasePrograms: Record<string, ProgramOf<Extent>> = {}
+for (const count of [1, 2, 3]) {
+  databasePrograms[`moves-${count}`] = program('ipv4', moves(count), 's3')
+  databasePrograms[`moves-with-dump-${count}`] = program('ipv4', movesWithDump(count))
+  for (const [name, event] of Object.entries(databaseEvents)) {
+    databasePrograms[`${name}-${count}`] = program('ipv4', underEvent(event, count, false))
+    databasePrograms[`${name}-${count}-kill`] = program('ipv4', underEvent(event, count, true))
+  }
+}
 const runner = new Runner<Extent>(
-  programs,
+  { ...programs, ...databasePrograms },
   { outageMs: 300_000, killCount: 5 },
   { outageMs: 60_000, killCount: 1 },
 )
@@ -230,8 +244,9 @@ const sample = [
   'kills-1-of-1',
   'either-of-two',
   'interfaces',
-  'upgrade-1',
+  // No release knows a database.
+  ...(isDatabase(cloud) ? [] : ['upgrade-1']),
 ]
-const usual = runner.isShort ? sample : Object.keys(programs)
+const usual = runner.isShort ? sample : Object.keys(isDatabase(cloud) ? databasePrograms : programs)
 await runner.run(runner.named.length > 0 ? runner.named : usual, 4)
 runner.finish()
