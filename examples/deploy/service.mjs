@@ -1,4 +1,4 @@
-// One replica of a service. kubernetes.yaml and compose.bucket.yaml run any number of them.
+// One replica of a service. kubernetes.yaml, compose.bucket.yaml and compose.postgres.yaml run any number of them.
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
 import { httpHandler } from 'conclave/http'

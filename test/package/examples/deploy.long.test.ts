@@ -24,16 +24,18 @@ const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8'
 const unit = textOf('conclave.service')
 const kinds = { ConfigMap, Deployment, NetworkPolicy, PodDisruptionBudget, Service, StatefulSet }
 
-test.each(['compose.yaml', 'compose.bucket.yaml', 'compose.replicas.yaml'])(
-  '%s has the schema of Compose files',
-  (name) => {
-    // Ajv knows another draft, which has all that this schema needs.
-    const schema = { ...compose.composeSchema, $schema: undefined }
-    const ajv = new Ajv({ unknownFormats: 'ignore', logger: false })
-    const isValid = ajv.validate(schema, parse(textOf(name), { merge: true }))
-    expect(isValid, ajv.errorsText()).toBe(true)
-  },
-)
+test.each([
+  'compose.yaml',
+  'compose.bucket.yaml',
+  'compose.postgres.yaml',
+  'compose.replicas.yaml',
+])('%s has the schema of Compose files', (name) => {
+  // Ajv knows another draft, which has all that this schema needs.
+  const schema = { ...compose.composeSchema, $schema: undefined }
+  const ajv = new Ajv({ unknownFormats: 'ignore', logger: false })
+  const isValid = ajv.validate(schema, parse(textOf(name), { merge: true }))
+  expect(isValid, ajv.errorsText()).toBe(true)
+})
 
 test('stateful-set.yaml has the schemas of Kubernetes, and lets peers find each other first', () => {
   const objects = manifestsIn('stateful-set.yaml')
