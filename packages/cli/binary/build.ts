@@ -1,6 +1,6 @@
 /**
  * `npm run build:binary`: builds the command `conclave` as one executable, `dist/conclave`. It is a
- * copy of the running Node, plus the bundled sources, AWS' SDK and the native addon of the database.
+ * copy of the running Node, plus the bundled sources, AWS' SDK, `pg` and the native addon of the database.
  * It needs no other files, and runs wherever this Node runs.
  */
 import { execFileSync } from 'node:child_process'
@@ -54,7 +54,7 @@ mkdirSync(dist, { recursive: true })
 const parts = mkdtempSync(join(dist, 'parts-'))
 try {
   const main = join(parts, 'main.cjs')
-  const external = cloudSdks.filter((name) => !name.startsWith('@aws-sdk/'))
+  const external = cloudSdks.filter((name) => !['@aws-sdk/client-s3', 'pg'].includes(name))
   const options = { ...workerOptions, external, plugins: [addonAsAsset, workerAsAsset] }
   assets['worker'] = join(parts, 'worker.cjs')
   await build({ ...options, outfile: assets['worker'] })

@@ -1,6 +1,7 @@
 /** Summarizes the configuration of `conclave serve`, for the startup log and for `--check`. */
 import type { EnsembleDiscovery, OpenOptions, ZooKeeperPorts } from 'conclave'
 import type { Configuration } from './configuration/configuration.ts'
+import { isPlaceUrl, withoutPassword } from './configuration/place-url.ts'
 import { discoveryIn, hasFixedMembers, type ServeOptions } from './configuration/serve-options.ts'
 
 /** Formats the client addresses, using the port numbers in `ports`. */
@@ -29,7 +30,7 @@ export function planOf({ options, http, source }: Configuration): string {
     `${source}: ok`,
     identity,
     `data in ${dir}`,
-    ...(backup ? [`backup at ${backup.replace(/\?.*|(?<=\/\/).*@/g, '')}`] : []),
+    ...(backup ? [`backup at ${withoutPassword(backup).replace(/\?.*|(?<=\/\/).*@/g, '')}`] : []),
     `clients at ${places.join(' and ')}`,
     ...(zookeeper?.requireAuth ? ['clients must authenticate'] : []),
     ...(http === undefined ? [] : [`HTTP at ${shown(http.host)}:${String(http.port)}`]),
@@ -57,10 +58,10 @@ function discoveryLines({
   zone = '',
   replaceAfterMs,
 }: Partial<EnsembleDiscovery> = {}): readonly string[] {
-  const isBucket = /^\s*(s3|gs|az|file):\//i.test(String(discover))
+  const isBucket = isPlaceUrl(String(discover))
   const founders = isBucket ? 'alone' : `with ${String(voters)} empty replicas`
   return [
-    `a replica that discovers the others at ${String(discover)}`,
+    `a replica that discovers the others at ${withoutPassword(String(discover))}`,
     ...(isBucket ? ['keeps its backup there'] : []),
     bootstrap
       ? `joins their ensemble, or bootstraps one ${founders}`

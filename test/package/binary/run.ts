@@ -20,6 +20,7 @@ import { connect, type Session } from 'conclave'
 import { ServiceProcess, type Launch } from '../../support/processes/service-process.ts'
 import { portOf, roleOf, word } from '../../../packages/cli/test/serve-output.ts'
 import { Ensemble } from '../../support/processes/ensemble.ts'
+import { freePorts } from '../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-binary-'))
@@ -57,6 +58,14 @@ async function printsVersionAndHelp(): Promise<void> {
     assert.match(one.text, text)
   }
   say('prints its version and its flags')
+}
+
+async function hasDatabaseDriver(): Promise<void> {
+  const [port = 0] = await freePorts(1)
+  const one = conclave(['backups', 'list', `postgres://127.0.0.1:${port}/shop`])
+  await one.ended
+  assert.match(one.text, /ECONNREFUSED/)
+  say('has the driver for PostgreSQL')
 }
 
 async function needsNoTemporaryFolder(): Promise<void> {
@@ -206,6 +215,7 @@ async function run(): Promise<void> {
   copyFileSync(fileURLToPath(new URL('../../../dist/conclave', import.meta.url)), binary)
   await printsVersionAndHelp()
   await needsNoTemporaryFolder()
+  await hasDatabaseDriver()
   await servesAlone()
   await refusesUnsafeAddon()
   await survivesItsLeaders()

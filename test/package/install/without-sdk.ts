@@ -1,4 +1,4 @@
-/** AWS' SDK is optional: without it, backups to a folder work, and each use of `s3://` names the package to install. */
+/** AWS' SDK and `pg` are optional: without them, backups to a folder work, and each use of `s3://` or `postgres://` names the package to install. */
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -37,6 +37,10 @@ export async function checkWithoutSdk(project: Project): Promise<void> {
     assert.equal(await node('backup.mjs', folder, way), 'join\n')
     await assert.rejects(node('backup.mjs', bucket, way), advice)
   }
+  await assert.rejects(
+    node('backup.mjs', `postgres://127.0.0.1:${port}/shop`, 'join'),
+    /run `npm install pg`/,
+  )
   const conclave = 'node_modules/.bin/conclave'
   for (const command of [
     ['backups', 'list'],

@@ -1,8 +1,14 @@
-/** Usage errors, "did you mean" suggestions and flag help. Has no imports, so that help starts quickly. */
+/** Usage errors, "did you mean" suggestions and flag help. Loads no library, so that help starts quickly. */
+import { withoutPassword } from './place-url.ts'
 
 /** A flag or a line of a file is invalid. The message says what, where and how to fix it. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
+
+  /** Many messages repeat an argument, which may be a misplaced URL. */
+  constructor(message: string, options?: ErrorOptions) {
+    super(withoutPassword(message), options)
+  }
 }
 
 export function reasonOf(error: unknown): string {

@@ -26,9 +26,9 @@ export type FlagValues<F extends Flags> = {
 
 /** A command's access to the ensemble. Sessions are opened on demand. */
 export interface Ensemble {
-  /** The servers from `--to`, or the peer from `--dir`, as `connect` takes them. */
+  /** The servers from `--to`, or the peer from `--dir`, as `connect` takes them. A database's URL is shortened for messages. */
   readonly servers: string
-  /** The URL from `--to`, if it is that of a bucket. */
+  /** The URL from `--to`, if it is that of a bucket or a database. It may have a password. */
   readonly bucket: string | undefined
   /**
    * True if `--to` leads to the ports that replicas use among themselves, which answer no four-letter words. For plain

@@ -3,6 +3,7 @@ import type { Session } from 'conclave'
 import type { ServiceOptions } from 'conclave/recipes'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
+import { withoutPassword } from '../configuration/place-url.ts'
 import { minSecretLength, pemIn, readAnyText } from '../configuration/text-file.ts'
 import type { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
@@ -30,7 +31,7 @@ export class Connection implements Ensemble {
     this.#target = shared === undefined ? targetOf(flags) : shared.#target
     const { servers, bucket, directory, type } = this.#target
     this.directory = directory
-    this.servers = servers
+    this.servers = withoutPassword(servers)
     this.bucket = bucket
     this.#flags = flags
     this.#limits = limits
@@ -52,11 +53,11 @@ export class Connection implements Ensemble {
   }
 
   session(): Promise<Session> {
-    return this.#sessionOn(this.servers)
+    return this.#sessionOn(this.#target.servers)
   }
 
   newSession(): Promise<Session> {
-    return this.#open(this.servers)
+    return this.#open(this.#target.servers)
   }
 
   async reader(): Promise<ZnodeReader> {
@@ -67,7 +68,7 @@ export class Connection implements Ensemble {
   }
 
   rootSession(): Promise<Session> {
-    return this.#sessionOn(this.#target.rootServers ?? this.servers)
+    return this.#sessionOn(this.#target.rootServers ?? this.#target.servers)
   }
 
   async tls(): Promise<ConnectionOptions | undefined> {

@@ -1,4 +1,5 @@
 /** Interprets `--to`, `CONCLAVE_TO` and `--dir`. connection.ts opens the sessions. */
+import { isDatabaseUrl, isPlaceUrl } from '../configuration/place-url.ts'
 import { UsageError } from '../configuration/usage.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
 
@@ -39,9 +40,8 @@ export function targetOf(flags: {
   // In `unix:2181`, unix is a host.
   const [, place, chroot] = /^unix:(?!\d+(?:[,/]|$))(.+?)(:\/.*)?$/.exec(to) ?? []
   if (place !== undefined) return localTarget(place, chroot)
-  if (/^\s*postgres(ql)?:\/\//i.test(to)) return { type: 'service', servers: to, bucket: to }
-  refusePassword(to)
-  if (/^\s*(s3|gs|az|file):\//i.test(to)) return { type: 'service', servers: to, bucket: to }
+  if (!isDatabaseUrl(to)) refusePassword(to)
+  if (isPlaceUrl(to)) return { type: 'service', servers: to, bucket: to }
   if (/^\s*(dns|srv):\/\/|^[^/]*\?/i.test(to)) return { type: 'service', servers: to }
   const servers = to.includes('://') ? to : `zk://${to}`
   if (/^[^/]*:(?!2181\b)\d+\s*$/.test(to))

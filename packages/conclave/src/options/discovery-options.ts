@@ -27,8 +27,9 @@ import { archiveOption, isArchiveUrl, settingsIn, type ArchiveLocation } from '.
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {
   /**
-   * Where the replicas are. `'s3://bucket/shop'`, or any other URL of the option `backup`: they register there, and keep
-   * their data there. That implies `volumes: false` and `bootstrap: 1`; `?port=7001` sets their port.
+   * Where the replicas are. `'s3://bucket/shop'`, `'postgres://user:password@host/shop'`, or any other URL of the option
+   * `backup`: they register there, and keep their data there. That implies `volumes: false` and `bootstrap: 1`; `?port=7001`
+   * sets their port. In a database's URL, each of Conclave's settings begins with `conclave.`: `?conclave.port=7001`.
    * `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at
    * its SRV records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an
    * array: at these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that
@@ -119,7 +120,7 @@ const settingKeys = [
 export const registryKeys = [...settingKeys, 'port']
 const defaultReplaceAfterMs = 15_000
 const forms =
-  "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000', or a bucket such as 's3://bucket/shop'"
+  "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000', or a bucket such as 's3://bucket/shop', or a database such as 'postgres://host/shop'"
 
 /** Returns true if the option `ensemble` is neither `'standalone'` nor meant as a list of members. */
 export function usesDiscovery(value: unknown): boolean {

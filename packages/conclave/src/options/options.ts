@@ -97,9 +97,10 @@ export interface OpenOptions extends Call {
    */
   readonly onWait?: ((message: string) => void) | undefined
   /**
-   * Keeps the data in a bucket or a folder, from which empty replicas restore it by themselves: `'s3://bucket/shop'`,
-   * `'gs://bucket/shop'`, `'az://account/container/shop'` or `'file:///mnt/backups/shop'`. Give it to every replica.
-   * An empty string means none. Default: the bucket in `ensemble`, if that is one; otherwise none.
+   * Keeps the data in a bucket, a database or a folder, from which empty replicas restore it by themselves:
+   * `'s3://bucket/shop'`, `'gs://bucket/shop'`, `'az://account/container/shop'`, `'postgres://user:password@host/shop'` or
+   * `'file:///mnt/backups/shop'`. Give it to every replica. An empty string means none. Default: the bucket or database in
+   * `ensemble`, if that is one; otherwise none.
    */
   readonly backup?: string | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
@@ -126,8 +127,8 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
   readonly id?: undefined
   /**
    * How the replicas find each other: an `EnsembleDiscovery`, or just the value of its `discover`, such as
-   * `'s3://bucket/shop'` or `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Pass `'standalone'` for
-   * a single peer without a network.
+   * `'s3://bucket/shop'`, `'postgres://user:password@host/shop'` or `'dns://shop.internal:7000'`. They form an ensemble and
+   * replace its members by themselves. Pass `'standalone'` for a single peer without a network.
    */
   readonly ensemble: string | readonly string[] | EnsembleDiscovery
 }

@@ -84,6 +84,12 @@ export function isSocket(host: string): boolean {
   return host.startsWith('/')
 }
 
+/** Returns true if the login accepts any server over TCP, although the URL has not turned TLS off. */
+export function skipsVerification({ servers, tls }: PostgresLogin): boolean {
+  const usesTcp = servers.some(({ host }) => !isSocket(host))
+  return usesTcp && tls?.verifies === 'nothing' && !tls.needsChannelBinding
+}
+
 function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
   const lookUp: Lookup = (key, variable = '') =>
     url.settings.get(key) ?? (env[variable] || undefined)

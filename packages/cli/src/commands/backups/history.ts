@@ -27,7 +27,7 @@ Until the old replicas have stopped, their writes go only to the old URL. Nothin
 
 export const backups = defineCommand({
   name: 'backups',
-  about: 'Lists, rewinds, resets, exports or moves the backup in a bucket',
+  about: 'Lists, rewinds, resets, exports or moves the backup in a bucket or a database',
   form: 'ACTION URL [VALUE]',
   flags: {
     at: { value: 'TIME', about: 'with export: the data of this time; default: the newest' },
@@ -43,6 +43,7 @@ move prepares another URL for a rollout of the same service. It makes no copy fo
 TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d. Without a zone, it is local time.`,
   examples: [
     'backups list s3://bucket/shop',
+    'backups list postgres://shop@db.internal/shop',
     'backups rewind s3://bucket/shop 15m',
     'backups reset s3://bucket/shop --force',
     'backups export s3://bucket/shop monday.backup --at 2027-01-31T14:30Z',

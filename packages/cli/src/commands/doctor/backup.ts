@@ -13,7 +13,12 @@ const maxAgeMs = 60_000
 export async function bucketFindings(url: string, { signal }: Limits): Promise<readonly Finding[]> {
   const { checkBackup } = await import('conclave/backup')
   const checks = await checkBackup(url, { signal })
-  return checks.map(({ access, failure }) => failures(`backup: failures to ${access}`, failure))
+  return checks.flatMap(({ access, failure, warning }) => [
+    failures(`backup: failures to ${access}`, failure),
+    ...(warning === undefined
+      ? []
+      : [{ ...failures('backup: weak settings', warning), ok: true, isWarning: true }]),
+  ])
 }
 
 /** Tries the bucket, and then each member that it names. */

@@ -35,7 +35,7 @@ export const status = defineCommand({
   about: 'Shows whether the ensemble serves, and its peers',
   form: '[URL]',
   flags: { ensemble: { value: 'URL', about: 'the same as the argument' } },
-  details: `With the URL of the service's bucket, it reads only that, and shows the replicas, the owner and the age of the backup.
+  details: `With the URL of the service's bucket or database, it reads only that, and shows the replicas, the owner and the age of the backup.
 Otherwise it asks the servers in --to, and those whose addresses for clients the ensemble knows. BEHIND counts txns that the
 peer has not applied, but the most recent peer has. With --dir, it shows what that peer knows: also for how long each event
 loop was blocked at most within the last minute (DELAY), and the last lost sessions.

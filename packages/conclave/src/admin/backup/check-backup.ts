@@ -1,7 +1,8 @@
-/** Tests whether a peer could use the bucket or folder of the option `backup`. */
+/** Tests whether a peer could use the bucket, database or folder of the option `backup`. */
 import type { Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import type { Archive } from '@conclave/storage'
+import { skipsVerification } from '../../options/postgres-options.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import { usingArchive } from './using-archive.ts'
 
@@ -11,20 +12,31 @@ export interface BackupCheck {
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
+  /** What works, but is unsafe: with `read`, that a database's certificate is not verified. */
+  readonly warning?: string
 }
+
+const unverified =
+  "the database's certificate is not verified, so whoever can redirect the connection can read and change the data: add sslmode=verify-full to the URL, and sslrootcert=FILE for a private authority"
 
 /** Tries each kind of request that a peer makes to `backup`, a URL as for `open`. Changes no data. */
 export function checkBackup(backup: string, call?: Call): Promise<readonly BackupCheck[]> {
-  return usingArchive('checkBackup()', backup, call, async (archive) => {
+  return usingArchive('checkBackup()', backup, call, async (archive, { place }) => {
     const attempts: [BackupCheck['access'], () => Promise<unknown>][] = [
       ['list', () => archive.hasChains()],
       ['read', () => checkData(archive)],
       ['write', () => archive.probe()],
       ['delete', () => archive.removeProbe()],
     ]
+    const isUnverified = place.type === 'postgres' && skipsVerification(place.login)
     const checks: BackupCheck[] = []
     for (const [access, attempt] of attempts) {
-      checks.push({ access, failure: await attempt().then(() => undefined, messageOf) })
+      const failure = await attempt().then(() => undefined, messageOf)
+      checks.push({
+        access,
+        failure,
+        ...(access === 'read' && isUnverified && { warning: unverified }),
+      })
     }
     refuseAborted(call, 'checkBackup()')
     return checks

@@ -1,9 +1,9 @@
-/** Opens the bucket or folder of the option `backup` for one call of an operator. */
+/** Opens the bucket, database or folder of the option `backup` for one call of an operator. */
 import type { Call } from '@conclave/core'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { badOption, systemClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
-import { archiveOption } from '../../options/archive-options.ts'
+import { archiveOption, type ArchiveLocation } from '../../options/archive-options.ts'
 import { registryKeys } from '../../options/discovery-options.ts'
 import { resolveCall } from '../../options/options.ts'
 import { openArchive } from '../../peer/archive/open-archive.ts'
@@ -19,7 +19,7 @@ export async function usingArchive<T>(
   what: string,
   backup: string,
   given: Call | undefined,
-  work: (archive: Archive) => Promise<T>,
+  work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
 ): Promise<T> {
   const [location, call] = [archiveOption(backup, 'backup', registryKeys), resolveCall(given)]
   if (location === null)
@@ -32,7 +32,7 @@ export async function usingArchive<T>(
     archive.place.close()
   })
   try {
-    return await work(archive)
+    return await work(archive, location)
   } catch (error) {
     if (cancellation)
       throw cancellationError(cancellation, what, {

@@ -65,7 +65,7 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
   if (code.startsWith('28') || /password|authentication failed/.test(message))
     return "the login is refused: check the user, the password, sslmode and the server's pg_hba.conf"
   if (code === 'UNBOUND')
-    return 'the server cannot do what channel_binding=require asks: use sslmode=verify-full instead'
+    return 'channel_binding=require needs a server with SCRAM over TLS, and a current pg: update it, or use sslmode=verify-full instead'
   if (/not support SSL/.test(message))
     return 'the server has no TLS, which the URL demands: turn it on there, or use sslmode=prefer'
   if (/CERT|SIGNATURE/.test(code))

@@ -29,7 +29,7 @@ export class PostgresPlace implements Place {
   readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
 
   constructor(table: PostgresTable) {
-    const driver = loadSdk('pg', 'a backup at postgres://') as Driver
+    const driver = loadSdk('pg', 'a URL with postgres://') as Driver
     this.database = { isMoveTarget: table.isMoveTarget }
     this.#table = table
     this.#statements = statementsFor(table)

@@ -128,7 +128,9 @@ export class PostgresSession {
     connection.once('authenticationCleartextPassword', refuse)
     connection.once('authenticationMD5Password', refuse)
     connection.once('authenticationSASL', ({ mechanisms }: { mechanisms: readonly string[] }) => {
-      if (!mechanisms.includes('SCRAM-SHA-256-PLUS')) refuse()
+      // Older versions of `pg` ignore the option.
+      if (!mechanisms.includes('SCRAM-SHA-256-PLUS') || !('enableChannelBinding' in this.#client))
+        refuse()
     })
     connection.once('authenticationSASLFinal', () => (isBound = true))
     connection.once('readyForQuery', () => isBound || refuse())
