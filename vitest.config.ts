@@ -88,6 +88,9 @@ const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 /** Long tests that use no real clock. CI runs them beside its other steps. */
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
+/** Tests that start Debian's PostgreSQL and PgBouncer. `npm run test:postgres` runs them. */
+const postgres = ['packages/*/test/**/*.postgres.test.ts']
+
 const all =
   server === undefined
     ? ['packages/*/test/**/*.test.ts', 'test/**/*.test.ts']
@@ -120,9 +123,13 @@ export default defineConfig({
       ? { include: all }
       : {
           projects: [
-            { extends: true, test: { name: 'quick', include: all, exclude: long } },
+            {
+              extends: true,
+              test: { name: 'quick', include: all, exclude: [...long, ...postgres] },
+            },
             { extends: true, test: { name: 'long', include: long, exclude: simulated } },
             { extends: true, test: { name: 'simulated', include: simulated } },
+            { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,
               test: { name: 'inline', include: ofPeers, env: { CONCLAVE_TEST_THREAD: 'inline' } },

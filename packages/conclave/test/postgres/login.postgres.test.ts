@@ -1,0 +1,143 @@
+/** How a place reaches a real PostgreSQL, and what it says if it cannot. */
+import { fileURLToPath } from 'node:url'
+import { inspect } from 'node:util'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
+import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
+import { freePorts } from '../../../../test/support/processes/free-ports.ts'
+import { newOwner, placeAt, urlOf } from './databases.ts'
+
+const server = await startPostgres({
+  hasTls: true,
+  access: [
+    'local all all scram-sha-256',
+    'hostnossl all plain 127.0.0.1/32 scram-sha-256',
+    'host all plain 127.0.0.1/32 reject',
+    'hostssl all cleartext 127.0.0.1/32 password',
+    'hostssl all trusted 127.0.0.1/32 trust',
+    'hostssl all all 127.0.0.1/32 scram-sha-256',
+  ],
+})
+afterAll(() => server.close())
+const standby = await startPostgres({ standbyOf: server })
+afterAll(() => standby.close())
+const owner = await newOwner(server)
+for (const user of ['plain', 'cleartext', 'trusted'])
+  await server.query(`CREATE ROLE ${user} LOGIN PASSWORD 'hush' IN ROLE ${owner}`)
+const shop = urlOf(server, owner)
+const bytes = Buffer.from('bytes')
+const pem = (name: string): string =>
+  fileURLToPath(new URL(`../../../../test/support/certificates/${name}.pem`, import.meta.url))
+
+/** Returns the message with which a write fails. */
+async function refusalAt(url: string): Promise<string> {
+  const error: unknown = await placeAt(url)
+    .put('a', bytes)
+    .catch((thrown: unknown) => thrown)
+  expect(error).toBeInstanceOf(Error)
+  expect(inspect(error, { depth: 9 })).not.toContain('hush')
+  return (error as Error).message
+}
+
+test.each([
+  ['no sslmode, where the server demands TLS', shop],
+  ['no sslmode, where the server refuses TLS', urlOf(server, 'plain', owner)],
+  ["Neon's settings", `${shop}?sslmode=require&channel_binding=require`],
+  ["Prisma's settings", `${shop}?schema=a&sslcert=${pem('authority')}&sslaccept=strict`],
+  ['a verified certificate', `${shop}?sslmode=verify-full&sslrootcert=${pem('authority')}`],
+  ['a socket', `postgres://${owner}:hush@/?host=${server.folder}&port=${server.port}`],
+])('a URL with %s works', async (_, url) => {
+  await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+})
+
+test('of several hosts, the primary is used', async () => {
+  const hosts = [...(await freePorts(1)), standby.port, server.port].map(
+    (one) => `127.0.0.1:${one}`,
+  )
+  const place = placeAt(`postgres://${owner}:hush@${hosts.join()}/${owner}`)
+
+  // A host that is slow to log in is skipped as well.
+  await expect.poll(() => place.put('a', bytes)).toBeUndefined()
+})
+
+test('a connection that the server has ended is replaced', async () => {
+  const name = await newOwner(server)
+  const place = placeAt(urlOf(server, name))
+  await place.put('a', bytes)
+  await server.query(
+    `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${name}'`,
+  )
+
+  await expect.poll(() => place.getVersioned('a')).toMatchObject({ bytes })
+})
+
+test.each([
+  ['a wrong password', shop.replace('hush', 'hush-hush'), 'the login is refused'],
+  ['no password', shop.replace(':hush', ''), 'the login is refused'],
+  ['TLS that is off', `${shop}?sslmode=disable`, 'sslmode'],
+  ['a missing database', urlOf(server, owner, 'shpo'), 'shpo does not exist: create it'],
+  ['an unknown authority', `${shop}?sslmode=verify-full`, 'sslrootcert'],
+  ['another authority', `${shop}?sslmode=require&sslrootcert=${pem('stranger')}`, 'not trusted'],
+  ['a missing file', `${shop}?sslrootcert=${pem('missing')}`, 'cannot be read'],
+  ['a standby', standby.address, 'use the URL of the primary'],
+  ['a server without TLS', `${standby.address}?sslmode=require`, 'has no TLS'],
+  ...['cleartext', 'trusted'].map((user) => [
+    `a ${user} login that binds no channel`,
+    `${urlOf(server, user, owner)}?channel_binding=require`,
+    'channel_binding=require needs',
+  ]),
+])('the error for %s has a remedy', async (_, url, remedy) => {
+  expect(await refusalAt(url)).toContain(remedy)
+})
+
+test('the error for a missing database has a remedy behind PgBouncer too', async () => {
+  const pooler = await startPgBouncer(server)
+  onTestFinished(() => pooler.close())
+
+  expect(await refusalAt(urlOf(pooler, 'postgres', 'shpo'))).toContain('does not exist: create it')
+})
+
+test('the errors for an exhausted limit and a foreign table have a remedy', async () => {
+  const name = await newOwner(server)
+  await server.query(`CREATE TABLE orders (id int); ALTER TABLE orders OWNER TO ${name}`, name)
+  expect(await refusalAt(`${urlOf(server, name)}?conclave.table=public.orders`)).toContain(
+    "is not Conclave's",
+  )
+  await server.query(`ALTER ROLE ${name} CONNECTION LIMIT 0`)
+  expect(await refusalAt(urlOf(server, name))).toContain('no free connection')
+})
+
+describe('a missing right', () => {
+  async function newGuest(): Promise<readonly [url: string, database: string, guest: string]> {
+    const database = await newOwner(server)
+    await server.query(`CREATE ROLE ${database}_guest LOGIN PASSWORD 'hush'`)
+    return [urlOf(server, `${database}_guest`, database), database, `${database}_guest`]
+  }
+
+  async function followRemedy(url: string, database: string): Promise<void> {
+    const [, statements = ''] = /`(.*)`/.exec(await refusalAt(url)) ?? []
+    await server.query(`SET ROLE ${database}; ${statements}`, database)
+  }
+
+  test('to connect or to create the table is granted by the statements in the errors', async () => {
+    const [url, database] = await newGuest()
+    await server.query(`REVOKE CONNECT ON DATABASE ${database} FROM PUBLIC`)
+    await followRemedy(url, database)
+    await followRemedy(url, database)
+
+    await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+  })
+
+  test('to write does not keep a client from reading, and is granted likewise', async () => {
+    const [url, database, guest] = await newGuest()
+    await placeAt(urlOf(server, database)).put('a', bytes)
+    await server.query(
+      `GRANT USAGE ON SCHEMA conclave TO ${guest}; GRANT SELECT ON conclave.objects TO ${guest}`,
+      database,
+    )
+    expect(await placeAt(url).getVersioned('a')).toMatchObject({ bytes })
+
+    await followRemedy(url, database)
+    await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+  })
+})

@@ -1,0 +1,216 @@
+/** A table of a real PostgreSQL as a place, directly and through PgBouncer. */
+import { Client, types } from 'pg'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
+import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
+import { placeContract } from '../../../storage/test/suite/place-contract.ts'
+import { archiveOption } from '../../src/options/archive-options.ts'
+import type { PostgresTable } from '../../src/options/postgres-options.ts'
+import { PostgresPlace } from '../../src/peer/archive/postgres/postgres-place.ts'
+import { archiveAt, newOwner, placeAt, urlOf } from './databases.ts'
+
+const server = await startPostgres()
+afterAll(() => server.close())
+const pooler = await startPgBouncer(server)
+afterAll(() => pooler.close())
+const bytes = Buffer.from('bytes')
+let schemaCount = 0
+
+async function countOf(from: string, database?: string): Promise<number> {
+  const [row] = await server.query(`SELECT count(*)::int FROM ${from}`, database)
+  return row?.['count'] as number
+}
+
+describe.each([
+  ['directly', server],
+  ['through PgBouncer', pooler],
+])('%s, a table', (_, { address }) => {
+  /** Returns the URL and the name of a table in a schema that does not exist. */
+  const newTable = (): readonly [string, string] => {
+    const table = `schema${(schemaCount += 1)}.order`
+    return [`${address}?conclave.table=${table}`, table]
+  }
+
+  for (const [name, check] of Object.entries(placeContract))
+    test(name, () => check(placeAt(newTable()[0])))
+
+  test('is created by racing writers, of which one wins', async () => {
+    const [url] = newTable()
+    const versions = await Promise.all(
+      Array.from({ length: 20 }, () => placeAt(url).swap('head', bytes, null)),
+    )
+
+    expect(versions.filter((one) => one !== null)).toHaveLength(1)
+  })
+
+  test('cancels a statement that waits for a lock, and works afterwards', async () => {
+    const [url, table] = newTable()
+    const place = new PostgresPlace(archiveOption(url)?.place as PostgresTable)
+    onTestFinished(() => place.close())
+    await place.put('a', bytes)
+    const locker = new Client(server.address)
+    await locker.connect()
+    await locker.query(`BEGIN; LOCK TABLE ${table}`)
+    const waiting = (): Promise<number> => countOf('pg_locks WHERE NOT granted')
+
+    const limit = new AbortController()
+    const write = place.put('b', bytes, limit.signal)
+    await expect.poll(waiting).toBe(1)
+    limit.abort()
+    await expect(write).rejects.toThrow()
+    await expect.poll(waiting).toBe(0)
+
+    await locker.end()
+    expect(await place.get('b')).toBeNull()
+  })
+})
+
+test('a missing table is empty, and only a new object creates it', async () => {
+  const name = await newOwner(server)
+  const place = placeAt(urlOf(server, name))
+  const tables = (): Promise<unknown> =>
+    server.query(`SELECT schemaname, tablename FROM pg_tables WHERE tableowner = '${name}'`, name)
+
+  expect(await place.getVersioned('head')).toBeNull()
+  expect(await place.swap('head', bytes, 'earlier')).toBeNull()
+  await place.delete('head')
+  expect(await tables()).toEqual([])
+  await place.put('a', bytes)
+  expect(await tables()).toEqual([{ schemaname: 'conclave', tablename: 'objects' }])
+})
+
+test('services with different prefixes share a table, and no object', async () => {
+  const url = urlOf(server, await newOwner(server))
+  const [shop, blog] = [placeAt(url), placeAt(`${url}?conclave.prefix=blog`)]
+  await shop.put('chains/a/1', bytes)
+  await blog.put('chains/b/1', bytes)
+  await blog.deleteBelow?.('chains/')
+
+  expect([await shop.folders('chains/'), await blog.folders('chains/')]).toEqual([['a'], []])
+  expect(await blog.get('chains/a/1')).toBeNull()
+})
+
+test('folders whose names begin alike are all listed', async () => {
+  const place = placeAt(`${server.address}?conclave.prefix=alike`)
+  for (const key of ['a', 'a-b/1', 'a.c', 'a/1', 'a/2', 'a0/1', 'ab/1'])
+    await place.put(`chains/${key}`, bytes)
+
+  expect((await place.folders('chains/')).sort()).toEqual(['a', 'a-b', 'a0', 'ab'])
+})
+
+test('any number of requests use two connections, which end with the place', async () => {
+  const name = await newOwner(server)
+  await server.query(`ALTER ROLE ${name} CONNECTION LIMIT 2`)
+  const place = placeAt(urlOf(server, name))
+  await place.put('a', bytes)
+  const keys = Array.from({ length: 30 }, (_, index) => `chains/a/${index}`)
+
+  await Promise.all(keys.flatMap((key) => [place.put(key, bytes), place.list('chains/')]))
+  place.close()
+
+  await expect.poll(() => countOf(`pg_stat_activity WHERE usename = '${name}'`)).toBe(0)
+})
+
+test("a write waits for the disk, and works, whatever the role's and the driver's defaults are", async () => {
+  const name = await newOwner(server)
+  await server.query(`ALTER ROLE ${name} SET synchronous_commit = off;
+    ALTER ROLE ${name} SET default_transaction_isolation = serializable;
+    ALTER ROLE ${name} SET bytea_output = escape; ALTER ROLE ${name} SET search_path = ''`)
+  const textParser = types.getTypeParser(types.builtins.TEXT) as (text: string) => string
+  types.setTypeParser(types.builtins.TEXT, () => 'garbled')
+  onTestFinished(() => types.setTypeParser(types.builtins.TEXT, textParser))
+  const [one, other] = [placeAt(urlOf(server, name)), placeAt(urlOf(server, name))]
+  let version = await one.swap('head', bytes, null)
+  await server.query(
+    `CREATE FUNCTION check_flush() RETURNS trigger LANGUAGE plpgsql AS
+      $$ BEGIN ASSERT current_setting('synchronous_commit') = 'on'; RETURN NULL; END $$;
+    CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT OR UPDATE ON conclave.objects
+      INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION check_flush()`,
+    name,
+  )
+
+  await one.put('a', bytes)
+  for (let round = 0; round < 20; round += 1) {
+    const swaps = await Promise.all([one, other].map((place) => place.swap('head', bytes, version)))
+    expect(swaps).toContain(null)
+    version = swaps[0] ?? swaps[1] ?? null
+  }
+  expect(await other.getVersioned('head')).toEqual({ bytes, version })
+})
+
+describe('a row is inherited, and its earlier version is void,', () => {
+  const events: Record<string, (name: string) => Promise<string>> = {
+    async 'after a restart'(name) {
+      await server.stop()
+      await server.start()
+      return urlOf(server, name)
+    },
+    async 'after a restore of a dump'(name) {
+      await server.run('pg_dump', '-Fc', '-f', 'dump', name)
+      await server.run('pg_restore', '--clean', '-d', name, 'dump')
+      return urlOf(server, name)
+    },
+    async "in a copy that has taken the database's name"(name) {
+      await server.query(`CREATE DATABASE copy TEMPLATE ${name} OWNER ${name}`)
+      await server.query(`DROP DATABASE ${name}`)
+      await server.query(`ALTER DATABASE copy RENAME TO ${name}`)
+      return urlOf(server, name)
+    },
+    async 'on a promoted standby'(name) {
+      const standby = await startPostgres({ standbyOf: server })
+      onTestFinished(() => standby.close())
+      await standby.query('SELECT pg_promote()')
+      return urlOf(standby, name)
+    },
+  }
+
+  test.each(Object.entries(events))('%s', async (_, happen) => {
+    const name = await newOwner(server)
+    const before = placeAt(urlOf(server, name))
+    const earlier = await before.swap('head', bytes, null)
+    await before.put('replicas/1', bytes)
+    before.close()
+
+    const place = placeAt(await happen(name))
+    await place.put('replicas/2', bytes)
+    const found = await place.getVersioned('head')
+
+    expect(found).toMatchObject({ bytes, isInherited: true })
+    expect(await place.list('replicas/')).toEqual([
+      { key: 'replicas/1', bytes: 5, isInherited: true },
+      { key: 'replicas/2', bytes: 5 },
+    ])
+    expect(await place.swap('head', bytes, earlier)).toBeNull()
+    const version = await place.swap('head', bytes, found?.version ?? null)
+    expect(await place.getVersioned('head')).toEqual({ bytes, version })
+  })
+})
+
+test('retention deletes a chain with one statement', async () => {
+  const name = await newOwner(server)
+  const archive = archiveAt(urlOf(server, name))
+  const chainAt = (upToMs: number): ReturnType<typeof archive.uploadSnapshot> => {
+    const parts = ReadableStream.from([1, 2, 3].map(() => Buffer.alloc(2 * 1024 * 1024)))
+    return archive.uploadSnapshot(parts, {
+      end: { last: 1, crc: 0 },
+      generation: 1,
+      upToMs,
+    } as never)
+  }
+  const [, , kept] = [await chainAt(1_000), await chainAt(2_000), await chainAt(3_000)]
+  const counts = { service: 1, generation: 1, counter: 1, epoch: 1, claimant: 0, sessionMs: 0 }
+  const head = { ...counts, name: null, lineage: [7], isClosed: false, chain: kept, uploader: 0 }
+  await archive.writeHead(head, null)
+  await server.query(
+    `CREATE TABLE deletions ();
+    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS
+      $$ BEGIN INSERT INTO deletions DEFAULT VALUES; RETURN NULL; END $$;
+    CREATE TRIGGER noted AFTER DELETE ON conclave.objects EXECUTE FUNCTION note()`,
+    name,
+  )
+
+  await archive.prune(3_000)
+
+  expect(await archive.place.folders('chains/')).toEqual([kept.id])
+  expect(await countOf('deletions', name)).toBe(2)
+})
