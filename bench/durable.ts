@@ -1,13 +1,16 @@
 /**
  * `npm run bench:durable -- [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
  * exit cost, on MinIO. `--seconds` is the duration of `callers`, and five times that of `unused`. Needs a build, root, iproute2
- * and `minio`.
+ * and `minio`. The parts `database-latency`, `-callers`, `-loss` and `-growth` run on PostgreSQL. `-callers` takes a tenth of
+ * `--seconds` for each place, and `-growth` all of it. The default history fills after about 5,000 s.
  */
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { HeadObjectCommand } from '@aws-sdk/client-s3'
 import { nowMs, sleep, until } from '../test/support/processes/waiting.ts'
+import { role } from '../test/system/acceptance/bucket/database.ts'
 import { s3ClientOf } from '../test/system/acceptance/bucket/s3-servers.ts'
+import type { Cloud } from '../test/system/acceptance/bucket/server.ts'
 import { bucketName as Bucket } from '../test/system/acceptance/bucket/vendor.ts'
 import {
   Fleet,
@@ -38,12 +41,17 @@ const ask = <Answer = Span>(fleet: Fleet, id: number, request: Request): Promise
 function withReplicas<T>(
   count: number,
   work: (fleet: Fleet, ids: number[]) => Promise<T>,
+  kind?: Cloud,
 ): Promise<T> {
-  return Fleet.run('ipv4', async (fleet) => {
-    fleet.program = program
-    await fleet.start(count)
-    return work(fleet, await fleet.settled())
-  })
+  return Fleet.run(
+    'ipv4',
+    async (fleet) => {
+      fleet.program = program
+      await fleet.start(count)
+      return work(fleet, await fleet.settled())
+    },
+    kind,
+  )
 }
 
 /** Both take turns in one process, and each follows a pause. The first pair only warms up. */
@@ -201,4 +209,101 @@ async function unused(): Promise<void> {
   console.log((await Promise.all(lines)).join('\n'))
 }
 
-await runParts({ idle, callers, exception, unused }, positionals, values)
+function onDatabase<T>(work: (fleet: Fleet, ids: number[]) => Promise<T>): Promise<T> {
+  return withReplicas(3, work, 'postgres')
+}
+
+/** The three take turns in a follower. The first round only warms up. */
+function databaseLatency(): Promise<void> {
+  return onDatabase(async (fleet, [, follower = 0]) => {
+    const table = `SET ROLE ${role}; CREATE TABLE bare (key text PRIMARY KEY, bytes bytea)`
+    await fleet.server.postgres.query(table, Bucket)
+    const timesMs = {
+      durable: [] as number[],
+      write: [] as number[],
+      'two-commits': [] as number[],
+    }
+    while (timesMs.durable.length <= 5 * runCount) {
+      for (const request of ['durable', 'write', 'two-commits'] as const) {
+        await sleep(700)
+        timesMs[request].push(lengthOf(await ask(fleet, follower, request)))
+      }
+    }
+    const [durableMs = NaN, writeMs = NaN, bareMs = NaN] = Object.values(timesMs).map((all) =>
+      median(all.slice(1)),
+    )
+    console.log(
+      `PostgreSQL, idle: one durable ${durableMs.toFixed(1)} ms, a plain write ${writeMs.toFixed(1)} ms, two bare commits ${bareMs.toFixed(1)} ms, ${(durableMs / (writeMs + bareMs)).toFixed(2)} times as long as both (medians of ${5 * runCount})`,
+    )
+  })
+}
+
+async function databaseCallers(): Promise<void> {
+  const rateOf = async (fleet: Fleet, ids: number[]): Promise<number> => {
+    const begunMs = nowMs()
+    const untilMs = begunMs + durationMs / 10
+    const answers = await Promise.all(
+      ids.map((id, at) => ask<Span[]>(fleet, id, { callerCount: at === 0 ? 16 : 17, untilMs })),
+    )
+    return (1_000 * answers.flat().length) / (nowMs() - begunMs)
+  }
+  const [database, bucket] = [await onDatabase(rateOf), await withReplicas(3, rateOf, 's3')]
+  console.log(
+    `50 durable callers: ${database.toFixed(0)} calls a second on PostgreSQL, ${bucket.toFixed(0)} on MinIO, ${(database / bucket).toFixed(1)} times as many`,
+  )
+}
+
+function databaseLoss(): Promise<void> {
+  return onDatabase(async (fleet) => {
+    const lossesMs: number[] = []
+    while (lossesMs.length < runCount) {
+      const [, follower = 0] = await fleet.settled()
+      await ask(fleet, follower, { writesPerSecond: 50 })
+      // Spread over the interval of the uploads.
+      await sleep(3_000 + lossesMs.length * 170)
+      const killedMs = nowMs()
+      await fleet.kill(fleet.ids)
+      const [before, endedMs] = [
+        fleet.history.of('count').filter(({ id }) => id === follower),
+        nowMs(),
+      ]
+      await fleet.start(3)
+      const next = Math.min(...fleet.history.of('count', endedMs).map(({ count }) => count))
+      lossesMs.push(
+        Math.max(0, killedMs - (before.find(({ count }) => count >= next)?.atMs ?? killedMs)),
+      )
+    }
+    console.log(`PostgreSQL: kills of all lose the writes of ${lossesMs.map(seconds).join(', ')}`)
+  })
+}
+
+/** The WAL includes what PostgreSQL writes by itself, and the full pages after each checkpoint. */
+async function databaseGrowth(): Promise<void> {
+  const sizes = `SELECT pg_current_wal_lsn() - '0/0' AS wal, pg_total_relation_size('conclave.objects') AS total`
+  const lines = [0, 20].map((writesPerSecond) =>
+    onDatabase(async (fleet, [, follower = 0]) => {
+      if (writesPerSecond > 0) await ask(fleet, follower, { writesPerSecond })
+      const samples: { readonly wal: string; readonly total: string }[] = []
+      while (samples.length <= 10) {
+        await sleep(samples.length === 0 ? 15_000 : durationMs / 10)
+        samples.push(...(await fleet.server.postgres.query<(typeof samples)[0]>(sizes, Bucket)))
+      }
+      const walBytes = Number(samples.at(-1)?.wal) - Number(samples[0]?.wal)
+      const table = samples.map(({ total }) => (Number(total) / 1e6).toFixed(2)).join(', ')
+      return `PostgreSQL, ${writesPerSecond} writes a second for ${seconds(durationMs)}: ${((walBytes / 1e6) * (86_400_000 / durationMs)).toFixed(1)} MB of WAL a day; the table has ${table} MB`
+    }),
+  )
+  console.log((await Promise.all(lines)).join('\n'))
+}
+
+const parts = {
+  idle,
+  callers,
+  exception,
+  unused,
+  'database-latency': databaseLatency,
+  'database-callers': databaseCallers,
+  'database-loss': databaseLoss,
+  'database-growth': databaseGrowth,
+}
+await runParts(parts, positionals, values)
