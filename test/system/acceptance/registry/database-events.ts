@@ -100,7 +100,8 @@ export function underEvent(
 
     const endedMs = nowMs()
     await until('a replica leads', () => history.of('leadership', endedMs).length > 0, 120_000)
-    const hasStayed = history.of('leadership').at(-1)?.token === leadership?.token
+    const { id, token } = history.of('leadership').at(-1)!
+    const hasStayed = id === leadership?.id && token === leadership.token
     say(
       `the event takes ${seconds(tookMs)}. Plain writes pause for ${seconds(history.longestPauseMs(begunMs))}, and durable ones for ${seconds(history.longestPauseMs(begunMs, 'result'))}`,
     )
@@ -130,5 +131,5 @@ function judgeLoss({ history }: Fleet, killed: number, keepsUpToMs: number): str
   assert.deepEqual(kept, [], 'invoices are lost that the database has kept')
   assert(doTokensRise || keepsUpToMs === 0, 'the tokens have fallen')
   history.forget(killed)
-  return `lost with the only replica: ${lostCount} of ${counts.length} plain writes, and ${lost.length} of ${invoices.length} durable ones; the tokens ${doTokensRise ? 'rise' : 'fall'}`
+  return `lost with the only replica: ${lostCount} of ${counts.length} plain writes, and ${lost.length} of ${invoices.length} durable ones; the tokens ${doTokensRise ? 'rise' : 'fall or repeat'}`
 }
