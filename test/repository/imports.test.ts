@@ -105,8 +105,8 @@ describe('packages', () => {
       const strange = imports.filter((target) => {
         if (target.startsWith('.')) {
           const resolved = posix.join(posix.dirname(fileName), target)
-          return ![`packages/${name}/`, 'test/support/processes/'].some((one) =>
-            resolved.startsWith(one),
+          return ![`packages/${name}/`, 'test/support/processes/', 'test/support/postgres/'].some(
+            (one) => resolved.startsWith(one),
           )
         }
         if (target.startsWith('node:') || testTools.includes(target)) return false
@@ -122,10 +122,11 @@ describe('packages', () => {
 
   test('only the adapters import the packages that applications may lack', () => {
     const hosts = mayDependOn['conclave'] ?? []
-    // The places in clouds import only types, and load their SDK when they are used.
+    // The places in clouds and in PostgreSQL import only types, and load their SDK when they are used.
     const strays = inPackages
       .filter(
-        ({ fileName }) => !/^packages\/conclave\/src\/(adapters\/|.*\/clouds\/)/.test(fileName),
+        ({ fileName }) =>
+          !/^packages\/conclave\/src\/(adapters\/|.*\/(clouds|postgres)\/)/.test(fileName),
       )
       .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
 

@@ -19,7 +19,7 @@ export const serveFlags = {
   ensemble: {
     value: 'WHERE',
     about:
-      'discover replicas at s3://bucket/shop, postgres://host/shop, dns://name:7000, srv://name or a:7000,b:7000; or list all peers',
+      'discover replicas at s3://…, postgres://…, dns://name:7000, srv://name or a:7000,b:7000; or list peers',
   },
   volumes: {
     value: 'true|false',
@@ -87,7 +87,7 @@ export const usage = `conclave serve [flags]
 Runs one peer as a process, with a port for ZooKeeper clients. Without flags it runs alone:
 clients connect to 127.0.0.1:2181, and the data is in ./conclave-data.
 
-With --ensemble s3://bucket/shop, postgres://user@host/shop or dns://name:7000, identical replicas find each other, and need no --id.
+With --ensemble s3://bucket/shop, postgres://host/shop or dns://name:7000, identical replicas find each other, and need no --id.
 A list of all peers is fixed, and each has its --id: --ensemble 1=host:port,2=host:port,3=host:port:observer.
 
 ${flagLines(serveFlags)}

@@ -1,9 +1,9 @@
 /** A table of a real PostgreSQL as a place, directly and through PgBouncer. */
+import { placeContract } from '@conclave/storage/suite'
 import { Client, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
-import { placeContract } from '../../../storage/test/suite/place-contract.ts'
 import { archiveOption } from '../../src/options/archive-options.ts'
 import type { PostgresTable } from '../../src/options/postgres-options.ts'
 import { PostgresPlace } from '../../src/peer/archive/postgres/postgres-place.ts'
@@ -45,7 +45,7 @@ describe.each([
 
   test('cancels a statement that waits for a lock, and works afterwards', async () => {
     const [url, table] = newTable()
-    const place = new PostgresPlace(archiveOption(url)?.place as PostgresTable)
+    const place = new PostgresPlace(archiveOption(url)?.place as PostgresTable, 1_024)
     onTestFinished(() => place.close())
     await place.put('a', bytes)
     const locker = new Client(server.address)

@@ -7,7 +7,7 @@ import { AzurePlace } from './clouds/azure-place.ts'
 import { GooglePlace } from './clouds/google-place.ts'
 import { S3Place } from './clouds/s3-place.ts'
 import { PostgresPlace } from './postgres/postgres-place.ts'
-import { TimedPlace } from './timed-place.ts'
+import { briefBytes, TimedPlace } from './timed-place.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation): Archive {
@@ -25,6 +25,6 @@ function openPlace(place: ArchivePlace): Place {
     case 'az':
       return new AzurePlace(place)
     case 'postgres':
-      return new PostgresPlace(place)
+      return new PostgresPlace(place, briefBytes)
   }
 }

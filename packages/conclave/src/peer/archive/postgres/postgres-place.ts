@@ -6,7 +6,6 @@ import { randomBytes } from 'node:crypto'
 import { entriesFolder, type Place, type StoredObject } from '@conclave/storage'
 import type { PostgresTable } from '../../../options/postgres-options.ts'
 import { loadSdk } from '../clouds/load-sdk.ts'
-import { briefBytes } from '../timed-place.ts'
 import {
   isLostCreation,
   isMissingTable,
@@ -25,13 +24,16 @@ const maxAttempts = 4
 export class PostgresPlace implements Place {
   readonly database: Place['database']
   readonly #table: PostgresTable
+  readonly #briefBytes: number
   readonly #statements: Statements
   readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
 
-  constructor(table: PostgresTable) {
+  /** An object of up to `briefBytes` is written with a short time limit. */
+  constructor(table: PostgresTable, briefBytes: number) {
     const driver = loadSdk('pg', 'a URL with postgres://') as Driver
     this.database = { isMoveTarget: table.isMoveTarget }
     this.#table = table
+    this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
     this.#lanes = {
       brief: new PostgresLane(driver, table.login),
@@ -52,7 +54,7 @@ export class PostgresPlace implements Place {
   }
 
   async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
-    const lane = bytes.length > briefBytes ? 'bulk' : 'brief'
+    const lane = bytes.length > this.#briefBytes ? 'bulk' : 'brief'
     await this.#run('put', newRow(key, bytes), lane, signal)
   }
 
