@@ -66,7 +66,7 @@ export class Archive {
     const head = decodeHead(bytes, version)
     if (isInherited !== true) return { head, version }
     // The record of the casting vote may be lost, and the owner may have returned after its exit.
-    const { pairing: _pairing, finalAt: _finalAt, ...rest } = head
+    const rest = { ...head, pairing: undefined, finalAt: undefined }
     const members = head.profile?.members ?? []
     if (members.length === 0 || this.place.database?.isMoveTarget === true)
       return { head: rest, version, inherited: { members: [] } }

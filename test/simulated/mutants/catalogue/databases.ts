@@ -49,7 +49,7 @@ const bugs = [
   [
     'an inherited head gives the casting vote',
     'storage/src/archive/archive',
-    'pairing: _pairing, ',
+    'pairing: undefined, ',
     '',
     'forgets the casting vote',
   ],

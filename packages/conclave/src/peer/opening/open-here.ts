@@ -8,6 +8,7 @@ import { containerMemory, sharedMemory, systemClock, warn } from '@conclave/runt
 import { storeChannel } from '../../platform/diagnostics.ts'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
+import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
 import { openArchive } from '../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
@@ -94,11 +95,7 @@ export async function openHere(
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     archive: archive
-      ? {
-          archive,
-          greet: options.network === null ? undefined : greeter(options.network, systemClock),
-          prepareStore: (restore) => replacement.prepare(restore),
-        }
+      ? archiveHostOf(options, archive, (one) => replacement.prepare(one))
       : undefined,
     guests: application?.guests,
   })
@@ -122,6 +119,15 @@ export async function openHere(
     await started.peer.close({ timeoutMs: 1 }).catch(() => undefined)
     throw error
   }
+}
+
+function archiveHostOf(
+  { network }: PeerOptions,
+  archive: ArchiveHost['archive'],
+  prepareStore: ArchiveHost['prepareStore'],
+): ArchiveHost {
+  const greet = network === null ? undefined : greeter(network, systemClock)
+  return { archive, greet, prepareStore }
 }
 
 /** Returns the TCP transport and discovery. If the port comes from discovery (SRV), listening waits for a lookup. */
