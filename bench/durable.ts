@@ -2,7 +2,7 @@
  * `npm run bench:durable -- [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
  * exit cost, on MinIO. `--seconds` is the duration of `callers`, and five times that of `unused`. Needs a build, root, iproute2
  * and `minio`. The parts `database-latency`, `-callers`, `-loss` and `-growth` run on PostgreSQL. `-callers` takes a tenth of
- * `--seconds` for each place, and `-growth` all of it. The default history fills after about 5,000 s.
+ * `--seconds` for each place, and `-growth` all of it. The default history fills after about 5,000 s, one of `--keep-days 0.005` after 1,500 s.
  */
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
@@ -25,9 +25,14 @@ import { Latencies } from './latencies.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { seconds: { type: 'string', default: '600' }, runs: { type: 'string', default: '5' } },
+  options: {
+    seconds: { type: 'string', default: '600' },
+    runs: { type: 'string', default: '5' },
+    'keep-days': { type: 'string' },
+  },
 })
 const [durationMs, runCount] = [1_000 * Number(values.seconds), Number(values.runs)]
+const keepDays = values['keep-days']
 const callerCounts = [334, 333, 333]
 const snapshotMebibytes = 50
 const program = withBuiltPackage('bench/durable-replica.ts')
@@ -47,6 +52,8 @@ function withReplicas<T>(
     'ipv4',
     async (fleet) => {
       fleet.program = program
+      if (kind === 'postgres' && keepDays !== undefined)
+        fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}?conclave.keepDays=${keepDays}` }
       await fleet.start(count)
       return work(fleet, await fleet.settled())
     },
@@ -213,28 +220,31 @@ function onDatabase<T>(work: (fleet: Fleet, ids: number[]) => Promise<T>): Promi
   return withReplicas(3, work, 'postgres')
 }
 
-/** The three take turns in a follower. The first round only warms up. */
+/** The three take turns in a follower: first in new processes, then without pauses until their code is compiled, then again. */
 function databaseLatency(): Promise<void> {
   return onDatabase(async (fleet, [, follower = 0]) => {
     const table = `SET ROLE ${role}; CREATE TABLE bare (key text PRIMARY KEY, bytes bytea)`
     await fleet.server.postgres.query(table, Bucket)
-    const timesMs = {
-      durable: [] as number[],
-      write: [] as number[],
-      'two-commits': [] as number[],
-    }
-    while (timesMs.durable.length <= 5 * runCount) {
-      for (const request of ['durable', 'write', 'two-commits'] as const) {
-        await sleep(700)
-        timesMs[request].push(lengthOf(await ask(fleet, follower, request)))
+    const measure = async (what: string, count: number, pauseMs: number): Promise<void> => {
+      const timesMs = {
+        durable: [] as number[],
+        write: [] as number[],
+        'two-commits': [] as number[],
       }
+      while (timesMs.durable.length < count) {
+        for (const request of ['durable', 'write', 'two-commits'] as const) {
+          if (pauseMs > 0) await sleep(pauseMs)
+          timesMs[request].push(lengthOf(await ask(fleet, follower, request)))
+        }
+      }
+      const [durableMs = NaN, writeMs = NaN, bareMs = NaN] = Object.values(timesMs).map(median)
+      console.log(
+        `PostgreSQL, ${what}: one durable ${durableMs.toFixed(1)} ms, a plain write ${writeMs.toFixed(1)} ms, two bare commits ${bareMs.toFixed(1)} ms, ${(durableMs / (writeMs + bareMs)).toFixed(2)} times as long as both (medians of ${count})`,
+      )
     }
-    const [durableMs = NaN, writeMs = NaN, bareMs = NaN] = Object.values(timesMs).map((all) =>
-      median(all.slice(1)),
-    )
-    console.log(
-      `PostgreSQL, idle: one durable ${durableMs.toFixed(1)} ms, a plain write ${writeMs.toFixed(1)} ms, two bare commits ${bareMs.toFixed(1)} ms, ${(durableMs / (writeMs + bareMs)).toFixed(2)} times as long as both (medians of ${5 * runCount})`,
-    )
+    await measure('new and idle', 5 * runCount, 700)
+    await measure('without pauses', 300 * runCount, 0)
+    await measure('warm and idle', 5 * runCount, 700)
   })
 }
 

@@ -2,7 +2,7 @@
  * An archive: the head and the chains in one place. The core decides what to write and when; chain-reader.ts restores.
  * Every method rejects with the errors of the place.
  */
-import { gunzip, gunzipSync, gzip } from 'node:zlib'
+import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
 import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
@@ -27,12 +27,19 @@ export interface Compression {
   readonly unpack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
 }
 
+/** Below this size, the trip to the thread pool costs more than the work. */
+const pooledBytes = 1024
+
 /** The fastest level, because the service shares its CPU with the uploads. */
 const pooledGzip: Compression = {
-  pack: (bytes) => promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
-  // The pool would cost a small object more than its decompression does.
+  pack: (bytes) =>
+    bytes.length < pooledBytes
+      ? gzipSync(bytes, { level: 1 })
+      : promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
   unpack: (bytes) =>
-    bytes.length < 1024 ? gunzipSync(bytes) : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
+    bytes.length < pooledBytes
+      ? gunzipSync(bytes)
+      : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
 }
 
 /** The size of an object before compression. It bounds the memory of a transfer. */
