@@ -39,8 +39,8 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
   const inherited = `origin <> ${origin} AS inherited`
   const insert = `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, $3, ${origin}, $4)
     ON CONFLICT (prefix, key) DO`
-  const change = `SET id = $3, origin = ${origin}, bytes = $4`
-  const written = `RETURNING ${version} AS version, ${flush}`
+  // A write names `origin` only once: each use is planned anew, and durable calls wait for that.
+  const written = `RETURNING id || '@' || origin AS version, ${flush}`
   return {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
@@ -51,9 +51,10 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
       ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
     END $$`,
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
-    put: `${insert} UPDATE ${change} ${written}`,
+    put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     insert: `${insert} NOTHING ${written}`,
-    replace: `UPDATE ${name} ${change} WHERE ${atKey} AND ${version} = $5 ${written}`,
+    replace: `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
+      WHERE ${atKey} AND ${version} = $5 ${written}`,
     list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
     // Reads one key of each folder, and skips the rest: '0' is the character after '/'.
     folders: `WITH RECURSIVE found (rest) AS (
