@@ -9,6 +9,8 @@ on:
   schedule:
     - cron: '17 3 * * 0'
   workflow_dispatch:
+  # release.yml runs the checks for a tag.
+  workflow_call:
 
 permissions:
   contents: read

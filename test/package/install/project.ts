@@ -33,6 +33,10 @@ export async function run(
   args: readonly string[],
   { cwd, env }: Context = {},
 ): Promise<string> {
+  // On Windows, `npm` is a batch file, which only a shell can start. `npm run` names the program behind it.
+  const npm = process.env['npm_execpath']
+  if (command === 'npm' && process.platform === 'win32' && npm !== undefined)
+    return run(process.execPath, [npm, ...args], { ...(cwd && { cwd }), ...(env && { env }) })
   try {
     const options = { cwd, env: { ...clean, ...env }, maxBuffer: 1 << 26 }
     return (await promisify(execFile)(command, args, options)).stdout
