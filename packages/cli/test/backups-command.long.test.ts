@@ -77,7 +77,11 @@ test.each([
   [['reset', '--force'], 'it has no data: check the prefix'],
   [['move'], 'move URL NEW_URL'],
   [['move', 'file:///unused'], 'it has no data: check the prefix'],
-  [['restore'], 'unknown action restore'],
+  [['repair'], 'unknown action repair'],
+  [['restore'], 'restore URL FILE --force'],
+  [['restore-map', '/shop/maps/prices'], 'restore-map URL MAP --at TIME'],
+  [['restore-map', 'prices', '--at', '1m'], 'such as /shop/maps/prices'],
+  [['rewind', '1m', '--min-token', '7'], '--min-token goes only with restore'],
 ])('explains the mistake in %j', async ([action = '', ...rest], advice) => {
   const { code, notes } = await run([
     'backups',

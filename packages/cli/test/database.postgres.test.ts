@@ -54,6 +54,12 @@ test('serve, clients and the commands take the URL', async () => {
   expect((await run(['doctor', '--ensemble', ensemble])).out).toMatch(/WARN.*\n.*verify-full/)
   expect(await outputOf('doctor', '--backup', `${url}&sslmode=disable`)).not.toContain('WARN')
 
+  const beforeClear = new Date().toISOString()
+  await client.map('carts').clear()
+  const map = ['/shop/maps/carts', '--at', beforeClear, '--force']
+  expect(await outputOf('backups', 'restore-map', ensemble, ...map)).toMatch(/added +1 /)
+  expect(await client.map('carts').get('ada', { read: 'linearizable' })).toBe(1)
+
   const pages = ['', 'metrics', 'v1/status', 'commands/conf', 'commands/envi'].map(async (path) => {
     const response = await fetch(`http://127.0.0.1:${httpPort}/${path}`)
     expect(response.status, path).toBe(200)
@@ -70,6 +76,18 @@ test('serve, clients and the commands take the URL', async () => {
   await outputOf('backups', 'export', ensemble, joinPath(dir, 'exported'))
   expect(await outputOf('backups', 'rewind', ensemble, '0s')).toContain('now ends at')
   expect(await outputOf('backups', 'reset', ensemble, '--force')).toContain('an empty tree')
+
+  await server.query('CREATE DATABASE spare OWNER ada')
+  for (const target of [url, url.replace('/shop?', '/spare?')]) {
+    await outputOf('backups', 'restore', target, joinPath(dir, 'exported'), '--force')
+    const standalone = {
+      dir: await folderWith({}),
+      ensemble: 'standalone',
+      backup: target,
+    } as const
+    await using restored = await join({ ...standalone, thread: 'inline' }, '/shop')
+    expect(await restored.map('carts').get('ada')).toBe(1)
+  }
 })
 
 test('a refused login is reported without the password', async () => {

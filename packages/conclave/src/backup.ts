@@ -41,4 +41,11 @@ export { orderRecovery, recover, type RecoverOptions } from './admin/backup/reco
 export type { Recovered } from './peer/opening/recovery.ts'
 export { importZooKeeper, type ImportOptions } from './admin/import/import-zookeeper.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'
+export { restoreMap, type RestoredMap, type RestoreMapOptions } from './admin/backup/restore-map.ts'
+export type { CopiedKeys } from '@conclave/recipes'
+export {
+  restoreService,
+  type RestoredService,
+  type RestoreServiceOptions,
+} from './admin/backup/restore-service.ts'
 export { salvageDirectory, type Salvaged } from './admin/backup/salvage.ts'

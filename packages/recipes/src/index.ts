@@ -85,6 +85,7 @@ export { Schedule, type JobOptions, type ScheduleOptions } from './jobs/schedule
 export type { ChannelGapReason } from './channels/backlog.ts'
 export { Channels, type ListenerOptions } from './channels/channels.ts'
 export type { ChannelSubscription } from './channels/router.ts'
+export { copyMap, type CopiedKeys } from './map/copy-map.ts'
 export { openMap } from './map/open-map.ts'
 export {
   SharedMap,

@@ -15,6 +15,7 @@ export {
 } from './archive/place.ts'
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
+export { beginEpoch, replicaOfBackup } from './backup/loaded-backup.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'
 export {
   epochsSkipped,

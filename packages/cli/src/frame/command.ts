@@ -97,6 +97,8 @@ export interface Command {
   readonly program?: 'required' | 'optional'
   /** True if the command writes, so that a timeout can leave the outcome unknown. */
   readonly isWriting?: boolean
+  /** Returns the `--to` that the arguments imply, if any. It goes before `CONCLAVE_TO`, but not before a flag. */
+  readonly impliedTo?: (values: readonly string[]) => string | undefined
   /** Runs the command and returns its exit code. `undefined` means 0, or the signal's exit code if interrupted. */
   run(invocation: Invocation): Promise<number | undefined>
 }

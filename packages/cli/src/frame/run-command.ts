@@ -61,7 +61,8 @@ export async function runCommand(
         return signals.ending
       },
     }
-    const target = ensemble?.within(limits) ?? (connection = new Connection(common, limits))
+    const flags = isElsewhere ? common : { ...common, to: command.impliedTo?.(given.values) }
+    const target = ensemble?.within(limits) ?? (connection = new Connection(flags, limits))
     const code = await command.run({
       ...given,
       isJson: common.json,

@@ -28,10 +28,15 @@ export async function openMap<T = unknown>(
     const message = `there is no map at ${path}: it exists once a service has written to it; check the name`
     throw new CoordinationError('BAD_ARGUMENT', message, { path })
   }
+  return new SharedMap(guestTables(session), path, path, highestLimits)
+}
+
+/** Returns tables that use only this session, and leave the removal of expired keys to the service. */
+export function guestTables(session: Session): Tables {
   const guest = Object.assign(sessionsOf(session, systemClock, systemEntropy), {
     currentSession: session,
     onError: () => undefined,
     isGuest: true,
   })
-  return new SharedMap(new Tables(guest), path, path, highestLimits)
+  return new Tables(guest)
 }

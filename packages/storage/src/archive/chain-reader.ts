@@ -6,15 +6,12 @@ import {
   CoordinationError,
   messageOf,
   Replica,
-  ReplicaBuilder,
-  type ApplyObserver,
   type Head,
   type Page,
-  type SnapshotSummary,
 } from '@conclave/core/internal'
 import { BackupReader } from '../backup/backup-reader.ts'
+import { buildReplica, noObserver } from '../backup/loaded-backup.ts'
 import { pageCodec } from '../codec/page-codec.ts'
-import { readCheckedEntry } from '../snapshot/keyspace.ts'
 import type { Archive } from './archive.ts'
 import { runsUpTo, type StoredChain } from './chain-objects.ts'
 import type { StoredObject } from './place.ts'
@@ -37,11 +34,6 @@ export interface LoadLimit {
 /** The data of an object is not what was written. */
 class Damage extends Error {}
 
-const noObserver: ApplyObserver = {
-  onApplying: () => false,
-  onChanged: () => undefined,
-  onApplied: () => undefined,
-}
 /** The limits of the downloads that run ahead. */
 const ahead = { count: 16, bytes: 4 * 1024 * 1024 }
 
@@ -113,22 +105,14 @@ async function loadSnapshot(
   async function* bytes(): AsyncGenerator<Uint8Array> {
     for await (const [, part] of downloaded(archive, parts)) yield part
   }
-  const builder = new ReplicaBuilder()
-  let summary: SnapshotSummary | undefined
   try {
-    for await (const entries of (await BackupReader.open(bytes())).entries()) {
-      orDamage(what, () => {
-        const read = entries.map(([key, value]) => readCheckedEntry(key, value))
-        for (const one of read) if (one.type === 'summary') summary = one.summary
-        builder.add(read.flatMap((one) => (one.type === 'record' ? one.record : [])))
-      })
-    }
+    const backup = await BackupReader.open(bytes())
+    return await buildReplica(backup, (read) => orDamage(what, read))
   } catch (error) {
     throw error instanceof CoordinationError && error.code === 'BAD_BACKUP'
       ? new Damage(`${what} is corrupt`, { cause: error })
       : error
   }
-  return orDamage(what, () => builder.finish(summary as SnapshotSummary))
 }
 
 /** Yields the key and the unpacked content of each object, in their order. */

@@ -60,25 +60,17 @@ async function untilBackAt(fleet: Fleet, count: number, sinceMs: number): Promis
 
 export function restoreFile(ending: 'stop' | 'lose'): Procedure {
   return async (fleet) => {
-    writeFileSync(join(fleet.folder, 'restore.mjs'), block(restoring, 'await restore(', 'js'))
-    const command = block(restoring, 'node restore.mjs')
+    const command = block(restoring, 'backups restore "$ENSEMBLE" monday')
     const count = await backUp(fleet)
     const spoiltMs = nowMs()
     await fleet.start(2)
-
-    const tooEarly = fleet.shell(command)
-    const refusal = 'this data was restored from a file, and another ensemble uses'
-    await until('the script refuses', () => tooEarly.text.includes(refusal), 120_000)
-    await tooEarly.kill()
-    await fleet.written()
-    fleet.history.assertNoLoss([0, 0])
 
     // The second time, the bucket's epoch is above the one that the file leads to.
     for (const replicaCount of [3, 1]) {
       // The spoilt writes must be in the bucket, which gets them every 10 s.
       if (ending === 'lose') await sleep(15_000)
       await fleet[ending](fleet.ids)
-      assert.match(await run(fleet, command), /^The bucket has the file$/m)
+      assert.match(await run(fleet, command), /^The backup now has the file/m)
       const restoredMs = nowMs()
       fleet.mayLose = [spoiltMs, restoredMs]
       await fleet.start(replicaCount)
@@ -89,6 +81,14 @@ export function restoreFile(ending: 'stop' | 'lose'): Procedure {
       )
     }
   }
+}
+
+export async function restoreWhileRunning(fleet: Fleet): Promise<void> {
+  const count = await backUp(fleet)
+  const spoiltMs = nowMs()
+  await fleet.start(2)
+  await run(fleet, block(restoring, 'backups restore "$ENSEMBLE" monday'))
+  await untilBackAt(fleet, count, spoiltMs)
 }
 
 export async function rewind(fleet: Fleet): Promise<void> {
@@ -112,8 +112,7 @@ export async function recoverMap(fleet: Fleet): Promise<void> {
   const time = new Date().toISOString()
   await onMap('clear()')
 
-  await run(fleet, block(restoring, 'before.backup').replace('15m', time))
-  await runScript(block(restoring, 'const live', 'js'))
+  await run(fleet, block(restoring, 'backups restore-map').replace('15m', time))
 
   assert.match(await onMap("get('tea')"), /three euros/)
 }

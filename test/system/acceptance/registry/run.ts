@@ -15,7 +15,15 @@ import { databaseEvents, underEvent } from './database-events.ts'
 import { replicaBeforeDurable, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { moves, movesWithDump } from './moves.ts'
-import { bucketAccess, drill, recoverMap, restoreFile, rewind, rotateSecret } from './procedures.ts'
+import {
+  bucketAccess,
+  drill,
+  recoverMap,
+  restoreFile,
+  restoreWhileRunning,
+  rewind,
+  rotateSecret,
+} from './procedures.ts'
 import { program, type StepsOf } from './program.ts'
 import { isolate } from './subnet.ts'
 
@@ -216,6 +224,7 @@ const programs = {
   'client-flood': program('ipv4', floodingClients),
   restore: program('ipv4', restoreFile('stop')),
   'restore-after-kill': program('ipv4', restoreFile('lose')),
+  'restore-while-running': program('ipv4', restoreWhileRunning),
   rewind: program('ipv4', rewind),
   'recover-map': program('ipv4', recoverMap),
   drill: program('ipv4', drill),

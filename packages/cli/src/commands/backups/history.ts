@@ -1,19 +1,31 @@
-/** `conclave backups`: works with the bucket or folder of the option `backup`. It needs no peer. */
+/** `conclave backups`: works with the bucket or folder of the option `backup`. Only `restore-map` needs a peer. */
 import type { BackupHistory } from 'conclave/backup'
+import { isPlaceUrl } from '../../configuration/place-url.ts'
 import { UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
-import { defineCommand } from '../../frame/command.ts'
+import { defineCommand, type Invocation } from '../../frame/command.ts'
 import type { Screen } from '../../frame/screen.ts'
 import { jsonLine, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { saveBackup } from './backup-file.ts'
+import { restoreMapAt } from './restore-map.ts'
+import { restoreFile } from './restore-service.ts'
 
 const forms = {
   list: 'list URL',
   rewind: 'rewind URL TIME',
   reset: 'reset URL --force',
   export: 'export URL FILE',
+  restore: 'restore URL FILE --force',
+  'restore-map': 'restore-map URL MAP --at TIME --force',
   move: 'move URL NEW_URL',
+}
+/** The flags that the other actions refuse. */
+const actionsOfFlags = {
+  at: ['export', 'restore-map'],
+  'min-token': ['restore'],
+  overwrite: ['restore-map'],
+  acl: ['restore-map'],
 }
 const unitMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -27,18 +39,32 @@ Until the old replicas have stopped, their writes go only to the old URL. Nothin
 
 export const backups = defineCommand({
   name: 'backups',
-  about: 'Lists, rewinds, resets, exports or moves the backup in a bucket or a database',
+  about: 'Lists, rewinds, resets, exports, restores or moves the backup in a bucket or a database',
   form: 'ACTION URL [VALUE]',
   flags: {
-    at: { value: 'TIME', about: 'with export: the data of this time; default: the newest' },
+    at: {
+      value: 'TIME',
+      about: 'with export and restore-map: the data of this time; default for export: the newest',
+    },
     name: {
       value: 'NAME',
-      about: 'with rewind and reset: a new name of the ensemble; default: the present one',
+      about: 'with rewind, reset and restore: a new name of the ensemble; default: the present one',
     },
-    force: { about: 'with reset: confirms that the service loses all data' },
+    force: { about: 'confirms reset, restore and restore-map; without it, they change nothing' },
+    'min-token': {
+      value: 'TOKEN',
+      about: 'with restore: the highest fencing token that your database has stored',
+    },
+    overwrite: { about: 'with restore-map: also replace the values that have changed since' },
+    acl: {
+      value: 'ACL',
+      about: 'with restore-map: the ACL of the znodes that it creates; default: that of the map',
+    },
   },
   details: `URL is the option backup of the service. list shows the times that it has kept. rewind makes the data of TIME the
-newest, and reset an empty tree; the replicas then restore that. export writes a file for conclave restore.
+newest, and reset an empty tree; the replicas then restore that. export writes a file, and restore makes a file the newest data.
+restore-map copies the keys that the map at the path MAP had at TIME into the running service. It needs SECRET, and connects to
+URL, unless you pass --to or --dir. Without --force, restore and restore-map show what they would do.
 move prepares another URL for a rollout of the same service. It makes no copy for tests: replicas there join the running ones.
 TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h or 1d. Without a zone, it is local time.`,
   examples: [
@@ -47,8 +73,13 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
     'backups rewind s3://bucket/shop 15m',
     'backups reset s3://bucket/shop --force',
     'backups export s3://bucket/shop monday.backup --at 2027-01-31T14:30Z',
+    'backups restore s3://bucket/shop monday.backup --force',
+    'backups restore-map s3://bucket/shop /shop/maps/prices --at 15m --force',
     'backups move s3://bucket/shop s3://other-bucket/shop',
   ],
+  isWriting: true,
+  impliedTo: ([action, url = '']) =>
+    action === 'restore-map' && isPlaceUrl(url) ? url : undefined,
   async run(invocation) {
     const {
       values: [action = '', url = '', value],
@@ -57,15 +88,7 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
       screen,
       isJson,
     } = invocation
-    if (!Object.hasOwn(forms, action))
-      throw new UsageError(`unknown action ${action}; expected ${Object.keys(forms).join(', ')}`)
-    const isComplete =
-      action === 'reset'
-        ? flags.force && value === undefined
-        : (action === 'list') === (value === undefined)
-    if (!isComplete || (flags.at !== undefined && action !== 'export')) {
-      throw new UsageError(`usage: conclave backups ${forms[action as keyof typeof forms]}`)
-    }
+    checkUsage(invocation)
     const library = await import('conclave/backup')
     const change = { name: flags.name, signal }
     if (action === 'list') {
@@ -74,6 +97,10 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
     } else if (action === 'export') {
       const at = flags.at === undefined ? undefined : timeIn(flags.at, screen)
       await saveBackup(library.exportBackup(url, { at, signal }), value ?? '', invocation)
+    } else if (action === 'restore') {
+      await restoreFile(invocation, flags)
+    } else if (action === 'restore-map') {
+      await restoreMapAt(timeIn(flags.at ?? '', screen), invocation, flags)
     } else if (action === 'move') {
       await library.moveBackup(url, value ?? '', { signal })
       await screen.write(isJson ? jsonLine({ moved: true }) : afterMove)
@@ -90,6 +117,21 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
     return undefined
   },
 })
+
+function checkUsage({ values: [action = '', , value], flags }: Invocation): void {
+  if (!Object.hasOwn(forms, action))
+    throw new UsageError(`unknown action ${action}; expected ${Object.keys(forms).join(', ')}`)
+  const usage = `usage: conclave backups ${forms[action as keyof typeof forms]}`
+  for (const [flag, actions] of Object.entries(actionsOfFlags)) {
+    if (flags[flag] !== undefined && flags[flag] !== false && !actions.includes(action))
+      throw new UsageError(`--${flag} goes only with ${actions.join(' and ')}; ${usage}`)
+  }
+  const needsValue = action !== 'list' && action !== 'reset'
+  const lacksFlag =
+    (action === 'reset' && flags['force'] !== true) ||
+    (action === 'restore-map' && flags['at'] === undefined)
+  if (lacksFlag || needsValue !== (value !== undefined)) throw new UsageError(usage)
+}
 
 function timeIn(text: string, screen: Screen): Date {
   const [, count, unit] = /^(\d+)([smhd])$/.exec(text) ?? []

@@ -36,7 +36,8 @@ export const restore = defineCommand({
   details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir, and with the same --attempt and
 --min-token. Then start all of them: the first start needs every voter. Without --ensemble, the peer is alone. Its directory
 must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, pass --min-token.
-For an ensemble with discovery, restore one directory without --ensemble, and run conclave recover on it.`,
+For an ensemble with discovery, restore one directory without --ensemble, and run conclave recover on it.
+For a service with a bucket or a database, use conclave backups restore instead.`,
   examples: [
     'restore monday.backup --dir data',
     'restore monday.backup --dir data --id 1 --ensemble 1=a:7000,2=b:7000,3=c:7000',

@@ -132,7 +132,9 @@ export function rewindBackup(
   options: RewindOptions = {},
 ): Promise<Rewound> {
   return withName('rewindBackup()', backup, options, async (archive, name) => {
-    const { chain, replica, upToMs } = intact(await loadAt(archive, pastTime(to)))
+    const { chain, replica, upToMs } = intact(
+      await loadAt(archive, pastTime(to, 'to', 'rewind to')),
+    )
     const { id, generation } = chain
     await replaceHead(archive, name, async () => ({
       id,
@@ -167,9 +169,13 @@ async function withName<T>(
   work: (archive: Archive, name: string | undefined) => Promise<T>,
 ): Promise<T> {
   const { name, ...call } = checkCallOptions(options, [...callKeys, 'name']) as RewindOptions
-  if (name !== undefined && typeof name !== 'string')
-    throw badOption('name', name, 'expected the name of an ensemble')
-  return usingArchive(what, backup, call, (archive) => work(archive, name))
+  const checked = nameOption(name)
+  return usingArchive(what, backup, call, (archive) => work(archive, checked))
+}
+
+export function nameOption(name: unknown): string | undefined {
+  if (name === undefined || typeof name === 'string') return name
+  throw badOption('name', name, 'expected the name of an ensemble')
 }
 
 function timeOption(time: unknown, name: string): number {
@@ -178,17 +184,17 @@ function timeOption(time: unknown, name: string): number {
 }
 
 /** A rewind to the future would undo nothing, but stop the service and lose its last writes. */
-function pastTime(to: Date): number {
-  const [toMs, nowMs] = [timeOption(to, 'to'), systemClock.wallMs()]
-  if (toMs <= nowMs + maxClockSkewMs) return toMs
+export function pastTime(time: unknown, name: string, action: string): number {
+  const [timeMs, nowMs] = [timeOption(time, name), systemClock.wallMs()]
+  if (timeMs <= nowMs + maxClockSkewMs) return timeMs
   throw new CoordinationError(
     'BAD_OPTION',
-    `cannot rewind to ${to.toISOString()}, which is in the future: it is ${new Date(nowMs).toISOString()} now. End a time in UTC with Z`,
+    `cannot ${action} ${new Date(timeMs).toISOString()}, which is in the future: it is ${new Date(nowMs).toISOString()} now. End a time in UTC with Z`,
   )
 }
 
 /** Reads the head. It is `null` if it is missing or corrupt. */
-async function findHead(
+export async function findHead(
   archive: Archive,
 ): Promise<{ readonly head: Head | null; readonly version: string | null }> {
   try {
@@ -201,7 +207,7 @@ async function findHead(
 }
 
 /** Loads the data of a time from the last chain that had begun by then. */
-async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
+export async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
   for await (const chain of archive.chains(({ fromMs }) => fromMs <= atMs)) {
     if (chain.snapshot === null) continue
     const loaded = await tryLoad(archive, chain, { upToMs: atMs })
@@ -220,7 +226,8 @@ async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
   throw new CoordinationError('BAD_BACKUP', why)
 }
 
-function intact(loaded: LoadedChain): LoadedChain {
+/** Throws `BAD_BACKUP` if the data ends early, because an object is damaged. */
+export function intact(loaded: LoadedChain): LoadedChain {
   if (loaded.damage === null) return loaded
   throw new CoordinationError(
     'BAD_BACKUP',
@@ -228,11 +235,19 @@ function intact(loaded: LoadedChain): LoadedChain {
   )
 }
 
+/** Data that is not from the archive's own history. It may also go into an empty archive. */
+interface Import {
+  readonly service: number
+  /** Returns the head to continue from. Throws if the data must not replace that of `head`. */
+  readonly prepare: (head: Head) => Head
+}
+
 /** Writes the head of the next generation. Repeats that if a leader renews the head meanwhile. */
-async function replaceHead(
+export async function replaceHead(
   archive: Archive,
   name: string | undefined,
   chainFor: (head: Head) => Promise<Chain>,
+  imported?: Import,
 ): Promise<void> {
   const operatorId = systemEntropy.seed() + 1
   let chain: Chain | undefined
@@ -240,17 +255,18 @@ async function replaceHead(
     const found = await findHead(archive)
     // A conflict can be a retry that has met its own write.
     if (found.head?.lineage.includes(operatorId) === true) return
-    if (found.version === null && !(await archive.hasChains()))
+    if (!imported && found.version === null && !(await archive.hasChains()))
       throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
-    const head = found.head ?? (await guessHead(archive))
+    const current = found.head ?? (await guessHead(archive, imported?.service))
+    const head = imported?.prepare(current) ?? current
     chain ??= await chainFor(head)
     const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name }
     if ((await archive.writeHead(next, found.version)) !== null) return
   }
 }
 
-/** Returns a substitute for a head that is lost, which is at least as new as all chains. */
-async function guessHead(archive: Archive): Promise<Head> {
+/** Returns a substitute for a head that is lost, which is at least as new as all chains. `fallback` is its service if no chain names one. */
+export async function guessHead(archive: Archive, fallback?: number): Promise<Head> {
   const chains: { readonly generation: number; readonly last: Zxid }[] = []
   let service: number | undefined
   for await (const chain of archive.chains()) {
@@ -262,7 +278,7 @@ async function guessHead(archive: Archive): Promise<Head> {
       service = decodeMarker(loaded.replica.tree.get(markerPath)?.data)?.service
   }
   return {
-    service: service ?? systemEntropy.seed(),
+    service: service ?? fallback ?? systemEntropy.seed(),
     name: null,
     // An earlier rewind may have begun a generation that has no chain yet.
     generation: 1 + Math.max(0, ...chains.map(({ generation }) => generation)),

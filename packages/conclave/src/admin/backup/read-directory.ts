@@ -218,7 +218,8 @@ async function* znodesOf(replica: Replica): AsyncGenerator<StoredZnode, void, un
   }
 }
 
-function znodeAt(replica: Replica, path: string): StoredZnode | undefined {
+/** Returns a copy of one znode of the replica. */
+export function znodeAt(replica: Replica, path: string): StoredZnode | undefined {
   const znode = replica.tree.get(path)
   if (znode === undefined) return undefined
   return {
