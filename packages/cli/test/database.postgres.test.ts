@@ -48,6 +48,11 @@ test('serve, clients and the commands take the URL', async () => {
 
   await using client = await join({ ensemble, secret, replica: false }, '/shop')
   await client.durable(() => client.map('carts').set('ada', 1))
+  await server.query('REVOKE INSERT ON conclave.objects FROM ada', 'shop')
+  await expect
+    .poll(() => client.durable(() => client.counter('a').add(), { timeoutMs: 2_000 }).catch(String))
+    .toContain(`the database postgres://${place} has not confirmed`)
+  await server.query('GRANT INSERT ON conclave.objects TO ada', 'shop')
   expect(await outputOf('maps', '--to', ensemble)).toContain('carts')
   expect(await outputOf('backups', 'list', ensemble)).toContain('current')
   expect(await outputOf('status', '--dir', dir, '--json')).toContain(`postgres://${place}`)
@@ -73,6 +78,7 @@ test('serve, clients and the commands take the URL', async () => {
     if (entry.isFile()) shown.push(await readFile(joinPath(entry.parentPath, entry.name), 'latin1'))
   expect(shown.join() + replica.text).not.toContain('hush')
 
+  expect((await run(['status', ensemble])).out).toContain('the backup has all its writes')
   await outputOf('backups', 'export', ensemble, joinPath(dir, 'exported'))
   expect(await outputOf('backups', 'rewind', ensemble, '0s')).toContain('now ends at')
   expect(await outputOf('backups', 'reset', ensemble, '--force')).toContain('an empty tree')

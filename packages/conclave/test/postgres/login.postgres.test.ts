@@ -76,6 +76,7 @@ test.each([
   ['no password', shop.replace(':hush', ''), 'the login is refused'],
   ['TLS that is off', `${shop}?sslmode=disable`, 'sslmode'],
   ['a missing database', urlOf(server, owner, 'shpo'), 'shpo does not exist: create it'],
+  ['a forbidden role', `${shop}?options=-c%20role%3Dpostgres`, 'check the setting options'],
   ['an unknown authority', `${shop}?sslmode=verify-full`, 'sslrootcert'],
   ['another authority', `${shop}?sslmode=require&sslrootcert=${pem('stranger')}`, 'not trusted'],
   ['a missing file', `${shop}?sslrootcert=${pem('missing')}`, 'cannot be read'],

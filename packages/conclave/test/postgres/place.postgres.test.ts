@@ -1,6 +1,6 @@
 /** A table of a real PostgreSQL as a place, directly and through PgBouncer. */
 import { placeContract } from '@conclave/storage/suite'
-import { Client, types } from 'pg'
+import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
@@ -136,6 +136,27 @@ test("a write waits for the disk, and works, whatever the role's and the driver'
     version = swaps[0] ?? swaps[1] ?? null
   }
   expect(await other.getVersioned('head')).toEqual({ bytes, version })
+})
+
+test('rows are read as text, even if the application has made binary results the default of pg', async () => {
+  const place = placeAt(urlOf(server, await newOwner(server)))
+  defaults.binary = true
+  onTestFinished(() => void (defaults.binary = false))
+  const version = await place.swap('head', bytes, null)
+
+  expect(await place.getVersioned('head')).toEqual({ bytes, version })
+  expect(await place.list('')).toEqual([{ key: 'head', bytes: bytes.length }])
+})
+
+test('a request that waits for a lock until its time limit names that cause', async () => {
+  const url = urlOf(server, await newOwner(server))
+  const [place, locker] = [placeAt(url), new Client(url)]
+  await place.put('a', bytes)
+  await locker.connect()
+  onTestFinished(() => locker.end())
+  await locker.query('BEGIN; LOCK TABLE conclave.objects')
+
+  await expect(place.put('a', bytes)).rejects.toThrow("a lock on Conclave's table")
 })
 
 describe('a row is inherited, and its earlier version is void,', () => {

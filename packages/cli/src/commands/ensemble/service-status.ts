@@ -10,9 +10,9 @@ export const serviceStates: Readonly<Record<ServiceInfo['state'], string>> = {
   running: 'The service runs.',
   empty: 'No service has used this URL yet. If one should have, check the prefix.',
   starting: 'A replica has begun to start the service; its log shows how far it is.',
-  stopped: 'The service has stopped, and the bucket has all its writes.',
+  stopped: 'The service has stopped, and the backup has all its writes.',
   silent:
-    'No replica writes to the bucket: they have crashed, have lost their quorum, or cannot reach it. Their logs say which.',
+    'No replica writes to the backup: they have crashed, have lost their quorum, or cannot reach it. Their logs say which.',
 }
 
 export async function showService(

@@ -101,7 +101,9 @@ export class TimedPlace implements Place {
         reject(error)
         cancelling.abort(error)
       }
-      let advice = 'check the network'
+      let advice = this.database
+        ? "check the network and the server's load, and look for a lock on Conclave's table"
+        : 'check the network'
       const cancelTimer = this.#clock.after(ms, () =>
         fail(new Unanswered(`it has not answered within ${ms / 1_000} s: ${advice}`)),
       )

@@ -5,6 +5,7 @@
 import type { Event, PeerCore, Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
+import { isPostgresUrl } from '../../options/postgres-url.ts'
 import { Histogram } from './histogram.ts'
 
 const holdMs = 1_000
@@ -77,6 +78,7 @@ export class SaveRequests {
     if (archive === null) return null
     const { savedUpTo, label, saveFailure } = archive
     const failure = saveFailure === undefined ? '' : ` (${saveFailure})`
-    return { savedUpTo, reason: `the bucket ${label} has not confirmed the writes${failure}` }
+    const kind = isPostgresUrl(label) ? 'database' : 'bucket'
+    return { savedUpTo, reason: `the ${kind} ${label} has not confirmed the writes${failure}` }
   }
 }

@@ -36,6 +36,8 @@ function adviceOnStatement(
   const [role, name] = [JSON.stringify(login.user), `${schema}.${table}`]
   switch (codeOf(error)) {
     case '42501':
+      if (/permission denied to set/.test(messageOf(error)))
+        return 'the user may not choose this role or parameter: check the setting options in the URL, and PGOPTIONS'
       if ((error as { readonly severity?: string }).severity === 'FATAL')
         return `the user may not connect: run \`GRANT CONNECT ON DATABASE "${login.database}" TO ${role}\``
       return isCreating

@@ -59,6 +59,8 @@ export class PostgresSession {
       enableChannelBinding: this.#needsChannelBinding,
       types: asText,
     })
+    // The option `binary: false` does not override the application's `pg.defaults.binary`.
+    Object.assign(this.#client, { binary: false })
     this.#client.on('error', () => (this.#isBroken = true))
   }
 
