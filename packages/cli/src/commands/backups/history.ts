@@ -123,7 +123,8 @@ function checkUsage({ values: [action = '', , value], flags }: Invocation): void
     throw new UsageError(`unknown action ${action}; expected ${Object.keys(forms).join(', ')}`)
   const usage = `usage: conclave backups ${forms[action as keyof typeof forms]}`
   for (const [flag, actions] of Object.entries(actionsOfFlags)) {
-    if (flags[flag] !== undefined && flags[flag] !== false && !actions.includes(action))
+    const isGiven = flags[flag] === true || typeof flags[flag] === 'string'
+    if (isGiven && !actions.includes(action))
       throw new UsageError(`--${flag} goes only with ${actions.join(' and ')}; ${usage}`)
   }
   const needsValue = action !== 'list' && action !== 'reset'
