@@ -28,4 +28,4 @@ export {
   type ExpressSessionStore,
 } from './adapters/sessions/express-store.ts'
 export { fastifySessionStore, type FastifySessionStore } from './adapters/sessions/fastify-store.ts'
-export type { SessionStoreOptions } from './adapters/sessions/sessions.ts'
+export type { SessionStoreOptions } from './adapters/sessions/session-options.ts'

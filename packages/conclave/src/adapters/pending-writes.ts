@@ -18,6 +18,10 @@ export class PendingWrites {
     return this.#last.get(key) === write
   }
 
+  lastOf(key: string): Promise<unknown> | undefined {
+    return this.#last.get(key)
+  }
+
   /** Reads after the writes of the key. If they time out, so does the read, without a second wait. */
   after<T>(key: string, read: () => Promise<T>): Promise<T> {
     const write = this.#last.get(key)

@@ -27,6 +27,7 @@ import {
   type Reconfigured,
   type ReconfigureOptions,
 } from '../peer/api/reconfiguration.ts'
+import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/api/shared-peer.ts'
 import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-budget.ts'
 import { noteSession } from '../peer/ports/sharer-sessions.ts'
@@ -149,6 +150,11 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
 
   get id(): number {
     return this.#keeper.peer?.id ?? this.#inspection.id
+  }
+
+  /** The peer, while it runs in this process. Local reads of web sessions use it without the socket. */
+  get hostedPeer(): Peer | undefined {
+    return this.#keeper.peer
   }
 
   /** Lets `join` recognize two handles of one peer. */

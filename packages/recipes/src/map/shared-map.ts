@@ -19,6 +19,7 @@ import { maxChunkSize } from '../table/cursor.ts'
 import type { DigestGate } from '../table/digest-gate.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
+import { MapView } from './map-view.ts'
 import { prefixOf, refusePattern } from './prefix.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
@@ -283,6 +284,11 @@ export class SharedMap<T = unknown> {
   /** @internal Returns the gate that says whether all processes of the app support hashed keys. */
   digestGate(): DigestGate {
     return this.#tables.digestGate(this.#path)
+  }
+
+  /** @internal Returns a view for reads that may be up to `maxStaleMs` behind. It works until the app closes. */
+  view(maxStaleMs: number): MapView<T> {
+    return new MapView(this.#tables.context.sessions, this.#path, maxStaleMs)
   }
 
   get #table(): Table {

@@ -128,8 +128,14 @@ export function encodeEntry(key: string, { payload, ttlMs, expiresMs }: Entry): 
   return data
 }
 
+/** The part of a znode that an entry is made of. */
+export interface EntryZnode {
+  readonly data: Uint8Array
+  readonly stat: { readonly mtime: number }
+}
+
 /** Decodes an entry. Returns `undefined` if the znode is missing, or has foreign data. */
-export function decodeEntry(znode: ReadResult | undefined): Entry | undefined {
+export function decodeEntry(znode: EntryZnode | undefined): Entry | undefined {
   if (znode === undefined || znode.data.length < headerBytes) return undefined
   const { data, stat } = znode
   const kind = data[0] ?? 0

@@ -159,6 +159,22 @@ test('a replica that is cut off fails instead of trusting its copy', async () =>
   expect(() => expressSessionStore(app as never, app, 'a')).toThrow('the module express-session')
 })
 
+test('with local reads, a replica that is cut off keeps its users logged in', async () => {
+  await using group = await ensemble()
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  // import { fastifySessionStore } from 'conclave/stores'
+  const store = fastifySessionStore(app, 'sessions', {
+    read: 'local',
+    isLoggedIn: (data: { user?: string }) => data.user !== undefined,
+  })
+  const call = callerOf(store)
+  await call('set', 'id', { user: 'ada' })
+  group.partition([1])
+  await group.advance(60_000)
+
+  expect(await call('get', 'id')).toEqual({ user: 'ada' })
+})
+
 test('a user ends their other sessions, and keeps the current one', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock })

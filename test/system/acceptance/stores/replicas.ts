@@ -1,8 +1,11 @@
 /** Three processes that serve HTTP with a framework and a store, and what happens to them. */
+import { mkdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { Ensemble, type Member } from '../../../support/processes/ensemble.ts'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { until } from '../../../support/processes/waiting.ts'
-import type { ReplicaRequest, ServerName } from './replica-process.ts'
+import type { Opening, ReplicaRequest, ServerName } from './replica-process.ts'
 
 export type Replica = Member<ReplicaRequest>
 
@@ -13,18 +16,20 @@ export class Replicas {
     this.#ensemble = ensemble
   }
 
-  static async start(server: ServerName): Promise<Replicas> {
+  /** With `opening`, the replicas find each other in a bucket, and have a port for ZooKeeper clients. */
+  static async start(server: ServerName, opening?: Opening): Promise<Replicas> {
     const program = await bundled('test/system/acceptance/stores/replica-process.ts')
     const ensemble = await Ensemble.start<ReplicaRequest>({
       parent: process.env['ACCEPTANCE_DIR'],
-      launch: ({ options, clientPort }) => ({
+      launch: (member) => ({
         command: [
           process.execPath,
           '--expose-gc',
           program,
           server,
-          `${clientPort}`,
-          JSON.stringify(options),
+          `${member.clientPort}`,
+          JSON.stringify(opening ? withBucket(member) : member.options),
+          opening ?? 'share',
         ],
       }),
       started: (member) => member.process.nextNotice(),
@@ -35,6 +40,16 @@ export class Replicas {
 
   get all(): readonly Replica[] {
     return this.#ensemble.members
+  }
+
+  /** Returns the replicas once all three vote, with the leader last. */
+  async followerFirst(): Promise<readonly Replica[]> {
+    await until('all replicas vote', async () => {
+      const counts = this.all.map((one) => one.ask<number>({ type: 'voter-count' }))
+      return (await Promise.all(counts)).every((count) => count === 3)
+    })
+    const leader = await this.#ensemble.leader()
+    return [...this.all.filter((one) => one !== leader), leader]
   }
 
   /** Stops each replica with SIGTERM and starts it again. Calls `meanwhile` with those that run, before and after each start. */
@@ -64,9 +79,20 @@ export class Replicas {
   }
 }
 
+function withBucket({ dir, address: { host, port }, clientPort }: Replica): object {
+  const bucket = join(dirname(dir), 'bucket')
+  mkdirSync(bucket, { recursive: true })
+  return {
+    dir,
+    ensemble: { discover: pathToFileURL(bucket).href, address: `${host}:${port}` },
+    secret: 'a secret of at least thirty-two characters',
+    zookeeper: { port: clientPort },
+  }
+}
+
 /** Sends a request to a replica, and reads the whole answer. */
 export async function request(
-  { clientPort }: Replica,
+  { clientPort }: Pick<Replica, 'clientPort'>,
   path: string,
   init?: RequestInit,
 ): Promise<{ readonly status: number; readonly headers: Headers; readonly text: string }> {

@@ -1,17 +1,19 @@
 /**
  * `npm run acceptance:stores -- [--short] [names]`: each store of `conclave/stores` with its framework on three processes over HTTP,
- * through a rollout and a lost quorum. `scan` takes from ten million addresses. `redis-…` compare the stores with those for Redis.
+ * through a rollout and a lost quorum. `local-…` have sessions with `read: 'local'`.
+ * `scan` takes from ten million addresses. `redis-…` compare the stores with those for Redis.
  */
 import assert from 'node:assert/strict'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { comparison } from './differential/comparison.ts'
 import { hostSets } from './differential/hosts.ts'
+import { localLogins, localLogout, localOutage, type LocalExtent } from './local-sessions.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Replicas } from './replicas.ts'
 import type { Scanned } from './scan.ts'
 import { sessions } from './sessions.ts'
 
-interface Extent {
+interface Extent extends LocalExtent {
   readonly addressCount: number
 }
 
@@ -40,6 +42,12 @@ const cases: Record<string, ProgramOf<Extent>> = {
   'nestjs-throttler': rateLimits('nestjs-throttler'),
   'express-session': sessions('express-session'),
   'fastify-session': sessions('fastify-session'),
+  'local-express': localLogins('express-session'),
+  'local-fastify': localLogins('fastify-session'),
+  'local-logout': localLogout,
+  'local-outage-share': localOutage('share'),
+  'local-outage-worker': localOutage('worker'),
+  'local-outage-inline': localOutage('inline'),
   scan,
   ...Object.fromEntries(
     Object.entries(hostSets).map(([name, hosts]) => [`redis-${name}`, comparison(hosts)]),
@@ -47,6 +55,10 @@ const cases: Record<string, ProgramOf<Extent>> = {
   'redis-upgrade': comparison(hostSets.newest, true),
 }
 
-const runner = new Runner(cases, { addressCount: 10_000_000 }, { addressCount: 500_000 })
+const runner = new Runner(
+  cases,
+  { addressCount: 10_000_000, loginCount: 1_000, maxStaleMs: undefined },
+  { addressCount: 500_000, loginCount: 100, maxStaleMs: 15_000 },
+)
 await runner.run(runner.named.length > 0 ? runner.named : Object.keys(cases))
 runner.finish()

@@ -1,8 +1,12 @@
-/** A server of each framework with sessions. `/login` and `/logout` do that, and `/visit` counts the visits of a session. */
+/**
+ * A server of each framework with sessions. `/login` and `/logout` do that, and `/visit` counts the visits of a session.
+ * `/user` only reads that count, `/browse` fills a cart without a login, `/regenerate` logs in with a new id, and `/save`
+ * answers after a write.
+ */
 import { once } from 'node:events'
 import { promisify } from 'node:util'
 import type { App } from 'conclave/recipes'
-import { expressSessionStore, fastifySessionStore } from 'conclave/stores'
+import { expressSessionStore, fastifySessionStore, type SessionStoreOptions } from 'conclave/stores'
 
 const host = '127.0.0.1'
 const options = {
@@ -12,36 +16,50 @@ const options = {
 }
 
 /** Answers with the number of visits, which is 0 without a login. */
-async function answer(route: string, session: object, end: () => Promise<void>): Promise<string> {
-  const data = session as { visits?: number }
-  if (route === 'login') data.visits = 0
-  if (route === 'logout') await end()
+async function answer(route: string, request: { readonly session: object }): Promise<string> {
+  const call = (method: 'destroy' | 'regenerate' | 'save'): Promise<void> => {
+    const session = request.session as Record<
+      typeof method,
+      (done: (error?: Error) => void) => void
+    >
+    return promisify(session[method].bind(session))()
+  }
+  if (route === 'regenerate') await call('regenerate')
+  const data = request.session as { visits?: number; cart?: number }
+  if (route === 'user') return String(data.visits ?? 0)
+  if (route === 'browse' || route === 'save') data.cart = 1
+  if (route === 'save') await call('save')
+  if (route === 'login' || route === 'regenerate') data.visits = 0
+  if (route === 'logout') await call('destroy')
   if (route === 'logout' || data.visits === undefined) return '0'
   return String((data.visits += 1))
 }
 
 export const sessionServers = {
-  async 'express-session'(app: App, port: number) {
+  async 'express-session'(app: App, port: number, ofStore?: SessionStoreOptions) {
     const { default: express } = await import('express')
     const { default: session } = await import('express-session')
-    const store = expressSessionStore(session, app, 'sessions')
+    const store = expressSessionStore(session, app, 'sessions', ofStore)
     const server = express().set('env', 'test')
     server.use(session({ ...options, store, resave: false }))
-    server.get('/:route', async ({ params, session: own }, response) => {
-      response.send(await answer(params.route, own, promisify(own.destroy.bind(own))))
+    server.get('/:route', async (request, response) => {
+      response.send(await answer(request.params.route, request))
     })
     await once(server.listen(port, host), 'listening')
   },
 
-  async 'fastify-session'(app: App, port: number) {
+  async 'fastify-session'(app: App, port: number, ofStore?: SessionStoreOptions) {
     const { default: Fastify } = await import('fastify')
     const { default: cookie } = await import('@fastify/cookie')
     const { default: session } = await import('@fastify/session')
     const server = Fastify()
     await server.register(cookie)
-    await server.register(session, { ...options, store: fastifySessionStore(app, 'sessions') })
-    server.get<{ Params: { route: string } }>('/:route', ({ params, session: own }) =>
-      answer(params.route, own, () => own.destroy()),
+    await server.register(session, {
+      ...options,
+      store: fastifySessionStore(app, 'sessions', ofStore),
+    })
+    server.get<{ Params: { route: string } }>('/:route', (request) =>
+      answer(request.params.route, request),
     )
     await server.listen({ port, host })
   },

@@ -6,8 +6,16 @@ import { CoordinationError, showType } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../host-versions.ts'
 import { HeldResponses } from './held-responses.ts'
-import { copyOfCookie, isSameSession, type Cookie, type Session } from './session-format.ts'
-import { Sessions, type Callback, type SessionStoreOptions } from './sessions.ts'
+import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
+import {
+  copyOfCookie,
+  hasSameData,
+  isSameSession,
+  type Cookie,
+  type Session,
+} from './session-format.ts'
+import type { SessionStoreOptions } from './session-options.ts'
+import { Sessions, type Callback, type Found } from './sessions.ts'
 
 /**
  * The methods of `expressSessionStore` without their callbacks. The types of express-session have no promises, so write
@@ -46,6 +54,8 @@ interface Loaded {
   readonly id: string
   readonly expiresMs: number
   readonly cookie: Cookie | undefined
+  /** Its JSON, from a local read until the first save. */
+  readonly text?: string | undefined
 }
 
 /** The part of express-session's `Store` class that this adapter uses. */
@@ -72,44 +82,77 @@ export function expressSessionStore<Store extends object>(
   const store = new (Base as new () => Store & ExpressStore)()
   const createSession = store.createSession.bind(store)
   checkHostVersion('express-session')
+  const local = localSessionsOf(app, sessions, options)
   const loaded = new WeakMap<object, Loaded | undefined>()
   const responses = new HeldResponses()
-  const loadedAs = (id: string, session: Session): Loaded | undefined =>
-    loaded.get(session)?.id === id ? loaded.get(session) : undefined
-  const read = async (id: string): Promise<Session | null> => {
-    const found = await sessions.read(id)
-    if (found === undefined) return null
-    const { session, expiresMs } = found
-    loaded.set(session, { id, expiresMs, cookie: copyOfCookie(session) })
-    return session
-  }
-  const save = async (id: string, session: Session): Promise<void> => {
-    const before = loadedAs(id, session)
-    const cookie = copyOfCookie(session)
-    const saving = before
-      ? sessions.replace(id, session, before.expiresMs)
-      : sessions.write(id, session)
-    loaded.set(session, { id, cookie, expiresMs: await responses.whileSaving(session, saving) })
-  }
-  const touch = async (id: string, session: Session): Promise<void> =>
-    sessions.touch(id, copyOfCookie(session), loadedAs(id, session))
   const { answer } = sessions
-  return Object.assign(store, {
+  const writer = local ?? sessions
+  return Object.assign(store, requestMethods(sessions, local, loaded, responses), {
     createSession(request: unknown, data: object): object {
       const session = createSession(request, data)
       loaded.set(session, loaded.get(data))
       responses.track(session)
       return session
     },
-    get: (id: string, done?: Callback) => answer(read(id), done),
-    set: (id: string, session: Session, done?: Callback) => answer(save(id, session), done),
-    touch: (id: string, session: Session, done?: Callback) => answer(touch(id, session), done),
     destroy: (id: string, done?: Callback) =>
-      answer(responses.whileDestroying(id, sessions.remove(id)), done),
+      answer(responses.whileDestroying(id, writer.remove(id)), done),
     all: (done?: Callback) => answer(sessions.all(), done),
     ids: (done?: Callback) => answer(sessions.ids(), done),
     length: (done?: Callback) => answer(sessions.count(), done),
-    clear: (done?: Callback) => answer(sessions.clear(), done),
+    clear: (done?: Callback) => answer(writer.clear(), done),
     isSameSession,
   })
+}
+
+/** Returns `get`, `set` and `touch`, which depend on how a request has loaded its session. */
+function requestMethods(
+  sessions: Sessions,
+  local: LocalSessions | undefined,
+  loaded: WeakMap<object, Loaded | undefined>,
+  responses: HeldResponses,
+): object {
+  const { answer } = sessions
+  const entries = local ?? sessions
+  const loadedAs = (id: string, session: Session): Loaded | undefined =>
+    loaded.get(session)?.id === id ? loaded.get(session) : undefined
+  const load = (id: string, found: Found | undefined): Session | null => {
+    if (found === undefined) return null
+    const { session, expiresMs, text, cookie = copyOfCookie(session) } = found
+    loaded.set(session, { id, expiresMs, cookie, text })
+    return session
+  }
+  const read = async (id: string): Promise<Session | null> => load(id, await entries.read(id))
+  const save = async (id: string, session: Session): Promise<void> => {
+    const before = loadedAs(id, session)
+    // With `resave: true`, each request saves. It must not write a stale read back.
+    if (before?.text !== undefined && hasSameData(session, before.text)) {
+      await local?.renew(id, session, before)
+      return
+    }
+    if (before?.text !== undefined) loaded.set(session, { ...before, text: undefined })
+    const cookie = copyOfCookie(session)
+    const saving = before
+      ? entries.replace(id, session, before.expiresMs)
+      : entries.write(id, session)
+    loaded.set(session, { id, cookie, expiresMs: await responses.whileSaving(session, saving) })
+  }
+  const touch = async (id: string, session: Session): Promise<void> => {
+    if (sessions.touches) await sessions.renew(id, copyOfCookie(session), loadedAs(id, session))
+  }
+  return {
+    get(id: string, done?: Callback): unknown {
+      const known = done && local?.known(id)
+      if (!known) return answer(read(id), done)
+      done(null, load(id, known))
+      return undefined
+    },
+    set: (id: string, session: Session, done?: Callback) => answer(save(id, session), done),
+    touch(id: string, session: Session, done?: Callback): unknown {
+      if (local === undefined) return answer(touch(id, session), done)
+      const waiting = sessions.touches ? local.renew(id, session, loadedAs(id, session)) : undefined
+      if (waiting || !done) return answer(Promise.resolve(waiting), done)
+      done(null)
+      return undefined
+    },
+  }
 }

@@ -1,7 +1,11 @@
 /** A session store for `@fastify/session`. It implements that package's interface without importing it. */
+import { badOption } from '@conclave/runtime'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../host-versions.ts'
-import { Sessions, type SessionStoreOptions } from './sessions.ts'
+import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
+import { generationOf, type Session } from './session-format.ts'
+import type { SessionStoreOptions } from './session-options.ts'
+import { Sessions } from './sessions.ts'
 
 /** What \@fastify/session calls. */
 export interface FastifySessionStore {
@@ -25,6 +29,12 @@ export interface FastifySessionStore {
   destroy(id: string, callback: (error?: unknown) => void): void
 }
 
+/** A session of the plugin. `isPersisted` exists from 11.2. */
+interface PluginSession extends Session {
+  readonly isModified?: () => boolean
+  readonly isPersisted?: () => boolean
+}
+
 /** Returns a store for \@fastify/session: `server.register(fastifySession, { store: fastifySessionStore(app, 'sessions'), … })`. */
 export function fastifySessionStore(
   app: App,
@@ -33,25 +43,62 @@ export function fastifySessionStore(
 ): FastifySessionStore {
   const sessions = new Sessions('fastifySessionStore', app, name, options)
   checkHostVersion('@fastify/session')
+  const local = localSessionsOf(app, sessions, options)
+  const entries = local ?? sessions
+  const read = (id: string): Promise<Session | null> =>
+    entries.read(id).then((found) => found?.session ?? null)
+  const write = async (id: string, session: PluginSession): Promise<void> => {
+    if (local && session.isModified && !session.isPersisted) {
+      const advice =
+        'it needs @fastify/session 11.2 or later, because older versions would save a stale session after its logout; upgrade the plugin'
+      throw badOption('read', 'local', advice)
+    }
+    await entries.write(id, session)
+  }
   const compareAndSet = async (id: string, generation: string, session: object): Promise<void> => {
-    if (await sessions.compareAndSet(id, generation, session)) return
-    // The plugin knows this code, and clears the cookie.
-    throw Object.assign(new Error('the session was destroyed or regenerated'), { code: 'ENOENT' })
+    if (!(await entries.compareAndSet(id, generation, session))) throw goneError()
   }
   const { answer } = sessions
   return {
-    get: (id, done) =>
-      answer(
-        sessions.read(id).then((found) => found?.session ?? null),
-        done,
-      ),
-    set: (id, session, done) =>
-      answer(
-        sessions.write(id, session).then(() => undefined),
-        done,
-      ),
-    compareAndSet: (id, generation, session, done) =>
-      answer(compareAndSet(id, generation, session), done),
-    destroy: (id, done) => answer(sessions.remove(id), done),
+    get(id, done) {
+      const known = local?.known(id)
+      if (known) done(null, known.session)
+      else answer(read(id), done)
+    },
+    set: (id, session, done) => answer(write(id, session), done),
+    compareAndSet(id, generation, session, done) {
+      const waiting =
+        local && isRolling(id, generation, session)
+          ? renew(local, id, generation, session)
+          : compareAndSet(id, generation, session)
+      if (waiting) answer(waiting, done)
+      else done(null)
+    },
+    destroy: (id, done) => answer(entries.remove(id), done),
   }
+}
+
+/** Returns true for the save that the plugin makes at each request, even if the session has not changed. */
+function isRolling(id: string, generation: string, session: PluginSession): boolean {
+  return generationOf(session, id) === generation && session.isModified?.() === false
+}
+
+/** Renews an unchanged session. Returns a promise only if the request must wait. */
+function renew(
+  local: LocalSessions,
+  id: string,
+  generation: string,
+  session: Session,
+): Promise<void> | undefined {
+  const loaded = local.loadedAs(id, generation)
+  if (loaded !== undefined) return local.renew(id, session, loaded)
+  return local.isReplaced(id, generation).then((isReplaced) => {
+    if (isReplaced) throw goneError()
+    return local.renew(id, session, local.loadedAs(id, generation))
+  })
+}
+
+/** The plugin knows this code, and clears the cookie. */
+function goneError(): Error {
+  return Object.assign(new Error('the session was destroyed or regenerated'), { code: 'ENOENT' })
 }

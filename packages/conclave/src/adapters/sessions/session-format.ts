@@ -57,6 +57,34 @@ export function parseSession(text: string, id: string): Session {
   return { ...session, __fastifySessionMetadata: metadata }
 }
 
+/** Returns the marker by which `@fastify/session` tells a regenerated session from its predecessor. */
+export function generationOf(session: Session, id: string): string {
+  return session.__fastifySessionMetadata?.generation ?? id
+}
+
+/** Returns true if the application has stored anything in the session. */
+export function hasData(session: Session): boolean {
+  return Object.keys(session).some((key) => key !== 'cookie' && key !== '__fastifySessionMetadata')
+}
+
+/** Returns true if the session differs from the JSON `text` in its cookie at most. */
+export function hasSameData(session: Session, text: string): boolean {
+  const dataOf = (one: Session): string => JSON.stringify({ ...one, cookie: undefined })
+  return dataOf(session) === dataOf(JSON.parse(text) as Session)
+}
+
+/**
+ * Returns the text of a session that is renewed `aheadMs` further than its cookie asks. `@fastify/session` ends a session
+ * when its stored cookie expires, so that moves ahead too.
+ */
+export function renewedText(stored: Session, cookie: Cookie | undefined, aheadMs: number): string {
+  if (stored.__fastifySessionMetadata === undefined || !cookie?.originalMaxAge || !cookie.expires) {
+    return JSON.stringify({ ...stored, cookie })
+  }
+  const expires = new Date(new Date(cookie.expires).getTime() + aheadMs)
+  return JSON.stringify({ ...stored, cookie: { ...cookie, expires } })
+}
+
 /** Returns the cookie as it would be stored. */
 export function copyOfCookie({ cookie }: Session): Cookie | undefined {
   return cookie && (JSON.parse(JSON.stringify(cookie)) as Cookie)
@@ -65,7 +93,7 @@ export function copyOfCookie({ cookie }: Session): Cookie | undefined {
 /** Returns true if two stored cookies differ only by a renewal. */
 export function haveSameSettings(one: Cookie | undefined, other: Cookie | undefined): boolean {
   const differenceMs = (one?.originalMaxAge ?? 0) - (other?.originalMaxAge ?? 0)
-  const varying = { expires: null, originalMaxAge: null }
+  const varying = { expires: null, originalExpires: null, originalMaxAge: null }
   return (
     Math.abs(differenceMs) < maxAgeToleranceMs &&
     isDeepStrictEqual({ ...one, ...varying }, { ...other, ...varying })

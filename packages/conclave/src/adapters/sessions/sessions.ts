@@ -1,24 +1,27 @@
 /**
  * Stores the web sessions of express-session and `@fastify/session` in a replicated map. Each session expires with its
- * cookie. ADR 0055 has the reasons.
+ * cookie. local-sessions.ts adds `read: 'local'` on top. ADR 0055 has the reasons.
  *
  * Invariant: a login and a logout take effect at once on every replica. Each read asks a quorum, and a session that a
  * request has loaded is only saved while its entry exists.
  */
 import { CoordinationError } from '@conclave/core/internal'
-import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
+import { systemClock, type App, type SharedMap } from '@conclave/recipes'
 import { checkCallOptions, checkOptions, flagOption } from '@conclave/runtime'
 import { PendingWrites } from '../pending-writes.ts'
 import { requireApp } from '../../options/require-app.ts'
 import {
   digestOf,
+  generationOf,
   haveSameSettings,
   isDigest,
   parseSession,
+  renewedText,
   storedText,
   type Cookie,
   type Session,
 } from './session-format.ts'
+import { mapOptionsOf, optionKeys, type SessionStoreOptions } from './session-options.ts'
 
 const dayMs = 86_400_000
 /**
@@ -26,38 +29,17 @@ const dayMs = 86_400_000
  * no write.
  */
 const slack = { part: 1 / 100, maxMs: 60_000 }
-const optionKeys = [
-  'ttlMs',
-  'maxKeys',
-  'maxBytes',
-  'evict',
-  'timeoutMs',
-  'hashKeys',
-  'disableTouch',
-]
-
-/** Options of the stores for sessions, beside those of `app.map`. */
-export interface SessionStoreOptions extends MapOptions {
-  /**
-   * How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms.
-   * `Infinity` counts as 10,000 days. Default: 86,400,000, a day.
-   */
-  readonly ttlMs?: number | undefined
-  /**
-   * The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known
-   * outage.
-   */
-  readonly timeoutMs?: number | undefined
-  /**
-   * Stores new sessions under the SHA-256 digests of their ids, once no member of the app is of version 0.4.0 or older.
-   * Existing sessions stay valid. Default: false.
-   */
-  readonly hashKeys?: boolean | undefined
-  /** For express-session: a request that does not change its session does not renew it either. Default: false. */
-  readonly disableTouch?: boolean | undefined
-}
 
 export type Callback = (error: unknown, result?: unknown) => void
+
+/** A session that was read, with its expiry by the leader's clock. */
+export interface Found {
+  readonly session: Session
+  readonly expiresMs: number
+  /** Local reads add the session's JSON, and a cookie that no request changes. */
+  readonly text?: string
+  readonly cookie?: Cookie | undefined
+}
 
 /** An entry of the map. It has expired if `leftMs` is not above 0. */
 interface Stored {
@@ -70,12 +52,13 @@ interface Stored {
 type Decision = { readonly value: string; readonly ttlMs: number } | 'keep' | 'refuse'
 
 export class Sessions {
+  /** False with `disableTouch`. */
+  readonly touches: boolean
   readonly #app: App
   readonly #name: string
   readonly #map: SharedMap<string>
   readonly #ttlMs: number
   readonly #call: { readonly timeoutMs: number | undefined }
-  readonly #touches: boolean
   /** Set with `hashKeys`. This gate opens once every process can read sessions that are stored under digests. */
   readonly #digests: ReturnType<SharedMap['digestGate']> | undefined
   readonly #pending = new PendingWrites()
@@ -84,7 +67,8 @@ export class Sessions {
   constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
     requireApp(app, what)
     checkOptions(options, optionKeys, what)
-    const { timeoutMs, hashKeys, disableTouch, ...ofMap } = options
+    const { timeoutMs, hashKeys, disableTouch } = options
+    const ofMap = mapOptionsOf(options)
     this.#call = { timeoutMs }
     checkCallOptions(this.#call)
     this.#app = app
@@ -92,7 +76,7 @@ export class Sessions {
     this.#map = app.map(name, ofMap)
     // A session keeps a finite expiry, so that `touch` can tell when it needs no write.
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
-    this.#touches = !flagOption(disableTouch, 'disableTouch')
+    this.touches = !flagOption(disableTouch, 'disableTouch')
     this.#digests = flagOption(hashKeys, 'hashKeys') ? this.#map.digestGate() : undefined
   }
 
@@ -103,15 +87,23 @@ export class Sessions {
   readonly answer = (work: Promise<unknown>, done: Callback | undefined): unknown => {
     void work.then(
       (result) => done?.(null, result),
-      (error: unknown) => (done ? done(error) : this.#app.reportError(error, this.#name)),
+      (error: unknown) => (done ? done(error) : this.report(error)),
     )
     return done ? undefined : work
   }
 
-  /** Returns a session with its expiry, by the leader's clock. */
-  async read(id: string): Promise<{ session: Session; expiresMs: number } | undefined> {
+  /** Passes an error that no caller can receive to the app's `onError`. */
+  report(error: unknown): void {
+    this.#app.reportError(error, this.#name)
+  }
+
+  view(maxStaleMs: number): ReturnType<SharedMap<string>['view']> {
+    return this.#map.view(maxStaleMs)
+  }
+
+  async read(id: string): Promise<Found | undefined> {
     return this.#pending.after(id, async () => {
-      for (const [at, key] of this.#keysOf(id).entries()) {
+      for (const [at, key] of this.keysOf(id).entries()) {
         // Only the first read needs a quorum, because a later local read is at least as fresh.
         const read = at === 0 ? 'linearizable' : 'local'
         const found = await this.#map.getExpiring(key, { ...this.#call, read })
@@ -126,9 +118,9 @@ export class Sessions {
    * (`hashKeys`); a copy under the other key is removed.
    */
   async write(id: string, session: Session): Promise<number> {
-    const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    const [text, ttlMs] = [JSON.stringify(session), this.ttlOf(session.cookie)]
     return this.#submit(id, async () => {
-      const [key, other] = this.#keysOf(id)
+      const [key, other] = this.keysOf(id)
       if (key === undefined || other === undefined) {
         const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
         throw new CoordinationError('BAD_ARGUMENT', message)
@@ -153,7 +145,7 @@ export class Sessions {
    *   same.
    */
   async replace(id: string, session: Session, expiresMs: number): Promise<number> {
-    const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    const [text, ttlMs] = [JSON.stringify(session), this.ttlOf(session.cookie)]
     const { isDone, nowMs } = await this.#revise(id, ({ key }) => ({
       value: storedText(text, key, id),
       ttlMs,
@@ -169,9 +161,9 @@ export class Sessions {
    * whether it was saved.
    */
   async compareAndSet(id: string, generation: string, session: Session): Promise<boolean> {
-    const [next, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    const [next, ttlMs] = [JSON.stringify(session), this.ttlOf(session.cookie)]
     const { isDone } = await this.#revise(id, ({ key, text, leftMs }) => {
-      const stored = parseSession(text, id).__fastifySessionMetadata?.generation ?? id
+      const stored = generationOf(parseSession(text, id), id)
       return leftMs > 0 && stored === generation
         ? { value: storedText(next, key, id), ttlMs }
         : 'refuse'
@@ -185,25 +177,29 @@ export class Sessions {
    * - The cookie has the stored settings, and the expiry is still within the slack.
    * - Another request has changed the settings, and this request has not.
    */
-  async touch(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
-    if (!this.#touches) return
+  async renew(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
     await this.#revise(id, ({ text, leftMs }) => {
       if (leftMs <= 0) return 'refuse'
       const stored = JSON.parse(text) as Session
-      const ttlMs = this.#ttlOf(cookie)
-      const slackMs = Math.min(ttlMs * slack.part, slack.maxMs)
+      const ttlMs = this.ttlOf(cookie)
       const needsNoWrite = haveSameSettings(cookie, stored.cookie)
-        ? leftMs >= ttlMs && leftMs <= ttlMs + slackMs
+        ? isWithinSlack(leftMs, ttlMs)
         : loaded !== undefined && haveSameSettings(cookie, loaded.cookie)
       // Add only half the slack, so that a slow commit cannot push the expiry beyond the full slack.
+      const aheadMs = slackMsOf(ttlMs) / 2
       return needsNoWrite
         ? 'keep'
-        : { value: JSON.stringify({ ...stored, cookie }), ttlMs: ttlMs + slackMs / 2 }
+        : { value: renewedText(stored, cookie, aheadMs), ttlMs: ttlMs + aheadMs }
     })
   }
 
+  /** Returns true if a session with this cookie, which expires in `leftMs`, needs no renewal. */
+  lastsAsAsked(cookie: Cookie | undefined, leftMs: number): boolean {
+    return isWithinSlack(leftMs, this.ttlOf(cookie))
+  }
+
   async remove(id: string): Promise<void> {
-    const keys = isDigest(id) ? [id] : this.#keysOf(id)
+    const keys = isDigest(id) ? [id] : this.keysOf(id)
     await this.#submit(id, () => Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
   }
 
@@ -232,12 +228,12 @@ export class Sessions {
    * Returns the keys under which a session may be stored, starting with the key for new sessions. Returns no keys for a
    * digest, which must not work as a credential.
    */
-  #keysOf(id: string): string[] {
+  keysOf(id: string): string[] {
     if (isDigest(id)) return []
     return this.#digests?.isOpen === true ? [digestOf(id), id] : [id, digestOf(id)]
   }
 
-  #ttlOf(cookie: Cookie | undefined): number {
+  ttlOf(cookie: Cookie | undefined): number {
     return cookie?.expires ? new Date(cookie.expires).getTime() - systemClock.now() : this.#ttlMs
   }
 
@@ -259,7 +255,7 @@ export class Sessions {
           },
           { ...this.#call, read },
         )
-      const results = await Promise.all(this.#keysOf(id).map(at))
+      const results = await Promise.all(this.keysOf(id).map(at))
       return (
         results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
       )
@@ -277,4 +273,12 @@ export class Sessions {
       this.#digests?.known(`update of ${this.#name}`, this.#call).then(write) ?? write(),
     )
   }
+}
+
+function slackMsOf(ttlMs: number): number {
+  return Math.min(ttlMs * slack.part, slack.maxMs)
+}
+
+function isWithinSlack(leftMs: number, ttlMs: number): boolean {
+  return leftMs >= ttlMs && leftMs <= ttlMs + slackMsOf(ttlMs)
 }

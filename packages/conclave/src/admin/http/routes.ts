@@ -129,7 +129,7 @@ export async function recoverRunning(request: IncomingMessage, recover: Recover)
 export async function answerSharer({ peer, request, response }: RouteRequest): Promise<Answer> {
   const leaving = new AbortController()
   response.once('close', () => leaving.abort())
-  const { about, name } = (await jsonBody(request)) as Record<string, unknown>
+  const { about, name, path } = (await jsonBody(request)) as Record<string, unknown>
   switch (about) {
     case 'ready':
       // Suppress wait reports here, because the requesting process makes its own.
@@ -141,6 +141,8 @@ export async function answerSharer({ peer, request, response }: RouteRequest): P
     }
     case 'command':
       return json(await peer.inspect({ about, name: String(name) }))
+    case 'znode':
+      return json(await peer.inspect({ about, path: String(path) }))
     case 'health':
     case 'status':
     case 'sessions':

@@ -2,10 +2,10 @@
  * Queries with which tools inspect a running peer: health probes, metrics and admin commands. The peer's thread answers
  * with plain objects. Unlike `Peer.status()`, a query does not block the application's event loop.
  */
-import { CoordinationError } from '@conclave/core/internal'
+import { CoordinationError, statOf } from '@conclave/core/internal'
 import { answerCommand } from '@conclave/zookeeper'
 import type { Driver } from '../driver/driver.ts'
-import { publicSessionId } from '../../session/local/session-results.ts'
+import { publicSessionId, publicStat } from '../../session/local/session-results.ts'
 import type { Peer, Status } from '../api/peer.ts'
 import type { SharedPeer } from '../api/shared-peer.ts'
 import { countLockWaits, readLockTimeouts, readLockWaits } from './lock-waits.ts'
@@ -34,6 +34,8 @@ export type Query =
   | { readonly about: 'health' | 'status' | 'metrics' | 'sessions' }
   /** A command of ZooKeeper's AdminServer. */
   | { readonly about: 'command'; readonly name: string }
+  /** A read of the applied tree that needs no session, and so works without a quorum. It ignores ACLs, like a backup. */
+  | { readonly about: 'znode'; readonly path: string }
 
 /** The result type of each kind of query. */
 export interface QueryResults {
@@ -42,6 +44,16 @@ export interface QueryResults {
   readonly metrics: Metrics
   readonly sessions: readonly SessionInfo[]
   readonly command: Readonly<Record<string, unknown>>
+  readonly znode: ZnodeInfo
+}
+
+/** A znode as a peer has applied it. `znode` is absent if there is none. */
+export interface ZnodeInfo {
+  readonly lastApplied: number
+  readonly znode?: {
+    readonly base64: string
+    readonly stat: { readonly mtime: number; readonly mzxid: number }
+  }
 }
 
 /** A session of the ensemble. */
@@ -135,9 +147,19 @@ export async function answerQuery(
       return readMetrics(status, driver)
     case 'sessions':
       return sessionsOf(driver)
+    case 'znode':
+      return znodeOf(driver, query.path)
     case 'command':
       return answerCommand(query.name, driver.clients.view?.(), status)
   }
+}
+
+function znodeOf({ replica: { tree, lastApplied } }: Driver, path: string): ZnodeInfo {
+  const znode = tree.get(path)
+  if (znode === undefined) return { lastApplied }
+  const { mtime, mzxid } = publicStat(statOf(znode))
+  const base64 = Buffer.from(znode.data ?? []).toString('base64')
+  return { lastApplied, znode: { base64, stat: { mtime, mzxid } } }
 }
 
 function sessionsOf({ replica }: Driver): readonly SessionInfo[] {

@@ -1,0 +1,101 @@
+/**
+ * Reads a znode as this process's replica has applied it, with or without a quorum. It tries, in this order:
+ * 1. A read-only session, if the peer runs in this process. It never waits for a write, and its reads are cached.
+ * 2. The app's session, while the ensemble answers it.
+ * 3. A query to the peer, which needs no session. A client has no peer.
+ *
+ * Invariant: a peer that has reopened is not read before it has caught up, so it cannot undo a logout.
+ */
+import type { Session } from '@conclave/core'
+import type { SharedMap } from '@conclave/recipes'
+import { onAbort } from '@conclave/runtime'
+import type { Peer } from '../../peer/api/peer.ts'
+import type { InspectedPeer } from '../../peer/monitoring/inspection.ts'
+
+/** The limit of a read from the peer, whose thread can hang. */
+const ofPeer = { timeoutMs: 2_000 }
+
+export type View = ReturnType<SharedMap<string>['view']>
+
+/** `app.peer`, which is whatever object `join` has got. */
+type AnyPeer = Partial<Peer & InspectedPeer & { readonly hostedPeer: Peer | undefined }>
+
+/** The data of a znode and the zxid of its last change. */
+export interface Znode {
+  readonly data: Uint8Array
+  readonly stat: { readonly mtime: number; readonly mzxid: number }
+}
+
+export class ReplicaReader {
+  readonly #view: View
+  readonly #peer: AnyPeer | undefined
+  #readOnly: Session | undefined
+  #isOpening = false
+  /** True if an ACL keeps the read-only session out, because that has no identity. */
+  #isRefused = false
+
+  constructor(view: View, peer: unknown) {
+    this.#view = view
+    this.#peer = peer as AnyPeer | undefined
+    onAbort(view.closed, () => this.#dropReadOnly())
+    this.#maybeOpen()
+  }
+
+  /** Returns true if it can tell at once that the znode still has this version. */
+  isUnchanged(path: string, mzxid: number): boolean {
+    try {
+      return this.#readOnly?.peek(path)?.stat.mzxid === mzxid
+    } catch {
+      return false
+    }
+  }
+
+  /** Returns the znode, or `undefined` if it does not exist. Never rejects. */
+  async find(path: string): Promise<Znode | undefined | 'unanswered'> {
+    try {
+      if (this.#readOnly !== undefined) return await this.#readOnly.find(path, ofPeer)
+    } catch (error) {
+      this.#isRefused = (error as { code?: string }).code === 'NO_AUTH'
+      this.#dropReadOnly()
+    }
+    this.#maybeOpen()
+    const session = this.#view.answeredSession
+    const znode = session ? await this.#view.briefly(session.find(path)) : 'unanswered'
+    return znode === 'unanswered' ? this.#view.briefly(this.#query(path), ofPeer.timeoutMs) : znode
+  }
+
+  async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
+    const zxid = this.#view.confirmedZxid ?? Infinity
+    const answer = await this.#peer?.inspect?.({ about: 'znode', path })
+    if (answer === undefined || answer.lastApplied < zxid) return 'unanswered'
+    const { znode } = answer
+    return znode && { data: Buffer.from(znode.base64, 'base64'), stat: znode.stat }
+  }
+
+  #maybeOpen(): void {
+    const peer = this.#peer && 'role' in this.#peer ? (this.#peer as Peer) : this.#peer?.hostedPeer
+    const isNeeded = this.#readOnly === undefined && !this.#isOpening && !this.#isRefused
+    if (peer === undefined || !isNeeded || this.#view.closed.aborted) return
+    this.#isOpening = true
+    void this.#open(peer)
+      // The peer is closing. Reads use the other ways, and the next one tries again.
+      .catch(() => undefined)
+      .finally(() => (this.#isOpening = false))
+  }
+
+  async #open(peer: Peer): Promise<void> {
+    const session = await peer.session({ readOnly: true })
+    try {
+      await session.sync({ signal: this.#view.closed })
+      this.#view.closed.throwIfAborted()
+      this.#readOnly = session
+    } catch {
+      await session.close()
+    }
+  }
+
+  #dropReadOnly(): void {
+    this.#readOnly?.close().catch(() => undefined)
+    this.#readOnly = undefined
+  }
+}

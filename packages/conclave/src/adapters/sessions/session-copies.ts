@@ -1,0 +1,58 @@
+/**
+ * The sessions that this process has last read or saved. A copy saves the work of decoding an unchanged entry, and
+ * replaces a replica that cannot be reached. local-sessions.ts decides when a copy may be used.
+ */
+import { isDigest, isSameSession, type Cookie } from './session-format.ts'
+
+/** Beyond either limit, the oldest copies are dropped. */
+const limits = { count: 10_000, characters: 16 * 1024 * 1024 }
+
+export interface Copy {
+  /** The session as JSON, with its metadata decrypted. */
+  readonly text: string
+  readonly cookie: Cookie | undefined
+  /** The marker of `@fastify/session`. */
+  readonly generation: string
+  /** By the leader's clock. */
+  readonly expiresMs: number
+  readonly isLoggedIn: boolean
+  /** The znode, if the copy comes from a local read. */
+  readonly source?: { readonly path: string; readonly mzxid: number }
+  /** It shows every write that was acknowledged before this time of the process. */
+  currentMs: number
+}
+
+export class SessionCopies {
+  /** Lets a read that was in flight during a removal know that its result may be outdated. */
+  removalCount = 0
+  readonly #byId = new Map<string, Copy>()
+  #characterCount = 0
+
+  get(id: string): Copy | undefined {
+    return this.#byId.get(id)
+  }
+
+  set(id: string, copy: Copy): void {
+    this.drop(id)
+    this.#byId.set(id, copy)
+    this.#characterCount += copy.text.length
+    for (const oldest of this.#byId.keys()) {
+      if (this.#byId.size <= limits.count && this.#characterCount <= limits.characters) return
+      this.drop(oldest)
+    }
+  }
+
+  drop(id: string): void {
+    this.#characterCount -= this.#byId.get(id)?.text.length ?? 0
+    this.#byId.delete(id)
+  }
+
+  /** Drops the copy of a destroyed session, which `key` names by its id or its digest. Without a key, drops all. */
+  remove(key?: string): void {
+    this.removalCount += 1
+    if (key !== undefined && !isDigest(key)) return this.drop(key)
+    for (const id of this.#byId.keys()) {
+      if (key === undefined || isSameSession(key, id)) this.drop(id)
+    }
+  }
+}
