@@ -193,6 +193,28 @@ test('every read succeeds while the survivor of three takes the service over', a
   expect(await app.session()).not.toBe(own)
 })
 
+test('a read waits for a peer that does not answer for a moment', async () => {
+  await using group = await ensemble()
+  const peer = group.peer(1) as unknown as { inspect(query: unknown): Promise<unknown> }
+  let reopensAtMs = 0
+  // Like a process that shares the peer, this source reaches it only by sessions and queries.
+  const source = {
+    session: () => group.peer(1).session(),
+    inspect: (query: unknown) =>
+      group.nowMs < reopensAtMs ? Promise.reject(new Error('closed')) : peer.inspect(query),
+  }
+  const here = storeOf(
+    await join(source, '/shop', { clock: group.clock, onError: () => undefined }),
+  )
+  await storeOf(await appOf(group, 2)).set('id', { ...ada })
+  await group.advance(1_000)
+  group.partition([1])
+  await group.advance(30_000)
+  reopensAtMs = group.nowMs + 6_000
+
+  expect(await here.get('id')).toEqual(ada)
+})
+
 test.each(['touch', 'resave', 'change'])(
   'a %s after a stale read does not bring a destroyed session back',
   async (kind) => {

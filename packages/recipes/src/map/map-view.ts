@@ -77,6 +77,10 @@ export class MapView<T> {
     this.#wakeup.wake()
   }
 
+  sleep(ms: number): Promise<void> {
+    return this.#sessions.clock.sleep(ms, this.closed)
+  }
+
   pathOf(key: string): string {
     return this.#layout.pathOf(key)
   }

@@ -168,12 +168,12 @@ export class LocalSessions {
     const currentMs = view.confirmedMs
     for (const key of this.#sessions.keysOf(id)) {
       const path = view.pathOf(key)
-      const znode = await this.#replica.find(path)
+      let znode = await this.#replica.find(path)
       if (znode === 'unanswered') {
         const copy = this.#copies.get(id)
-        return copy && view.isFresh(copy.currentMs) && copy.expiresMs > view.nowMs
-          ? copy
-          : undefined
+        if (copy && view.isFresh(copy.currentMs) && copy.expiresMs > view.nowMs) return copy
+        znode = await this.#replica.findAgain(path)
+        if (znode === 'unanswered') return undefined
       }
       const entry = view.decode(znode)
       if (znode === undefined || entry === undefined) continue

@@ -14,6 +14,8 @@ import type { InspectedPeer } from '../../peer/monitoring/inspection.ts'
 
 /** The limit of a read from the peer, whose thread can hang. */
 const ofPeer = { timeoutMs: 2_000 }
+/** A peer that reopens, as at the end of a takeover, is asked again after `pauseMs`, for up to `maxMs`. */
+const reopening = { pauseMs: 100, maxMs: 10_000 }
 
 export type View = ReturnType<SharedMap<string>['view']>
 
@@ -62,6 +64,19 @@ export class ReplicaReader {
     const session = this.#view.answeredSession
     const znode = session ? await this.#view.briefly(session.find(path)) : 'unanswered'
     return znode === 'unanswered' ? this.#view.briefly(this.#query(path), ofPeer.timeoutMs) : znode
+  }
+
+  /** Repeats a `find` that was not answered, while the peer may be reopening. */
+  async findAgain(path: string): Promise<Znode | undefined | 'unanswered'> {
+    const view = this.#view
+    const endMs = view.localMs + reopening.maxMs
+    while (this.#peer?.inspect !== undefined && view.localMs < endMs) {
+      await view.sleep(reopening.pauseMs)
+      const znode = await this.find(path)
+      if (!view.isFresh()) break
+      if (znode !== 'unanswered') return znode
+    }
+    return 'unanswered'
   }
 
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
