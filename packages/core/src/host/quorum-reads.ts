@@ -2,8 +2,8 @@
  * Linearizable reads and `sync()`, on the peer that hosts the session:
  *
  *   1. The host sends the leader one read index request for all waiting callers.
- *   2. The leader confirms in a quorum round that it still leads, and replies with the last zxid that any peer can
- *      have committed.
+ *   2. The leader confirms that it still leads: by the request itself if the two are a quorum, otherwise in a quorum
+ *      round. It replies with the last zxid that any peer can have committed.
  *   3. The host answers the callers once it has applied that zxid.
  *
  * The leader's half is leader/read-index-queue.ts.

@@ -5,7 +5,9 @@
  * A round is an exchange of pings in which a quorum confirms the leadership. Without it, a deposed leader could serve
  * stale reads.
  *
- * Invariant C7: a request is answered only after a round that began after the request arrived.
+ * A follower that is a quorum together with the leader needs no round, so its requests wait here only during a pause.
+ *
+ * Invariant C7: a request in this queue is answered only after a round that began after the request arrived.
  */
 import { assert } from '../assert.ts'
 import { Fifo } from '../fifo.ts'

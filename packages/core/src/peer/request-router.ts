@@ -269,8 +269,11 @@ export class RequestRouter implements StateMachine {
     this.#processor?.receiveSessionMoves(from, requests)
   }
 
-  onSyncRequest(from: PeerId, sync: number): void {
-    this.#processor?.receiveReadIndex(from, sync)
+  onSyncRequest(from: PeerId, sync: number, isConfirmed: boolean): void {
+    const processor = this.#processor
+    if (processor === null) return
+    if (isConfirmed && !this.#holdsReads) this.#answerSync(processor, from, sync)
+    else processor.receiveReadIndex(from, sync)
   }
 
   onSyncReply(sync: number, upTo: Zxid): void {
@@ -281,13 +284,8 @@ export class RequestRouter implements StateMachine {
   onRoundConfirmed(round: number): void {
     const processor = this.#processor
     if (processor === null) return
-    // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
-    const upTo = processor.readIndex
-    const isPaused = this.pausesReads && this.isPaused()
-    for (const { from, sync } of processor.onRoundConfirmed(round, isPaused)) {
-      if (from === this.#hosting.id) this.onSyncReply(sync, upTo)
-      else this.#outbox.send(from, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
-    }
+    for (const { from, sync } of processor.onRoundConfirmed(round, this.#holdsReads))
+      this.#answerSync(processor, from, sync)
   }
 
   takeSessionHeartbeats(): SessionHeartbeats | null {
@@ -327,6 +325,17 @@ export class RequestRouter implements StateMachine {
   /** Fails all open calls, because the peer stops. Calls already sent to the leader get the outcome `unknown`. */
   failAll(code: ErrorCode, detail: string): void {
     this.#hosting.failAll(code, detail)
+  }
+
+  get #holdsReads(): boolean {
+    return this.pausesReads && this.isPaused()
+  }
+
+  #answerSync(processor: RequestProcessor, to: PeerId, sync: number): void {
+    // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
+    const upTo = processor.readIndex
+    if (to === this.#hosting.id) this.onSyncReply(sync, upTo)
+    else this.#outbox.send(to, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
   }
 
   get #processor(): RequestProcessor | null {

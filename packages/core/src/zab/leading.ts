@@ -299,8 +299,18 @@ export class Leading {
     const { peer } = learner
     if (message.type === 'session-requests') machine.onSessionRequests(peer, message.requests)
     else if (message.type === 'session-moves') machine.onSessionMoves(peer, message.requests)
-    else if (message.epoch === this.epoch) machine.onSyncRequest(peer, message.sync)
+    else if (message.epoch === this.epoch)
+      machine.onSyncRequest(peer, message.sync, this.#confirmsAlone(learner))
     return null
+  }
+
+  /**
+   * Returns true if this learner's read index request needs no round (C7). The learner sent it in this epoch, after the read
+   * began, so it is as good as an echo. A learner that withholds its echoes (U9) confirms nothing.
+   */
+  #confirmsAlone({ peer, round }: Learner): boolean {
+    const { id, quorum } = this.#state
+    return this.#ended === null && round > 0 && quorum.includes([id, peer])
   }
 
   #onAckEpoch(learner: Learner, message: Received<'ack-epoch'>): string | null {

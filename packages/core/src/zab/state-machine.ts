@@ -54,8 +54,11 @@ export interface StateMachine {
   onRequests(from: PeerId, requests: readonly ForwardedRequest[]): string | null
   onSessionRequests(from: PeerId, requests: readonly SessionRequest[]): void
   onSessionMoves(from: PeerId, requests: readonly SessionMove[]): void
-  /** Leader: a learner asks up to which zxid it must apply for a linearizable read. `sync` is the request's id. */
-  onSyncRequest(from: PeerId, sync: number): void
+  /**
+   * Leader: a learner asks up to which zxid it must apply for a linearizable read. `sync` is the request's id. If `isConfirmed`,
+   * the request itself proves the leadership, and needs no round.
+   */
+  onSyncRequest(from: PeerId, sync: number, isConfirmed: boolean): void
   onSyncReply(sync: number, upTo: Zxid): void
   /**
    * Leader: the link to a learner is gone, so its read index requests and session heartbeats no

@@ -39,6 +39,33 @@ describe('quorum reads', () => {
     expect(wordsOf(host.toldTo(session))).toEqual(['1 synced'])
   })
 
+  test('C7: a request that is its own confirmation needs no round', () => {
+    const { peers, session } = led()
+    peers.confirmsRequests = true
+    sync(peers, 2, session, 1)
+    peers.deliver()
+    peers.collect(peers.peer(1))
+    peers.deliver()
+    expect(wordsOf(peers.peer(2).toldTo(session))).toEqual(['1 synced'])
+  })
+
+  test('U1: a paused leader holds back even such a request, until a round after the pause', () => {
+    const { peers, session } = led()
+    const leader = peers.peer(1)
+    peers.confirmsRequests = leader.server.pausesReads = true
+    leader.server.isPaused = () => true
+    sync(peers, 2, session, 1)
+    peers.deliver()
+    peers.confirmRound()
+    peers.deliver()
+    expect(peers.peer(2).toldTo(session)).toEqual([])
+
+    leader.server.isPaused = () => false
+    peers.confirmRound()
+    peers.deliver()
+    expect(wordsOf(peers.peer(2).toldTo(session))).toEqual(['1 synced'])
+  })
+
   test('C7: the answer waits until this peer has applied everything committed before', () => {
     const { peers, session } = led()
     const host = peers.peer(2)

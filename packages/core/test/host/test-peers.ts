@@ -109,6 +109,8 @@ interface Letter {
 }
 
 export class TestPeers {
+  /** Whether a learner's read index request counts as the confirmation of a quorum. */
+  confirmsRequests = false
   readonly pages = new KeptPages()
   readonly peers: TestPeer[]
   readonly limits: Limits
@@ -183,7 +185,7 @@ export class TestPeers {
           server.onSessionMoves(from, message.requests)
           break
         case 'sync-request':
-          server.onSyncRequest(from, message.sync)
+          server.onSyncRequest(from, message.sync, this.confirmsRequests)
           break
         case 'sync-reply':
           server.onSyncReply(message.sync, message.upTo)

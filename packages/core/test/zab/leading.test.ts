@@ -210,6 +210,34 @@ describe('sync', () => {
     expect(leader.machine.told).toContain('sync-request')
   })
 
+  test.each([
+    { who: 'one follower of three', size: 3, observers: [], echoes: true, expected: true },
+    { who: 'the follower of two', size: 2, observers: [], echoes: true, expected: true },
+    { who: 'one follower of five', size: 5, observers: [], echoes: true, expected: false },
+    { who: 'an observer', size: 4, observers: [1], echoes: true, expected: false },
+    {
+      who: 'a follower that echoes no round',
+      size: 3,
+      observers: [],
+      echoes: false,
+      expected: false,
+    },
+  ])('C7: the request of $who is its own confirmation: $expected', (given) => {
+    const ensemble = new TestEnsemble(given.size, { observers: given.observers }).start().ready()
+    const leader = ensemble.leader()
+    const { id } = leader.id === 1 ? ensemble.peer(2) : ensemble.peer(1)
+    ensemble.step(leader, () => leader.zab.requestRound())
+    ensemble.settle()
+
+    ensemble.step(leader, () => {
+      const pong = { type: 'pong', epoch: 1, round: 0, proofs: null, progress: 0 } as const
+      if (!given.echoes) leader.zab.onMessage(id, pong)
+      leader.zab.onMessage(id, { type: 'sync-request', epoch: 1, sync: 1 })
+    })
+
+    expect(leader.machine.confirmedRequests).toEqual([given.expected])
+  })
+
   test('C8: a reply from another epoch is ignored', () => {
     const ensemble = new TestEnsemble(3).start().ready()
     const leader = ensemble.leader()

@@ -117,6 +117,8 @@ export interface WordMachineOptions {
 export class WordMachine implements StateMachine {
   replica: WordReplica
   /** The calls from agreement, in order. */
+  /** For each read index request: whether it needed no round. */
+  readonly confirmedRequests: boolean[] = []
   readonly told: string[] = []
   readonly confirmed: number[] = []
   readonly #options: WordMachineOptions
@@ -240,8 +242,9 @@ export class WordMachine implements StateMachine {
     this.told.push('session-moves')
   }
 
-  onSyncRequest(): void {
+  onSyncRequest(_from: number, _sync: number, isConfirmed: boolean): void {
     this.told.push('sync-request')
+    this.confirmedRequests.push(isConfirmed)
   }
 
   onSyncReply(): void {

@@ -8,6 +8,7 @@ import { MonotonicReads } from './calls/c4-monotonic-reads.ts'
 import { SessionFifo } from './calls/c5-session-fifo.ts'
 import { ReadYourWrites } from './calls/c6-read-your-writes.ts'
 import { SyncReachesAll } from './calls/c7-sync.ts'
+import { ConfirmedReads } from './calls/c8-confirmed-reads.ts'
 import { EqualDigests } from './state/d1-digest.ts'
 import { RestartEquivalence } from './state/d2-restart-equivalence.ts'
 import { ResultStat } from './state/d3-stat.ts'
@@ -87,6 +88,7 @@ export function allInvariants(observed: Observed, maxCounter: number): readonly 
     new SessionFifo(),
     new ReadYourWrites(),
     new SyncReachesAll(),
+    new ConfirmedReads(),
     new NoPhantom(observed),
     new SessionIds(),
     new EphemeralOwners(observed),

@@ -1,6 +1,8 @@
 /** Mutants of the shortcuts that make locks and reads fast: early commits, watches between writes, and shared quorum rounds. */
-import { failing, swarm, type Edit, type Mutant } from '../mutant.ts'
+import { failing, scenario, swarm, type Edit, type Mutant } from '../mutant.ts'
 
+const leading = 'packages/core/src/zab/leading.ts'
+const confirmsAlone = 'round > 0 && quorum.includes([id, peer])'
 const broadcast = 'packages/core/src/zab/broadcast.ts'
 
 function mutant(
@@ -53,6 +55,37 @@ export const shortcutMutants: readonly Mutant[] = [
     },
     swarm(),
     ['C7', 'C8'],
+  ),
+  mutant(
+    'X2100',
+    'the read of an observer is answered without a round',
+    { file: leading, from: confirmsAlone, to: `(${confirmsAlone} || !quorum.voters.has(peer))` },
+    swarm(),
+    ['C7', 'C8'],
+  ),
+  mutant(
+    'X2101',
+    'the read of one follower of five is answered without a round',
+    { file: leading, from: confirmsAlone, to: 'round > 0 && quorum.voters.has(peer)' },
+    swarm(),
+    ['C7', 'C8'],
+  ),
+  mutant(
+    'X2102',
+    'a request from an earlier epoch is answered without a round',
+    { file: leading, from: 'else if (message.epoch === this.epoch)', to: 'else' },
+    scenario('short-epochs'),
+    ['C8'],
+  ),
+  mutant(
+    'X2103',
+    'a paused leader answers a follower that confirms its own read',
+    {
+      file: 'packages/core/src/peer/request-router.ts',
+      from: 'isConfirmed && !this.#holdsReads',
+      to: 'isConfirmed',
+    },
+    failing('packages/core/test/host/quorum-reads.test.ts', 'U1: a paused leader holds back'),
   ),
   mutant(
     'X354',
