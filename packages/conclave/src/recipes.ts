@@ -75,6 +75,7 @@ export {
   type LimiterOptions,
   type ListenerOptions,
   type LockCall,
+  type LockRunCall,
   type LockOptions,
   type LockSide,
   type LockState,

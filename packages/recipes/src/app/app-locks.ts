@@ -41,8 +41,17 @@ import type { ReconnectingSession } from './reconnecting-session.ts'
 import { Entry, Reentry, type Held } from './reentry.ts'
 import { heldLocksOf, releaseAll, signalOfAll, takeAll, type HeldLocks } from './several-locks.ts'
 
+/** Options of the calls that run a function with a lock, as a reader, or with a permit. */
+export interface LockRunCall extends HoldCall {
+  /**
+   * If false, the call settles as soon as the function has, and the release continues in the background. That saves the latency of
+   * a write, but `tryLock` and `holder` in another process can still find the lock taken. Default: true.
+   */
+  readonly awaitRelease?: boolean | undefined
+}
+
 /** Options of `App.lock`. */
-export interface LockCall extends HoldCall {
+export interface LockCall extends LockRunCall {
   /**
    * Lets the function, and whatever it calls, take the same lock again with this option. Such calls run one after the
    * other. Before Node 24, all promises of the process are slower while such a function runs. Default: false.
@@ -68,7 +77,12 @@ export interface LockTarget {
 /** `wait` blocks until the lock is free. `try` never waits for a holder, and has a short default timeout. */
 type Mode = 'wait' | 'try'
 
-const lockKeys = [...holdKeys, 'reentrant']
+interface CheckedRunCall extends CheckedHoldCall {
+  readonly awaitRelease?: false
+}
+
+const runKeys = [...holdKeys, 'awaitRelease']
+const lockKeys = [...runKeys, 'reentrant']
 /** The default `timeoutMs` in mode `try`: long enough to ride out a leader election. */
 const briefTimeoutMs = 4_000
 
@@ -107,55 +121,45 @@ export class AppLocks {
     return { what, path, isShared: true, requestIn }
   }
 
-  /** Runs `fn` with the lock `names`, or with all of them. */
+  /** Waits for the lock `names`, or for all of them, and runs `fn`. */
   lock<T>(
     names: string | readonly string[],
     fn: (held: never) => T | PromiseLike<T>,
     given: LockCall | undefined,
-    mode: Mode,
   ): Promise<Ran<T> | undefined> {
-    const call = checkHoldCall(given, lockKeys)
+    const call = checkRunCall(given, lockKeys)
     const isReentrant = flagOption(given?.reentrant, 'reentrant')
     if (Array.isArray(names))
       return this.#runAll(
         names as readonly string[],
         fn as (held: HeldLocks) => T,
         call,
-        mode,
+        'wait',
         isReentrant,
       )
     const [name, run] = [names as string, fn as LockFunction<T>]
-    if (!isReentrant) return this.run(this.named(name), run, call, mode)
+    if (!isReentrant) return this.#runOne(this.named(name), run, call, 'wait')
     checkFunction(fn, `lock ${name}`)
-    return this.#runAll([name], ({ owner }) => run(owner(name) as HeldLock), call, mode, true)
+    return this.#runAll([name], ({ owner }) => run(owner(name) as HeldLock), call, 'wait', true)
   }
 
-  /** Runs `fn` with one lock. In mode `try`, returns `undefined` if the lock is taken. `call` must be validated. */
+  /** Runs `fn` with all of these locks. Returns `undefined` if one is taken. */
+  tryAll<T>(
+    names: readonly string[],
+    fn: (held: HeldLocks) => T | PromiseLike<T>,
+    given: LockRunCall | undefined,
+  ): Promise<Ran<T> | undefined> {
+    return this.#runAll(names, fn, checkRunCall(given), 'try', false)
+  }
+
+  /** Runs `fn` with one lock. In mode `try`, returns `undefined` if the lock is taken. */
   run<T>(
     target: LockTarget,
     fn: LockFunction<T>,
-    call: CheckedHoldCall,
+    given: LockRunCall | undefined,
     mode: Mode,
   ): Promise<Ran<T> | undefined> {
-    const { what } = target
-    checkFunction(fn, what)
-    return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
-      if (held === undefined) return undefined
-      const ending = await this.#attempt(what, 'call', held.ending, call, () =>
-        this.#ownWaits.hold(target, fn, held),
-      )
-      await held.release()
-      // Report a deletion that only the release has noticed: the callback ended before the watch event arrived.
-      if (held.wasDeleted && (ending.abort ?? 'asked') === 'asked') {
-        const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
-        this.#reconnecting.onError(
-          new CoordinationError('NO_NODE', message, { outcome: 'unknown' }),
-          what,
-        )
-      }
-      return { result: resultOf(ending) }
-    })
+    return this.#runOne(target, fn, checkRunCall(given), mode)
   }
 
   /** Returns a lock that the caller releases. In mode `try`, returns `undefined` if the lock is taken. */
@@ -202,11 +206,47 @@ export class AppLocks {
     )
   }
 
+  #runOne<T>(
+    target: LockTarget,
+    fn: LockFunction<T>,
+    call: CheckedRunCall,
+    mode: Mode,
+  ): Promise<Ran<T> | undefined> {
+    const { what } = target
+    checkFunction(fn, what)
+    return this.#reconnecting.owning(what, async () => {
+      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
+      if (held === undefined) return undefined
+      const ending = await this.#attempt(what, 'call', held.ending, call, () =>
+        this.#ownWaits.hold(target, fn, held),
+      )
+      await this.#awaitedPartOf(this.#release(what, held, ending), what, call)
+      return { result: resultOf(ending) }
+    })
+  }
+
+  /** Reports a deletion that only the release notices, because the callback ended before the watch event arrived. */
+  async #release(what: string, held: Holding, ending: Ending<unknown>): Promise<void> {
+    await held.release()
+    if (held.wasDeleted && (ending.abort ?? 'asked') === 'asked') {
+      const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
+      this.#reconnecting.onError(
+        new CoordinationError('NO_NODE', message, { outcome: 'unknown' }),
+        what,
+      )
+    }
+  }
+
+  /** Returns the release if the call waits for it. Otherwise only `close()` and the grace period do. */
+  #awaitedPartOf(release: Promise<void>, what: string, call: CheckedRunCall): Promise<void> | void {
+    return call.awaitRelease === false ? this.#reconnecting.keepOwning(what, release) : release
+  }
+
   /** Runs `fn` with several locks, or with reentrant ones. Locks that the calling callback holds are re-entered. */
   #runAll<T>(
     names: readonly string[],
     fn: (held: HeldLocks) => T | PromiseLike<T>,
-    call: CheckedHoldCall,
+    call: CheckedRunCall,
     mode: Mode,
     isReentrant: boolean,
   ): Promise<Ran<T> | undefined> {
@@ -231,7 +271,7 @@ export class AppLocks {
         this.#callWith(locks, signal, fn, isReentrant),
       )
       signal.abort(new CoordinationError('ABORTED', 'the locks were released'))
-      await releaseAll(locks)
+      await this.#awaitedPartOf(releaseAll(locks), what, call)
       return { result: resultOf(ending) }
     })
   }
@@ -380,4 +420,11 @@ export class AppLocks {
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.#path, kind), encodeName(name, `one of the ${kind}`))
   }
+}
+
+/** Throws `BAD_OPTION`. */
+function checkRunCall(given: LockRunCall | undefined, known = runKeys): CheckedRunCall {
+  const call = checkHoldCall(given, known)
+  const awaitRelease = flagOption(given?.awaitRelease ?? true, 'awaitRelease')
+  return awaitRelease ? call : { ...call, awaitRelease }
 }

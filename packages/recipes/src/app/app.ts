@@ -23,7 +23,7 @@ import { withoutDate } from '../jobs/times/date-text.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
 import { LocalLimiters } from '../limiter/local-limiters.ts'
-import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
+import type { HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
 import { SharedMap, type MapOptions } from '../map/shared-map.ts'
@@ -45,7 +45,7 @@ import { Topics } from '../topic/topics.ts'
 import { Tables } from '../table/table.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, valueKeys, type ValueOptions } from '../value/value.ts'
-import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
+import { AppLocks, type LockCall, type LockRunCall, type Ran } from './app-locks.ts'
 import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import { Leading } from './leading.ts'
@@ -236,7 +236,7 @@ export class App<Peer = any> implements AsyncDisposable {
     fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
     call?: LockCall,
   ): Promise<T> {
-    return awaited(await this.#locks.lock(name, fn, call, 'wait')).result
+    return awaited(await this.#locks.lock(name, fn, call)).result
   }
 
   /**
@@ -257,23 +257,23 @@ export class App<Peer = any> implements AsyncDisposable {
   async tryLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<Ran<T> | undefined> {
     if (Array.isArray(name)) {
       const message =
         'tryLock() got a list: expected a string; for several locks, call tryLockAll()'
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    return this.#locks.run(this.#locks.named(name), fn, checkHoldCall(call), 'try')
+    return this.#locks.run(this.#locks.named(name), fn, call, 'try')
   }
 
   /** Runs `fn` with all of these locks if all are free. Otherwise like `tryLock()`. */
   async tryLockAll<T>(
     names: readonly string[],
     fn: (held: HeldLocks) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<Ran<T> | undefined> {
-    return this.#locks.lock([names].flat(), fn, checkHoldCall(call), 'try')
+    return this.#locks.tryAll([names].flat(), fn, call)
   }
 
   /** Returns the lock `name` if it is free, as `acquire()` does. Otherwise like `tryLock()`. */
@@ -288,20 +288,18 @@ export class App<Peer = any> implements AsyncDisposable {
   async readLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<T> {
-    return awaited(
-      await this.#locks.run(this.#locks.named(name, true), fn, checkHoldCall(call), 'wait'),
-    ).result
+    return awaited(await this.#locks.run(this.#locks.named(name, true), fn, call, 'wait')).result
   }
 
   /** Runs `fn` as a reader if no writer has the lock or waits for it. Otherwise like `tryLock()`. */
   async tryReadLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<Ran<T> | undefined> {
-    return this.#locks.run(this.#locks.named(name, true), fn, checkHoldCall(call), 'try')
+    return this.#locks.run(this.#locks.named(name, true), fn, call, 'try')
   }
 
   /** Runs `fn` with one of the `size` permits of the semaphore `name`. Otherwise like `lock()`. */
@@ -309,11 +307,9 @@ export class App<Peer = any> implements AsyncDisposable {
     name: string,
     size: number,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<T> {
-    return awaited(
-      await this.#locks.run(this.#locks.permit(name, size), fn, checkHoldCall(call), 'wait'),
-    ).result
+    return awaited(await this.#locks.run(this.#locks.permit(name, size), fn, call, 'wait')).result
   }
 
   /** Runs `fn` with a permit if one is free. Otherwise like `tryLock()`. */
@@ -321,9 +317,9 @@ export class App<Peer = any> implements AsyncDisposable {
     name: string,
     size: number,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: HoldCall,
+    call?: LockRunCall,
   ): Promise<Ran<T> | undefined> {
-    return this.#locks.run(this.#locks.permit(name, size), fn, checkHoldCall(call), 'try')
+    return this.#locks.run(this.#locks.permit(name, size), fn, call, 'try')
   }
 
   /** Returns the holder of the lock `name`, or the first one if readers share it; `undefined` if the lock is free. */
