@@ -13,6 +13,8 @@ export interface CompareOptions extends LineOptions {
   readonly without: readonly string[]
   /** Whether the last release is measured, too. */
   readonly released: boolean
+  /** The number of processes of `share()` and of Redis' callers. */
+  readonly replicas: 2 | 3
   /** Whether round trips and durable writes take as long as between three zones. */
   readonly zones: boolean
   /** For how long each system makes a kind of call before that is measured. */
@@ -25,6 +27,9 @@ export interface CompareOptions extends LineOptions {
   readonly docs: boolean
 }
 
+/** What `--two` leaves out. */
+const alwaysThree = ['open()', 'zk://', 'model', 'PostgreSQL', 'etcd', 'ZooKeeper']
+
 /** Throws if the command line is wrong. */
 export function compareOptions(): CompareOptions {
   const { values, positionals } = parseArgs({
@@ -35,6 +40,7 @@ export function compareOptions(): CompareOptions {
       from: { type: 'string' },
       out: { type: 'string', default: 'bench/results' },
       released: { type: 'boolean', default: false },
+      two: { type: 'boolean', default: false },
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '2' },
       'warm-up': { type: 'string', default: '15' },
@@ -73,6 +79,23 @@ export function compareOptions(): CompareOptions {
     throw new Error('--zones needs lines of the recipes, such as lock-1')
   }
   // Programs in Go do not call libc, so nothing would delay etcd.
-  const without = zones ? [...values.without, 'etcd'] : values.without
-  return { names, rounds, seconds, warmUpSeconds, without, out, from, docs, released, zones }
+  const without = [
+    ...values.without,
+    ...(zones ? ['etcd'] : []),
+    ...(values.two ? alwaysThree : []),
+  ]
+  const replicas = values.two ? 2 : 3
+  return {
+    names,
+    rounds,
+    seconds,
+    warmUpSeconds,
+    without,
+    out,
+    from,
+    docs,
+    released,
+    replicas,
+    zones,
+  }
 }

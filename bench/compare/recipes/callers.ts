@@ -7,7 +7,8 @@ import type { Turn } from '../load/requests.ts'
  * What one call does:
  * - `lock-new`, `lock-reused`, `lock-contended`: takes a lock and releases it. The name is new each time, the caller's
  *   own, or the same for all
- * - `lock-paced`: as `lock-new`, but a caller begins a call every 20 ms, also while its last one still runs
+ * - `lock-paced`: as `lock-new`, on the systems that can keep a pace
+ * - `lock-early`, `lock-few-early`: with `awaitRelease: false`, and a new name or one of 16 that all callers use
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
  * - `lock-work`, `lock-work-signal`: the same two with a function that takes 5 ms
  * - `lock-mixed`: as `lock-new`, but each tenth call takes one of 16 names that all callers use
@@ -22,10 +23,14 @@ import type { Turn } from '../load/requests.ts'
  * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
  * - `limit-keys`: asks a limit in front of every request, with 10,000 keys in turn
  * - `route-limited`, `route-plain`: requests a route of Fastify with that limit, and without one
+ * - `route-session`, `route-rolling`: the limited route with a session, which is only read, or renewed too
+ * - `session-get`, `session-get-local`: reads the caller's own session from the store
  */
 export type Call =
   | 'lock-new'
   | 'lock-paced'
+  | 'lock-early'
+  | 'lock-few-early'
   | 'lock-signal'
   | 'lock-work'
   | 'lock-work-signal'
@@ -53,6 +58,10 @@ export type Call =
   | 'limit-keys'
   | 'route-limited'
   | 'route-plain'
+  | 'route-session'
+  | 'route-rolling'
+  | 'session-get'
+  | 'session-get-local'
 
 export type CallersRequest =
   /** Answers with a `Turn`. */
@@ -61,6 +70,8 @@ export type CallersRequest =
       readonly operation: Call
       readonly outstanding: number
       readonly seconds: number
+      /** A caller begins this many calls a second, also while its last one still runs. By default it waits for each. */
+      readonly perSecond?: number | undefined
     }
   /** Answers with the percentiles of the time from `announce` or `publish-time` until it was seen here, since the last such request. */
   | { readonly type: 'seen' }
@@ -71,6 +82,7 @@ export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promis
 const withNewNames: readonly Call[] = [
   'lock-new',
   'lock-paced',
+  'lock-early',
   'lock-signal',
   'lock-work',
   'lock-work-signal',
@@ -88,9 +100,11 @@ const withOwnName: readonly Call[] = [
   'limit-allowed',
   'route-limited',
   'route-plain',
+  'route-session',
+  'route-rolling',
+  'session-get',
+  'session-get-local',
 ]
-
-const pacedMs = 20
 
 let nameCount = 0
 let delays = new Latencies()
@@ -123,14 +137,14 @@ function namesOf(operation: Call, caller: number): () => string {
   if (withOwnName.includes(operation)) return () => own
   const newName = (): string => `invoice-${process.pid}-${(nameCount += 1)}`
   if (withNewNames.includes(operation)) return newName
-  if (operation === 'lock-mixed') {
-    return () => (Math.random() < 0.1 ? `room-${Math.floor(Math.random() * 16)}` : newName())
-  }
+  const oneOfFew = (): string => `room-${Math.floor(Math.random() * 16)}`
+  if (operation === 'lock-few-early') return oneOfFew
+  if (operation === 'lock-mixed') return () => (Math.random() < 0.1 ? oneOfFew() : newName())
   return () => 'shared'
 }
 
 async function run(
-  { operation, outstanding, seconds }: CallersRequest & { readonly type: 'run' },
+  { operation, outstanding, seconds, perSecond = 0 }: CallersRequest & { readonly type: 'run' },
   calls: Calls,
 ): Promise<Turn> {
   const call = calls[operation]
@@ -156,14 +170,14 @@ async function run(
   }
   const pace = async (nextName: () => string): Promise<void> => {
     const begun: Promise<number>[] = []
-    for (let dueMs = performance.now(); dueMs < endMs; dueMs += pacedMs) {
+    for (let dueMs = performance.now(); dueMs < endMs; dueMs += 1_000 / perSecond) {
       await sleep(Math.max(dueMs - performance.now(), 0))
       const begunMs = performance.now()
       begun.push(call(nextName(), endMs).then(() => onAnswer(begunMs)))
     }
     await Promise.all(begun)
   }
-  const runCaller = operation === 'lock-paced' ? pace : repeat
+  const runCaller = perSecond > 0 ? pace : repeat
   await Promise.all(
     Array.from({ length: outstanding }, (_, at) => runCaller(namesOf(operation, at))),
   )

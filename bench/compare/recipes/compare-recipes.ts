@@ -60,14 +60,17 @@ async function measure(
 ): Promise<readonly Row[]> {
   const rivals = all.filter(({ calls }) => calls?.includes(line.operation) ?? true)
   const results = new Map(rivals.map(({ name }) => [name, [] as number[][]]))
+  let processCount = 0
   for (let round = 0; round < rounds; round += 1) {
     for (const rival of rivals) {
       const turns = await rival.run(line, seconds)
       if (turns.some(({ errors }) => errors > 0)) throw new Error(`${rival.name}: calls failed`)
+      processCount = Math.max(processCount, turns.length)
       results.get(rival.name)?.push(line.figures.map(({ of }) => of(turns)))
     }
   }
-  const shape = line.processes === 1 ? '1 caller' : `3 × ${line.callers}`
+  const shape =
+    line.processes === 1 ? '1 caller' : `${processCount === 2 ? 2 : 3} × ${line.callers}`
   return line.figures.map(({ suffix, unit }, index) => ({
     title: `${line.title}, ${shape}${suffix}`,
     unit,

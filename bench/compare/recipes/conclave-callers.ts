@@ -2,7 +2,7 @@
 import { connect, open, share, type OpenOptions } from 'conclave'
 import { KeyvConclave } from 'conclave/keyv'
 import { join, type App, type SessionSource } from 'conclave/recipes'
-import { fastifyRateLimitStore } from 'conclave/stores'
+import { fastifyRateLimitStore, fastifySessionStore } from 'conclave/stores'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import {
   answerCallers,
@@ -14,6 +14,8 @@ import {
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
 import { limitCallsOf, rate } from './limit-calls.ts'
+import { routeCallsOf } from './route-calls.ts'
+import { sessionReaderOf } from './session-calls.ts'
 
 export type ConclaveRequest =
   | CallersRequest
@@ -50,15 +52,21 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   const lockWithSignal = (name: string): Promise<unknown> =>
     app.lock(name, ({ signal }) => signal.aborted)
+  // Version 0.8.0 refuses the option, and is measured without it.
+  const early = { awaitRelease: false }
+  const earlyCall = await app.lock('probe', () => early, early).catch(() => undefined)
+  const lockEarly = (name: string): Promise<unknown> => app.lock(name, () => 1, earlyCall)
   return {
     ...keyvCallsOf(
       new KeyvConclave(app, 'cache'),
       new KeyvConclave(app, 'cache', { read: 'local' }),
     ),
-    ...localLimitCallsOf(app),
+    ...webCallsOf(app),
     ...(await realTimeCallsOf(app)),
     'lock-new': lock,
     'lock-paced': lock,
+    'lock-early': lockEarly,
+    'lock-few-early': lockEarly,
     'lock-work': (name) => app.lock(name, work),
     'lock-work-signal': (name) =>
       app.lock(name, ({ signal }) => (signal.aborted ? undefined : work())),
@@ -105,10 +113,19 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
   }
 }
 
-function localLimitCallsOf(app: App): Calls {
+function webCallsOf(app: App): Calls {
   const limiter = app.limiter('requests', { ...rate, exact: false })
-  return limitCallsOf(
-    async (key) => (await limiter.take(key)).isAllowed,
-    () => ({ store: fastifyRateLimitStore(app, 'routes') }),
-  )
+  const confirmed = fastifySessionStore(app, 'sessions')
+  let sessions = confirmed
+  try {
+    sessions = fastifySessionStore(app, 'sessions', { read: 'local' })
+  } catch {
+    // Version 0.8.0 refuses the option, and is measured without it.
+  }
+  return {
+    ...limitCallsOf(async (key) => (await limiter.take(key)).isAllowed),
+    ...routeCallsOf(() => ({ limits: { store: fastifyRateLimitStore(app, 'routes') }, sessions })),
+    'session-get': sessionReaderOf(confirmed),
+    'session-get-local': sessionReaderOf(sessions),
+  }
 }

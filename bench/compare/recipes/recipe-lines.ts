@@ -34,13 +34,15 @@ function line(
   name: string,
   title: string,
   operation: Call,
-  [processes, callers]: readonly [Shape['processes'], number],
+  [processes, callers, perSecond]: readonly [Shape['processes'], number, number?],
   figures = [rate],
 ): RecipeLine {
-  return { name, title, operation, processes, callers, figures }
+  return { name, title, operation, processes, callers, perSecond, figures }
 }
 
 const one = [1, 1] as const
+const fiftyASecond = [1, 1, 50] as const
+const hundredASecond = [1, 1, 100] as const
 const many = [3, 32] as const
 
 /** Lines of a group use the same code, so they share a warm-up: that of their first line. */
@@ -48,7 +50,15 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   [
     line('lock', 'lock, new names', 'lock-new', many),
     line('lock-1', 'lock, new names', 'lock-new', one),
-    line('lock-paced', 'lock, 50 calls a second', 'lock-paced', one, [p50, p99]),
+    line('lock-paced', 'lock, 50 calls a second', 'lock-paced', fiftyASecond, [p50, p99]),
+    line(
+      'lock-early',
+      'lock with awaitRelease: false, 50 calls a second',
+      'lock-early',
+      fiftyASecond,
+      [p50, p99],
+    ),
+    line('lock-few-early', 'lock with awaitRelease: false, 16 names', 'lock-few-early', many),
     line('lock-signal', 'lock that reads its signal', 'lock-signal', many),
     line('lock-work', 'lock for 5 ms', 'lock-work', [3, 256]),
     line('lock-work-signal', 'lock for 5 ms that reads its signal', 'lock-work-signal', [3, 256]),
@@ -91,6 +101,50 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   [
     line('route-limited', 'Fastify route with a limit', 'route-limited', many, [rate, p50]),
     line('route-plain', 'Fastify route without a limit', 'route-plain', many, [rate, p50]),
+  ],
+  [
+    line('session-get', 'session, read', 'session-get', many),
+    line('session-get-paced', 'session, 100 reads a second', 'session-get', hundredASecond, [
+      p50,
+      p99,
+    ]),
+  ],
+  [
+    line('session-local', 'session, local read', 'session-get-local', many),
+    line(
+      'session-local-paced',
+      'session, 100 local reads a second',
+      'session-get-local',
+      hundredASecond,
+      [p50, p99],
+    ),
+  ],
+  [
+    line('route-session', 'Fastify route with a limit and a session', 'route-session', many, [
+      rate,
+      p50,
+    ]),
+    line(
+      'route-session-paced',
+      'that route, 100 requests a second',
+      'route-session',
+      hundredASecond,
+      [p50, p99],
+    ),
+    line(
+      'route-rolling',
+      'Fastify route with a limit and a rolling session',
+      'route-rolling',
+      many,
+      [rate, p50],
+    ),
+    line(
+      'route-rolling-paced',
+      'the rolling route, 100 requests a second',
+      'route-rolling',
+      hundredASecond,
+      [p50, p99],
+    ),
   ],
 ]
 

@@ -1,4 +1,5 @@
 /** A service that locks with Redlock, on one Redis or on several. It has the other calls only on one. */
+import type { SessionStore } from '@fastify/session'
 import { Redis } from 'ioredis'
 import Redlock from 'redlock'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
@@ -12,6 +13,8 @@ import {
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
 import { limitCallsOf, rate } from './limit-calls.ts'
+import { routeCallsOf } from './route-calls.ts'
+import { sessionReaderOf } from './session-calls.ts'
 
 export type RedisRequest =
   | CallersRequest
@@ -53,12 +56,12 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   const announce = (): Promise<unknown> => redis.publish('announced', String(machineMs()))
   calls = {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
-    ...limitCallsOf(
-      async (key) => ((await take(key)) as [number])[0] <= rate.limit,
-      () => ({ redis }),
-    ),
+    ...limitCallsOf(async (key) => ((await take(key)) as [number])[0] <= rate.limit),
+    ...webCallsOf(redis),
     'lock-new': (name) => lock(name),
     'lock-paced': (name) => lock(name),
+    'lock-early': (name) => lock(name),
+    'lock-few-early': contend,
     async 'lock-work'(name) {
       const held = await redlock.acquire([`locks/${name}`], lockMs)
       await work()
@@ -91,6 +94,26 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   }
   return 'ready'
 })
+
+/** The session store has one command for each call, as connect-redis has. So its `compareAndSet` compares nothing. */
+function webCallsOf(redis: Redis): Calls {
+  const set: SessionStore['set'] = (id, session, done) =>
+    void redis.set(`sessions/${id}`, JSON.stringify(session), 'EX', 3_600, done)
+  const sessions: SessionStore = {
+    get: (id, done) =>
+      void redis.get(`sessions/${id}`, (error, text) =>
+        done(error, text ? (JSON.parse(text) as never) : null),
+      ),
+    set,
+    compareAndSet: (id, _generation, session, done) => set(id, session, done),
+    destroy: (id, done) => void redis.del(`sessions/${id}`, done),
+  }
+  return {
+    ...routeCallsOf(() => ({ limits: { redis }, sessions })),
+    'session-get': sessionReaderOf(sessions),
+    'session-get-local': sessionReaderOf(sessions),
+  }
+}
 
 /** One command for each call, as in \@keyv/redis, but on the connection of the other lines. */
 function keyvStoreOf(redis: Redis): object {

@@ -28,6 +28,7 @@ export interface Shape {
   readonly operation: Call
   readonly processes: 1 | 3
   readonly callers: number
+  readonly perSecond?: number | undefined
 }
 
 export interface Rival {
@@ -72,6 +73,10 @@ const realTime: readonly Call[] = [
   'limit-keys',
   'route-limited',
   'route-plain',
+  'route-session',
+  'route-rolling',
+  'session-get',
+  'session-get-local',
 ]
 
 /** Returns a rival with three processes of Node. `ordered` returns them with the leader's first. */
@@ -80,12 +85,12 @@ function nodeRival(
   ordered: () => Promise<readonly Callers[]>,
   calls?: readonly Call[],
 ): Rival {
-  const run: Rival['run'] = async ({ operation, processes, callers }, seconds) => {
+  const run: Rival['run'] = async ({ operation, processes, callers, perSecond }, seconds) => {
     const isTimed = operation === 'announce' || operation === 'publish-time'
     const all = await ordered()
-    const seen = (): Promise<object> | undefined => all[2]?.ask({ type: 'seen' } as never)
+    const seen = (): Promise<object> | undefined => all.at(-1)?.ask({ type: 'seen' } as never)
     if (isTimed) await seen()
-    const request = { type: 'run', operation, outstanding: callers, seconds } as never
+    const request = { type: 'run', operation, outstanding: callers, seconds, perSecond } as never
     const turns = await Promise.all(
       (processes === 1 ? all.slice(1, 2) : all).map((one) => one.ask<Turn>(request)),
     )
@@ -97,13 +102,15 @@ function nodeRival(
 
 const script = 'compare/recipes/conclave-callers.ts'
 
-/** Starts three services with a peer each. Returns their members, with the leader first. */
+/** Starts services with a peer each. Returns their members, with the leader first. */
 async function startServices(
   type: 'open' | 'share',
   launch: Launch,
   endings: (() => Promise<unknown>)[],
+  count = 3,
 ): Promise<() => Promise<readonly Member<ConclaveRequest>[]>> {
   const ensemble = await Ensemble.start<ConclaveRequest>({
+    count,
     parent: benchDirectory(),
     launch: () => launch,
     started: (member) =>
@@ -134,12 +141,14 @@ async function startWithGuests(
   return { hosts, guests: async () => (await hosts()).map((one) => guests.get(one) as Callers) }
 }
 
-const startConclave: StartRivals = async (endings, { released, without }) => {
+const startConclave: StartRivals = async (endings, { released, without, replicas }) => {
   const launch = await benchLaunch(script)
   const old = released ? await releasedLaunch(script) : undefined
-  const rivals = [nodeRival('share()', await startServices('share', launch, endings))]
+  const rivals = [nodeRival('share()', await startServices('share', launch, endings, replicas))]
   if (old !== undefined) {
-    rivals.push(nodeRival(`${releasedName} share()`, await startServices('share', old, endings)))
+    rivals.push(
+      nodeRival(`${releasedName} share()`, await startServices('share', old, endings, replicas)),
+    )
   }
   if (!without.includes('open()') || !without.includes('zk://')) {
     const { hosts, guests } = await startWithGuests(launch, endings)
@@ -165,7 +174,7 @@ const startModel: StartRivals = async (endings) => {
   return { about: 'a bare model of a lock', rivals }
 }
 
-const startRedis: StartRivals = async (endings) => {
+const startRedis: StartRivals = async (endings, { replicas }) => {
   requireProgram('redis-server', "install Debian's package redis-server")
   const start = async (count: number, flags: readonly string[]): Promise<readonly Callers[]> => {
     const ensemble = await Ensemble.start({
@@ -180,7 +189,7 @@ const startRedis: StartRivals = async (endings) => {
     endings.push(() => ensemble.end())
     const ports = ensemble.members.map(({ clientPort }) => clientPort)
     const started: Callers[] = []
-    while (started.length < 3) {
+    while (started.length < replicas) {
       const callers = await startScript<RedisRequest>('compare/recipes/redis-callers.ts')
       endings.push(() => callers.kill())
       await callers.ask({ type: 'connect', ports })
@@ -194,6 +203,8 @@ const startRedis: StartRivals = async (endings) => {
   const redlock: readonly Call[] = [
     ...locks,
     'lock-paced',
+    'lock-early',
+    'lock-few-early',
     'lock-signal',
     'lock-work-signal',
     'try-refused',

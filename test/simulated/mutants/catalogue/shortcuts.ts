@@ -2,6 +2,8 @@
 import { failing, scenario, swarm, type Edit, type Mutant } from '../mutant.ts'
 
 const leading = 'packages/core/src/zab/leading.ts'
+const router = 'packages/core/src/peer/request-router.ts'
+const anyEpoch = { file: leading, from: 'else if (message.epoch === this.epoch)', to: 'else' }
 const confirmsAlone = 'round > 0 && quorum.includes([id, peer])'
 const broadcast = 'packages/core/src/zab/broadcast.ts'
 
@@ -71,17 +73,25 @@ export const shortcutMutants: readonly Mutant[] = [
     ['C7', 'C8'],
   ),
   mutant(
-    'X2102',
+    'X2102a',
     'a request from an earlier epoch is answered without a round',
-    { file: leading, from: 'else if (message.epoch === this.epoch)', to: 'else' },
-    scenario('short-epochs'),
-    ['C8'],
+    anyEpoch,
+    failing('packages/core/test/zab/leading.test.ts', 'C7: is answered only for the leader'),
   ),
+  {
+    id: 'X2102b',
+    bug: 'the same, and followers send such requests',
+    origin: '',
+    expects: ['C8'],
+    edits: [anyEpoch, { file: router, from: 'epoch: upstream.epoch, sync', to: 'epoch: 1, sync' }],
+    found: scenario('lost-leaders'),
+    mask: 'a follower names its present epoch, and its earlier requests end with their link',
+  },
   mutant(
     'X2103',
     'a paused leader answers a follower that confirms its own read',
     {
-      file: 'packages/core/src/peer/request-router.ts',
+      file: router,
       from: 'isConfirmed && !this.#holdsReads',
       to: 'isConfirmed',
     },
