@@ -1,0 +1,18 @@
+// A worker. It holds no data and has no vote, so it can stop at any time.
+import { join } from 'conclave/recipes'
+import { database, options } from './service.mjs'
+
+const app = await join({ ...options, replica: false }, '/shop', {
+  closeOnSignals: { graceMs: 20_000 },
+})
+
+async function sendStatements() {
+  const { rows } = await database.query('SELECT buyer, count(*)::int FROM orders GROUP BY buyer')
+  for (const { buyer, count } of rows) await app.channels('users').publish(buyer, { orders: count })
+}
+
+app.schedule('statements', '0 3 * * *', sendStatements, {
+  missed: 'once', // also if no worker was running at 3:00 UTC
+  retry: { attempts: 3 },
+  durable: true, // a finished run is not repeated, even if all replicas are killed
+})
