@@ -32,7 +32,7 @@ const { values, positionals } = parseArgs({
   },
 })
 const [durationMs, runCount] = [1_000 * Number(values.seconds), Number(values.runs)]
-const keepDays = values['keep-days']
+const { 'keep-days': keepDays, ...counts } = values
 const callerCounts = [334, 333, 333]
 const snapshotMebibytes = 50
 const program = withBuiltPackage('bench/durable-replica.ts')
@@ -316,4 +316,4 @@ const parts = {
   'database-loss': databaseLoss,
   'database-growth': databaseGrowth,
 }
-await runParts(parts, positionals, values)
+await runParts(parts, positionals, counts)
