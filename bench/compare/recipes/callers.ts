@@ -98,10 +98,6 @@ const withOwnName: readonly Call[] = [
   'keyv-get',
   'keyv-get-local',
   'limit-allowed',
-  'route-limited',
-  'route-plain',
-  'route-session',
-  'route-rolling',
   'session-get',
   'session-get-local',
 ]

@@ -13,48 +13,43 @@ export interface RouteStores {
   readonly sessions: SessionStore
 }
 
-/** The connection and the cookie of one caller. */
+/** A connection to the server in the same process, with its cookie. */
 interface Visitor {
   readonly socket: Socket
-  cookieLine: string
+  readonly cookieLine: string
 }
 
 export function routeCallsOf(storesOf: () => RouteStores): Calls {
   let port: Promise<number> | undefined
-  const visitors = new Map<string, Visitor>()
-  // Each caller has a connection to the server in its own process. An answer is one packet.
-  const request = async (visitor: Visitor, path: string): Promise<string> => {
-    const { socket, cookieLine } = visitor
-    socket.write(`GET ${path} HTTP/1.1\r\nHost: bench\r\nX-Key: ${nextKey()}\r\n${cookieLine}\r\n`)
-    const answer = ((await once(socket, 'data')) as [Buffer])[0].toString('latin1')
-    if (!answer.startsWith('200', 9)) throw new Error(answer)
-    return answer
+  const arrive = async (loginPath: string | undefined): Promise<Visitor> => {
+    const socket = connect(await (port ??= serve(storesOf())), '127.0.0.1')
+    if (loginPath === undefined) return { socket, cookieLine: '' }
+    const [, cookie] =
+      /set-cookie: ([^;]+)/.exec(await request({ socket, cookieLine: '' }, loginPath)) ?? []
+    return { socket, cookieLine: `Cookie: ${String(cookie)}\r\n` }
   }
-  const arrive = async (name: string): Promise<Visitor> => {
-    const visitor = {
-      socket: connect(await (port ??= serve(storesOf())), '127.0.0.1'),
-      cookieLine: '',
+  const get = (path: string, loginPath?: string): (() => Promise<void>) => {
+    // A visitor has one request in flight, and an answer is one packet.
+    const idle: Visitor[] = []
+    return async () => {
+      const visitor = idle.pop() ?? (await arrive(loginPath))
+      await request(visitor, path)
+      idle.push(visitor)
     }
-    visitors.set(name, visitor)
-    return visitor
-  }
-  const get = (path: string) => async (name: string) =>
-    request(visitors.get(name) ?? (await arrive(name)), path)
-  const getAsUser = (prefix: string) => async (caller: string) => {
-    const name = `${prefix} ${caller}`
-    const visitor = visitors.get(name) ?? (await arrive(name))
-    if (visitor.cookieLine === '') {
-      const [, cookie] = /set-cookie: ([^;]+)/.exec(await request(visitor, `${prefix}/login`)) ?? []
-      visitor.cookieLine = `Cookie: ${String(cookie)}\r\n`
-    }
-    return request(visitor, `${prefix}/user`)
   }
   return {
     'route-limited': get('/limited'),
     'route-plain': get('/plain'),
-    'route-session': getAsUser('/fixed'),
-    'route-rolling': getAsUser('/rolling'),
+    'route-session': get('/fixed/user', '/fixed/login'),
+    'route-rolling': get('/rolling/user', '/rolling/login'),
   }
+}
+
+async function request({ socket, cookieLine }: Visitor, path: string): Promise<string> {
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: bench\r\nX-Key: ${nextKey()}\r\n${cookieLine}\r\n`)
+  const answer = ((await once(socket, 'data')) as [Buffer])[0].toString('latin1')
+  if (!answer.startsWith('200', 9)) throw new Error(answer)
+  return answer
 }
 
 /** Loads Fastify only now, so that it is no part of the other lines' heaps. */

@@ -1,4 +1,5 @@
 /** Reads of a web session, on whichever store of `@fastify/session`. */
+import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { SessionStore } from '@fastify/session'
 
@@ -6,5 +7,10 @@ import type { SessionStore } from '@fastify/session'
 export function sessionReaderOf(store: SessionStore): (name: string) => Promise<unknown> {
   const [get, set] = [promisify(store.get.bind(store)), promisify(store.set.bind(store))]
   const session = { cookie: { originalMaxAge: null }, user: 'x'.repeat(100) }
-  return async (name) => (await get(name)) ?? set(name, session)
+  let readCount = 0
+  return async (name) => {
+    // As between requests. Otherwise reads that need no I/O would block the event loop.
+    if ((readCount += 1) % 1_000 === 0) await setImmediate()
+    return (await get(name)) ?? set(name, session)
+  }
 }
