@@ -14,6 +14,7 @@ import { ReplicaReader, type View } from './replica-reader.ts'
 import { SessionCopies, type Copy } from './session-copies.ts'
 import {
   copyOfCookie,
+  fieldsOfCookie,
   generationOf,
   hasData,
   haveSameSettings,
@@ -123,15 +124,19 @@ export class LocalSessions {
    * its cookie's settings. That wait is brief.
    */
   renew(id: string, session: Session, loaded: Loaded | undefined): Promise<void> | undefined {
-    const cookie = copyOfCookie(session)
-    if (loaded === undefined || !haveSameSettings(cookie, loaded.cookie)) {
-      const renewing = this.#startRenewal(id, cookie, loaded)
+    const fields = fieldsOfCookie(session)
+    const isSame = (cookie: Cookie | undefined): boolean => haveSameSettings(cookie, loaded?.cookie)
+    // A field that is no JSON value is equal only in the copy.
+    if (loaded === undefined || !(isSame(fields) || isSame(copyOfCookie(session)))) {
+      const renewing = this.#startRenewal(id, copyOfCookie(session), loaded)
       return this.#view.answeredSession && this.#view.briefly(renewing).then(() => undefined)
     }
     const leftMs = loaded.expiresMs - this.#view.nowMs
-    if (this.#sessions.lastsAsAsked(cookie, leftMs) || this.#renewing.has(id)) return undefined
+    if (this.#sessions.lastsAsAsked(fields, leftMs) || this.#renewing.has(id)) return undefined
     this.#renewing.add(id)
-    void this.#startRenewal(id, cookie, loaded).finally(() => this.#renewing.delete(id))
+    void this.#startRenewal(id, copyOfCookie(session), loaded).finally(() =>
+      this.#renewing.delete(id),
+    )
     return undefined
   }
 

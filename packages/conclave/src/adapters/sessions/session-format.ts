@@ -8,10 +8,13 @@ import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
  * whole seconds, so a difference below half a second is jitter, not a new setting.
  */
 const maxAgeToleranceMs = 500
+const renewedFields = new Set(['expires', 'originalExpires', 'originalMaxAge'])
 
 export interface Cookie {
   readonly expires?: Date | string | null
   readonly originalMaxAge?: number | null
+  /** Only while it is a framework's object. */
+  readonly toJSON?: () => Cookie
 }
 
 /** The fields that the stores read from a session of express-session or `@fastify/session`. */
@@ -90,12 +93,26 @@ export function copyOfCookie({ cookie }: Session): Cookie | undefined {
   return cookie && (JSON.parse(JSON.stringify(cookie)) as Cookie)
 }
 
-/** Returns true if two stored cookies differ only by a renewal. */
+/** Returns the fields that the cookie would be stored with, before their encoding. That is much cheaper than `copyOfCookie`. */
+export function fieldsOfCookie({ cookie }: Session): Cookie | undefined {
+  return cookie?.toJSON?.() ?? cookie
+}
+
+/** Returns true if two cookies differ only by a renewal. */
 export function haveSameSettings(one: Cookie | undefined, other: Cookie | undefined): boolean {
   const differenceMs = (one?.originalMaxAge ?? 0) - (other?.originalMaxAge ?? 0)
-  const varying = { expires: null, originalExpires: null, originalMaxAge: null }
   return (
     Math.abs(differenceMs) < maxAgeToleranceMs &&
-    isDeepStrictEqual({ ...one, ...varying }, { ...other, ...varying })
+    hasSettingsOf(one, other) &&
+    hasSettingsOf(other, one)
   )
+}
+
+function hasSettingsOf(one: Cookie | undefined, other: Cookie | undefined): boolean {
+  for (const key in other) {
+    const [value, expected] = [one?.[key as keyof Cookie], other[key as keyof Cookie]]
+    if (value !== expected && !renewedFields.has(key) && !isDeepStrictEqual(value, expected))
+      return false
+  }
+  return true
 }
