@@ -8,14 +8,15 @@ import type { Turn } from '../load/requests.ts'
  * - `lock-new`, `lock-reused`, `lock-contended`: takes a lock and releases it. The name is new each time, the caller's
  *   own, or the same for all
  * - `lock-paced`: as `lock-new`, on the systems that can keep a pace
- * - `lock-early`, `lock-few-early`: with `awaitRelease: false`, and a new name or one of 16 that all callers use
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
  * - `lock-work`, `lock-work-signal`: the same two with a function that takes 5 ms
  * - `lock-mixed`: as `lock-new`, but each tenth call takes one of 16 names that all callers use
+ * - `lock-early`, `lock-mixed-early`, `lock-few-early`: with `awaitRelease: false`. The last always takes one of those 16 names
  * - `try-lock`, `once`: with a new name each time
  * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
  * - `set`: writes the caller's own key
+ * - `get-linearizable`: reads an empty znode, with every write that was acknowledged before
  * - `get-large`, `set-get-large`: reads 500 kB; sends a `set` and that read together
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
@@ -30,6 +31,7 @@ export type Call =
   | 'lock-new'
   | 'lock-paced'
   | 'lock-early'
+  | 'lock-mixed-early'
   | 'lock-few-early'
   | 'lock-signal'
   | 'lock-work'
@@ -41,6 +43,7 @@ export type Call =
   | 'once'
   | 'counter'
   | 'set'
+  | 'get-linearizable'
   | 'get-large'
   | 'set-get-large'
   | 'announce'
@@ -135,7 +138,8 @@ function namesOf(operation: Call, caller: number): () => string {
   if (withNewNames.includes(operation)) return newName
   const oneOfFew = (): string => `room-${Math.floor(Math.random() * 16)}`
   if (operation === 'lock-few-early') return oneOfFew
-  if (operation === 'lock-mixed') return () => (Math.random() < 0.1 ? oneOfFew() : newName())
+  if (operation.startsWith('lock-mixed'))
+    return () => (Math.random() < 0.1 ? oneOfFew() : newName())
   return () => 'shared'
 }
 

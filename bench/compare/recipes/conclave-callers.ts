@@ -66,6 +66,7 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
     'lock-new': lock,
     'lock-paced': lock,
     'lock-early': lockEarly,
+    'lock-mixed-early': lockEarly,
     'lock-few-early': lockEarly,
     'lock-work': (name) => app.lock(name, work),
     'lock-work-signal': (name) =>
@@ -84,6 +85,7 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
       created.add(name)
       return session.create(`${path}/${name}`, value)
     },
+    'get-linearizable': () => session.get(small, { read: 'linearizable' }),
     'get-large': () => session.get(large),
     'set-get-large': () => Promise.all([session.set(small, value), session.get(large)]),
     announce: () => announced.update(machineMs),

@@ -58,6 +58,12 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
       fiftyASecond,
       [p50, p99],
     ),
+    line(
+      'lock-mixed-early',
+      'lock with awaitRelease: false, a tenth contended',
+      'lock-mixed-early',
+      many,
+    ),
     line('lock-few-early', 'lock with awaitRelease: false, 16 names', 'lock-few-early', many),
     line('lock-signal', 'lock that reads its signal', 'lock-signal', many),
     line('lock-work', 'lock for 5 ms', 'lock-work', [3, 256]),
@@ -104,6 +110,13 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   ],
   [
     line('session-get', 'session, read', 'session-get', many),
+    line(
+      'get-paced',
+      'znode, 100 linearizable reads a second',
+      'get-linearizable',
+      hundredASecond,
+      [p50, p99],
+    ),
     line('session-get-paced', 'session, 100 reads a second', 'session-get', hundredASecond, [
       p50,
       p99,

@@ -204,6 +204,7 @@ const startRedis: StartRivals = async (endings, { replicas }) => {
     ...locks,
     'lock-paced',
     'lock-early',
+    'lock-mixed-early',
     'lock-few-early',
     'lock-signal',
     'lock-work-signal',
