@@ -65,7 +65,7 @@ async function startReplica(): Promise<Replica> {
     process: run(['examples/web-api/api.mjs'], {
       PORT: String(port),
       DATA_DIR: join(folder, String(port)),
-      ENSEMBLE: `${postgres.address}?conclave.address=127.0.0.1&conclave.port=${peerPort}`,
+      ENSEMBLE: `${postgres.address}?conclave.address=127.0.0.1:${peerPort}`,
     }),
   }
   await answers(replica, 'GET /livez')
