@@ -1,5 +1,5 @@
 # Alerting rules for Prometheus, for any number of replicas. The label `job` tells services apart.
-# docs/monitoring.md#alerts says what to do about each.
+# docs/production/monitoring.md#alerts says what to do about each.
 groups:
   - name: conclave
     rules:

@@ -1,7 +1,7 @@
 # Any number of replicas of service.mjs. They find each other in a bucket, which also keeps their data. Write into shop.env:
 #   ENSEMBLE=s3://bucket/shop
 #   SECRET=the output of `openssl rand -hex 32`
-# Add AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/bucket.md), and run:
+# Add AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/production/bucket.md), and run:
 #   docker compose --file compose.bucket.yaml up --build --detach --wait
 services:
   shop:

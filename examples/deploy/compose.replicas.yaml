@@ -16,7 +16,7 @@ services:
       # Each container keeps its volume, so nothing is lost, and any two of them can start again.
       ENSEMBLE: dns://shop:7000?volumes=true
       SECRET: ${SECRET:?put SECRET into .env}
-      # Optional, from .env. With a URL such as s3://bucket/shop, the data also outlives the volumes: docs/bucket.md.
+      # Optional, from .env. With a URL such as s3://bucket/shop, the data also outlives the volumes: docs/production/bucket.md.
       BACKUP:
       AWS_REGION:
       AWS_ACCESS_KEY_ID:

@@ -2,7 +2,7 @@
 #   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
 # The data ends with the last pod, unless it is kept in a bucket. For that, write
 # BACKUP=s3://bucket/shop into backup.env, with AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods
-# have a role (docs/bucket.md), and run:
+# have a role (docs/production/bucket.md), and run:
 #   kubectl create secret generic shop-backup --from-env-file=backup.env
 apiVersion: v1
 kind: Service
@@ -97,7 +97,7 @@ spec:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2
             timeoutSeconds: 2
-          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/operations.md#memory.
+          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/production/sizing.md#memory.
           # The request equals the limit, because a node that runs short evicts the pods above their request.
           resources:
             requests: { cpu: 500m, memory: 512Mi }

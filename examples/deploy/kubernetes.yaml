@@ -1,7 +1,7 @@
 # Any number of replicas of service.mjs. They find each other in a bucket, which also keeps their data. Write into shop.env:
 #   ENSEMBLE=s3://bucket/shop
 #   SECRET=the output of `openssl rand -hex 32`
-# Add AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods have a role (docs/bucket.md), and run:
+# Add AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods have a role (docs/production/bucket.md), and run:
 #   kubectl create secret generic shop-env --from-env-file=shop.env
 #   kubectl apply --filename kubernetes.yaml
 apiVersion: apps/v1
@@ -64,7 +64,7 @@ spec:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2
             timeoutSeconds: 2
-          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/operations.md#memory.
+          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/production/sizing.md#memory.
           # The request equals the limit, because a node that runs short evicts the pods above their request.
           resources:
             requests: { cpu: 500m, memory: 512Mi }

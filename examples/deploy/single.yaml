@@ -1,6 +1,6 @@
 # One replica of service.mjs, without a volume: a bucket keeps its data. To deploy it, write
 # BACKUP=s3://bucket/shop into backup.env, with AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY unless the pods
-# have a role (docs/bucket.md), and run:
+# have a role (docs/production/bucket.md), and run:
 #   kubectl create secret generic shop-backup --from-env-file=backup.env
 #   kubectl apply --filename single.yaml
 apiVersion: apps/v1
@@ -58,7 +58,7 @@ spec:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2
             timeoutSeconds: 2
-          # For 100 MiB of data in 100,000 znodes, a restore, and 100 MiB for your own code: docs/operations.md#memory.
+          # For 100 MiB of data in 100,000 znodes, a restore, and 100 MiB for your own code: docs/production/sizing.md#memory.
           # The request equals the limit, because a node that runs short evicts the pods above their request.
           resources:
             requests: { cpu: 500m, memory: 512Mi }

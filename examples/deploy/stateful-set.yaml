@@ -122,7 +122,7 @@ spec:
             httpGet: { path: /readyz, port: admin }
             periodSeconds: 2
             timeoutSeconds: 2
-          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/operations.md#memory.
+          # For 100 MiB of data in 100,000 znodes, a recovery, and 100 MiB for your own code: docs/production/sizing.md#memory.
           # The request equals the limit, because a node that runs short evicts the pods above their request.
           resources:
             requests: { cpu: 500m, memory: 512Mi }

@@ -1,4 +1,4 @@
-// One replica of the API. docs/leaving-redis.md explains it.
+// One replica of the API. docs/start/web-api.md explains it.
 import { createServer } from 'node:http'
 import { promisify } from 'node:util'
 import { CoordinationError } from 'conclave'

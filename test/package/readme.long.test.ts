@@ -42,8 +42,8 @@ async function run(args: readonly string[], cwd: string): Promise<string> {
 
 test('the examples of the README and the manual are the programs that run here', () => {
   expect(readCode('README.md', 'ts')[0]).toBe(readText(reportJob))
-  expect(readCode('docs/sessions.md', 'ts')[0]).toBe(readText(firstSteps))
-  expect(readCode('docs/testing.md', 'ts')).toEqual(
+  expect(readCode('docs/zookeeper/sessions.md', 'ts')[0]).toBe(readText(firstSteps))
+  expect(readCode('docs/recipes/testing.md', 'ts')).toEqual(
     [failoverTest, pairTest, rolloutTest].map(readText),
   )
 })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { readCode, readText } from '../support/source-files.ts'
 
 test.each([
-  ['adapters', 'peer'],
+  ['frameworks/adapters', 'peer'],
   ['frameworks/node-cron', 'node-cron'],
   ['frameworks/nestjs', 'nest'],
   ['frameworks/fastify', 'fastify'],

@@ -15,7 +15,7 @@ test.each([
   ['long-formation-2', 'test/simulated/formation/registry/warden.ts', 'README.md'],
   ['long-recipes-1', 'test/simulated/recipes/workloads/map.ts', 'test/system/faults/run.ts'],
   ['all-faults', 'test/system/faults/shim.c', 'test/system/faults/checks.test.ts'],
-  ['stopping', 'docs/stopping.md', 'docs/performance.md'],
+  ['stopping', 'docs/production/stopping.md', 'docs/performance.md'],
   ['kubernetes', 'examples/deploy/kubernetes.yaml', 'bench/main.ts'],
   ['long-registry', 'test/system/acceptance/runner.ts', 'test/system/acceptance/stores/run.ts'],
 ])('%s depends on the product and on %s, but not on %s', (group, read, unread) => {

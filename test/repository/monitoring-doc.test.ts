@@ -14,7 +14,7 @@ import { Registry } from 'prom-client'
 import { expect, onTestFinished, test } from 'vitest'
 import { readText } from '../support/source-files.ts'
 
-const guide = readText('docs/monitoring.md') + readText('docs/production/metrics.md')
+const guide = readText('docs/production/monitoring.md') + readText('docs/production/metrics.md')
 const rules = readText('examples/deploy/alerts.yaml')
 
 /** Returns the code after this text. */

@@ -28,7 +28,7 @@ const chapters: Record<string, Record<string, string>> = {
     OpenOptions: 'For `open()` and `share()`, with an id.',
     ReplicaOptions:
       'For `open()` and `share()` of [identical replicas](discovery.md). Includes all other options of [`OpenOptions`](#openoptions).',
-    ClientOptions: 'For `join()` of a [script or worker](clients.md).',
+    ClientOptions: 'For `join()` of a [script or worker](start/scripts-and-workers.md).',
     ServiceOptions: 'For `connectToService()`: the options of the replicas.',
     EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
     EnsembleMember: 'An element of `ensemble`.',
@@ -115,7 +115,7 @@ const chapters: Record<string, Record<string, string>> = {
     KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
     SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
-    RateLimitStoreOptions: 'For the [rate limiters](recipes/stores.md) of `conclave/stores`.',
+    RateLimitStoreOptions: 'For the [rate limiters](frameworks/stores.md) of `conclave/stores`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
   },
   Monitoring: {

@@ -1,4 +1,4 @@
-/** The examples of docs/coming-from.md. */
+/** The examples of docs/start/coming-from-redis.md. */
 import { join, Lock } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'

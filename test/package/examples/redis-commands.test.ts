@@ -1,4 +1,4 @@
-/** The collections and the lease of docs/coming-from.md. */
+/** The collections and the lease of docs/start/coming-from-redis.md. */
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-/** The examples of docs/sessions.md. */
+/** The examples of docs/zookeeper/sessions.md. */
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 

@@ -1,5 +1,5 @@
 /**
- * Follows docs/getting-started.md in one shell, from an empty folder. The comments of its commands are the expected
+ * Follows docs/start/getting-started.md in one shell, from an empty folder. The comments of its commands are the expected
  * answers. Only the addresses differ from the page, and `npm pack` copies the tarball instead of building it again.
  */
 import assert from 'node:assert/strict'
@@ -10,7 +10,7 @@ import { until } from '../../support/processes/waiting.ts'
 import { readCode } from '../../support/source-files.ts'
 import { clean, replaced } from './project.ts'
 
-const page = 'docs/getting-started.md'
+const page = 'docs/start/getting-started.md'
 const port = /\b800\d\b/g
 const invoice = /invoice \d+/g
 /** The first start is announced, a busy machine makes calls wait, and the crash can interrupt a report. */

@@ -83,7 +83,7 @@ async function getNodes(): Promise<readonly string[]> {
   return names.map(([name]) => join(nodes.folder, 'node_modules', name, 'bin'))
 }
 
-/** The first program of docs/sessions.md. */
+/** The first program of docs/zookeeper/sessions.md. */
 const firstProgram = readFileSync(join(root, 'examples/first-steps.ts'), 'utf8')
 
 /** Runs that program on each Node, every way it can be loaded; and the command. */

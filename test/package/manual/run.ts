@@ -18,9 +18,9 @@ import { run } from '../install/project.ts'
 const { screenshots } = parseArgs({ options: { screenshots: { type: 'string' } } }).values
 const screens = { wide: { width: 1_440, height: 900 }, narrow: { width: 375, height: 800 } }
 const firstResults = {
-  'job ran twice': '/troubleshooting.html',
+  'job ran twice': '/production/troubleshooting.html',
   'rotate secret': '/production/security.html',
-  migration: '/clients.html',
+  migration: '/start/scripts-and-workers.html',
 }
 /** Pages with wide tables, long names, pictures and source code. */
 const widePages = [

@@ -15,7 +15,7 @@ interface Replica {
 }
 
 const deadlineMs = 120_000
-const page = readFileSync('docs/leaving-redis.md', 'utf8')
+const page = readFileSync('docs/start/web-api.md', 'utf8')
 for (const name of ['service', 'api', 'worker']) {
   const code = readFileSync(`examples/web-api/${name}.mjs`, 'utf8').replace(/^.*\n/, '')
   assert.ok(page.includes(code), `the page has ${name}.mjs as it is`)
@@ -91,12 +91,12 @@ async function listen(replica: Replica, cookie: string): Promise<{ text: string 
   return received
 }
 
-/** Waits until the replicas would survive the loss of either. */
+/** Waits until the members are two voters. */
 function paired(): Promise<void> {
   const isPair = async (): Promise<boolean> => {
-    const status = run(['dist/main.cjs', 'status', '--json', '--to', postgres.address])
-    await status.ended
-    return /"failuresTolerated": ?1/.test(status.text)
+    const members = run(['dist/main.cjs', 'members', '--json', '--to', postgres.address])
+    await members.ended
+    return members.text.match(/"role":"\w+"/g)?.join() === '"role":"voter","role":"voter"'
   }
   return until('the replicas are a pair', isPair, deadlineMs)
 }

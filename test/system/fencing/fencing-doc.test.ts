@@ -1,10 +1,12 @@
-/** docs/fencing.md shows the programs that `npm run test:fencing` runs. */
+/** docs/recipes/fencing.md shows the programs that `npm run test:fencing` runs. */
 import { expect, test } from 'vitest'
 import { readText } from '../../support/source-files.ts'
 
-test.each(['sql', 'ts'])('docs/fencing.md shows examples/fencing.%s', (language) => {
+test.each(['sql', 'ts'])('docs/recipes/fencing.md shows examples/fencing.%s', (language) => {
   const [, block] =
-    new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readText('docs/fencing.md')) ?? []
+    new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(
+      readText('docs/recipes/fencing.md'),
+    ) ?? []
 
   expect(block).toBe(readText(`examples/fencing.${language}`))
 })

@@ -14,7 +14,7 @@ export interface ProgramKind<Program> {
 
 /**
  * A difference from some releases that is intended. It needs one of two reasons: the release had a hang, a loss, an
- * error or a wrong result; or two releases differ, and no rule serves the programs of both. docs/upgrading.md or the
+ * error or a wrong result; or two releases differ, and no rule serves the programs of both. docs/production/upgrading.md or the
  * changelog names each.
  *
  * Keep an entry narrow. What it excuses for one release is still compared with the others.

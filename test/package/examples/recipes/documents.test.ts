@@ -15,7 +15,9 @@ test('every example in the guides is run by a test', () => {
   const adapters = files.filter((path) => path.startsWith('examples/adapters/'))
   const tested = [...tests, ...programs, ...adapters].map((path) => flat(readText(path))).join('\n')
   const pages = files.filter((path) =>
-    /^README|^docs\/(recipes\/|frameworks\/|sessions|security|coming-from)/.test(path),
+    /^README|^docs\/(recipes\/|frameworks\/|zookeeper\/sessions|security|start\/coming-from)/.test(
+      path,
+    ),
   )
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),

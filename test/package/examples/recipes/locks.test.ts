@@ -103,6 +103,17 @@ test('one call takes two locks, and a reentrant lock is entered again', async ()
   expect(balance).toBe(13)
 })
 
+test('a call returns before its release', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  let bookedCount = 0
+  const book = (): number => (bookedCount += 1)
+
+  await app.lock('room/7', book, { awaitRelease: false })
+
+  expect([bookedCount, await app.tryLock('room/7', book)]).toEqual([1, { result: 2 }])
+})
+
 test('a timeout names the holder, and an operator takes the lock from it', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock, id: 'web-1' })

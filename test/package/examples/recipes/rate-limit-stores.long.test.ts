@@ -1,4 +1,4 @@
-/** The rate limiters of docs/recipes/stores.md, each in two servers of its framework. */
+/** The rate limiters of docs/frameworks/stores.md, each in two servers of its framework. */
 import { once } from 'node:events'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,4 @@
-/** The sessions of docs/recipes/stores.md, with the real frameworks on two replicas. */
+/** The sessions of docs/frameworks/stores.md, with the real frameworks on two replicas. */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { promisify } from 'node:util'

@@ -4,12 +4,15 @@ import { expect, test } from 'vitest'
 import { sentences } from './excuses.ts'
 import { promises } from './promises.ts'
 
-const page = readFileSync(new URL('../../../../docs/deploy.md', import.meta.url), 'utf8')
+const page = readFileSync(
+  new URL('../../../../docs/production/deploying.md', import.meta.url),
+  'utf8',
+)
 
-test.each(Object.keys(promises))('deploy.md has the row "%s"', (row) => {
+test.each(Object.keys(promises))('deploying.md has the row "%s"', (row) => {
   expect(page).toContain(`\n| ${row} |`)
 })
 
-test.each(Object.values(sentences))('deploy.md says: %s', (sentence) => {
+test.each(Object.values(sentences))('deploying.md says: %s', (sentence) => {
   expect(page).toContain(sentence)
 })

@@ -71,7 +71,7 @@ export const rollingStopFirst = changing({ 'each new replica after a stop': stop
 export const blueGreen = changing({ 'three new, then the old three stop at once': allAtOnce })
 export const srv = changing({ 'rolling replacement, found by SRV': startFirst }, { scheme: 'srv' })
 
-/** What docs/stopping.md advises for a service that never calls `close()`. */
+/** What docs/production/stopping.md advises for a service that never calls `close()`. */
 const minReadySeconds = 30
 const graceSeconds = 12
 

@@ -18,7 +18,9 @@ interface Series {
 }
 
 const rules = 'examples/deploy/alerts.yaml'
-const jobRules = readCode('docs/monitoring.md', 'yaml').find((code) => code.includes('alert:'))!
+const jobRules = readCode('docs/production/monitoring.md', 'yaml').find((code) =>
+  code.includes('alert:'),
+)!
 const minutes = 120
 const constant = (value: number | string): string => `${value}x${minutes}`
 const rising = `0+1x${minutes}`

@@ -9,7 +9,7 @@ import type { Fleet } from './fleet.ts'
 
 type Procedure = (fleet: Fleet) => Promise<void>
 
-const restoring = 'docs/backup.md'
+const restoring = 'docs/production/restoring.md'
 const security = 'docs/production/security.md'
 const withoutSecret = { SECRET: undefined }
 
@@ -104,7 +104,7 @@ export async function recoverMap(fleet: Fleet): Promise<void> {
     writeFileSync(join(fleet.folder, 'script.mjs'), source)
     return run(fleet, 'node script.mjs')
   }
-  const script = block('docs/clients.md', "counter('orders')", 'ts')
+  const script = block('docs/start/scripts-and-workers.md', "counter('orders')", 'ts')
   const onMap = (call: string): Promise<string> =>
     runScript(script.replace("counter('orders').get()", `durable(() => app.map('prices').${call})`))
   await fleet.start()

@@ -80,7 +80,10 @@ function express(
   packages: readonly string[] = [],
 ): Promise<string> {
   const option = 'closeOnSignals: { drain: () => server.close() }'
-  assert.ok(readText('docs/stopping.md').includes(option), `the page no longer has ${option}`)
+  assert.ok(
+    readText('docs/production/stopping.md').includes(option),
+    `the page no longer has ${option}`,
+  )
   const program = `
     import express from 'express'
     import { join } from 'conclave/recipes'
@@ -93,7 +96,7 @@ function express(
 
 function serverSentEvents(project: Project): Promise<string> {
   const addition = `
-    ${codeWith('text/event-stream', 'docs/stopping.md', 'js')}
+    ${codeWith('text/event-stream', 'docs/production/stopping.md', 'js')}
     setInterval(() => streams.forEach((response) => response.write('data: tick\\n\\n')), 20)`
   return express(project, addition)
 }
@@ -101,7 +104,7 @@ function serverSentEvents(project: Project): Promise<string> {
 function ws(project: Project): Promise<string> {
   const addition = `
     import { WebSocketServer } from 'ws'
-    ${codeWith('WebSocketServer', 'docs/stopping.md', 'js')}
+    ${codeWith('WebSocketServer', 'docs/production/stopping.md', 'js')}
     setInterval(() => sockets.clients.forEach((socket) => socket.send('tick')), 20)`
   return express(project, addition, ['ws'])
 }
@@ -169,7 +172,7 @@ function socketIo(project: Project): Promise<string> {
   const program = `
     import { createServer } from 'node:http'
     const httpServer = createServer(async ({ url }, response) => response.end(await pay(app, url)))
-    ${replaced(codeWith('drain', 'docs/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
+    ${replaced(codeWith('drain', 'docs/frameworks/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
     io.on('connection', (socket) => socket.emit('welcome'))
     httpServer.listen(port, '127.0.0.1')`
   return written(project, ['socket.io'], program)

@@ -9,7 +9,7 @@ import { Visitor } from './visitor.ts'
 export const exchangeMs = 1_500
 
 interface Difference {
-  /** Its row in docs/recipes/stores.md. */
+  /** Its row in docs/frameworks/stores.md. */
   readonly row: string
   readonly service: ServiceName
   /** Paths, which go to the replicas by turns, and pauses in ms. */
@@ -59,7 +59,10 @@ export async function checkDifferences(
 ): Promise<number> {
   const all = isKeyvRedis5 ? [...differences, ofKeyvRedis5] : differences
   for (const { row, service, steps, redis, ours } of all) {
-    assert.ok(readText('docs/recipes/stores.md').includes(`\n| ${row}`), `the manual lacks ${row}`)
+    assert.ok(
+      readText('docs/frameworks/stores.md').includes(`\n| ${row}`),
+      `the manual lacks ${row}`,
+    )
     const visitor = new Visitor(service, 'different')
     const expected = [redis, ours, ours]
     let answers: string[] = []
