@@ -14,11 +14,11 @@ test('every example in the guides is run by a test', () => {
   // test/package/install/hosts.ts runs these.
   const adapters = files.filter((path) => path.startsWith('examples/adapters/'))
   const tested = [...tests, ...programs, ...adapters].map((path) => flat(readText(path))).join('\n')
-  const pages = files.filter((path) =>
-    /^README|^docs\/(recipes\/|frameworks\/|zookeeper\/sessions|security|start\/coming-from)/.test(
-      path,
-    ),
-  )
+  const ofRecipes =
+    /^README|^docs\/(recipes\/|frameworks\/|zookeeper\/sessions|security|start\/coming-from)/
+  // Other tests read these pages.
+  const elsewhere = /\/(fencing|testing|adapters|socket-io)\.md$/
+  const pages = files.filter((path) => ofRecipes.test(path) && !elsewhere.test(path))
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),
   )
