@@ -1,5 +1,6 @@
 // One replica of the API. docs/start/web-api.md explains it.
 import { createServer } from 'node:http'
+import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { CoordinationError } from 'conclave'
 import { httpHandler } from 'conclave/http'
@@ -85,7 +86,15 @@ web.use((error, request, response, next) => {
 
 server.listen(PORT)
 // Call your migration tool here. It runs in one replica at a time, also on the first deploy.
-await app.lock('migrations', () =>
-  database.query('CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, buyer text NOT NULL)'),
-)
-isMigrated = true
+const migrate = () =>
+  database.query('CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, buyer text NOT NULL)')
+while (!isMigrated && !app.shutdownSignal.aborted) {
+  try {
+    await app.lock('migrations', migrate)
+    isMigrated = true
+  } catch (error) {
+    // Keep running while PostgreSQL is down: the other replica may need this one's vote.
+    console.error(`the migration has failed: ${error.message}`)
+    await setTimeout(2_000)
+  }
+}

@@ -12,6 +12,7 @@ import { until } from '../../support/processes/waiting.ts'
 interface Replica {
   readonly process: ServiceProcess
   readonly port: number
+  readonly peerPort: number
 }
 
 const deadlineMs = 120_000
@@ -60,8 +61,15 @@ function answers(replica: Replica, line: string, cookie?: string): Promise<void>
 
 async function startReplica(): Promise<Replica> {
   const [port = 0, peerPort = 0] = await freePorts(2)
+  const replica = await launch(port, peerPort)
+  await answers(replica, 'GET /readyz')
+  return replica
+}
+
+async function launch(port: number, peerPort: number): Promise<Replica> {
   const replica = {
     port,
+    peerPort,
     process: run(['examples/web-api/api.mjs'], {
       PORT: String(port),
       DATA_DIR: join(folder, String(port)),
@@ -69,7 +77,6 @@ async function startReplica(): Promise<Replica> {
     }),
   }
   await answers(replica, 'GET /livez')
-  await answers(replica, 'GET /readyz')
   return replica
 }
 
@@ -134,9 +141,17 @@ try {
   assert.equal(await statusOf(third, 'POST /checkout', ada), 503)
   assert.equal(await statusOf(third, 'POST /login/bob'), 503)
   assert.equal(await statusOf(third, 'GET /me', ada), 200)
+  const restarted = await launch(second.port, second.peerPort)
+  const logsIn = async (): Promise<boolean> => (await statusOf(third, 'POST /login/bob')) === 204
+  await until('logins work without PostgreSQL', logsIn, deadlineMs)
+  await until(
+    'the migration fails',
+    () => restarted.process.text.includes('migration has failed'),
+    deadlineMs,
+  )
   await postgres.start()
-  await answers(third, 'POST /checkout', ada)
-  console.log('ok: in an outage writes get 503 and users stay logged in, and it ends by itself')
+  await answers(restarted, 'POST /checkout', ada)
+  console.log('ok: in an outage writes get 503 and users stay logged in, until the replica is back')
 
   assert.equal(await statusOf(third, 'POST /logout', ada), 204)
   assert.equal(await statusOf(third, 'GET /me', ada), 401)
