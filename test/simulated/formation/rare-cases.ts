@@ -32,7 +32,15 @@ const expected: Record<RunKind, readonly string[]> = {
     'a copied head',
     'a deleted head',
   ],
-  database: [...ofBucket, 'a casting vote', 'a database that goes back', 'an emptied database'],
+  // Its replicas reach each other, so one is hardly ever left with data to set aside. The kind `registry` has that case.
+  database: [
+    'recover',
+    'restore',
+    'a closed head',
+    'a casting vote',
+    'a database that goes back',
+    'an emptied database',
+  ],
 }
 
 export function missedCases(
