@@ -32,15 +32,7 @@ const expected: Record<RunKind, readonly string[]> = {
     'a copied head',
     'a deleted head',
   ],
-  // Its replicas reach each other, so one is hardly ever left with data to set aside. The kind `registry` has that case.
-  database: [
-    'recover',
-    'restore',
-    'a closed head',
-    'a casting vote',
-    'a database that goes back',
-    'an emptied database',
-  ],
+  database: [...ofBucket, 'a casting vote', 'a database that goes back', 'an emptied database'],
 }
 
 export function missedCases(
