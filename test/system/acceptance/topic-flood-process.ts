@@ -8,6 +8,12 @@ import { nowMs, sleep } from '../../support/processes/waiting.ts'
 
 export type Request = { readonly publish: number } | 'figures' | 'expire'
 
+/** How long each lock took, and each message of one caller. */
+export interface Latencies {
+  readonly lockMs: number[]
+  readonly publishMs: number[]
+}
+
 export interface Figures {
   readonly receivedCount: number
   /** Gaps, and messages that were not the next of their sender. */
@@ -31,13 +37,16 @@ let [sentCount, receivedCount, faultCount] = [0, 0, 0]
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 
-/** Returns how long each lock took. */
-async function publish(count: number): Promise<number[]> {
+async function publish(count: number): Promise<Latencies> {
   const end = sentCount + count
-  const caller = async (): Promise<void> => {
-    while (sentCount < end) await topic.publish([process.pid, (sentCount += 1), text])
+  const { lockMs, publishMs }: Latencies = { lockMs: [], publishMs: [] }
+  const caller = async (_: unknown, index: number): Promise<void> => {
+    while (sentCount < end) {
+      const beganMs = nowMs()
+      await topic.publish([process.pid, (sentCount += 1), text])
+      if (index === 0) publishMs.push(nowMs() - beganMs)
+    }
   }
-  const lockMs: number[] = []
   const locker = async (): Promise<void> => {
     do {
       const beganMs = nowMs()
@@ -47,7 +56,7 @@ async function publish(count: number): Promise<number[]> {
     } while (sentCount < end)
   }
   await Promise.all([...Array.from({ length: 500 }, caller), locker()])
-  return lockMs
+  return { lockMs, publishMs }
 }
 
 async function figures(): Promise<Figures> {

@@ -7,7 +7,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nowMs, until } from '../../support/processes/waiting.ts'
 import type { Program } from './programs.ts'
-import type { Figures, Request } from './topic-flood-process.ts'
+import type { Figures, Latencies, Request } from './topic-flood-process.ts'
 import { replicasOf } from './topic-replicas.ts'
 
 const mib = 1024 * 1024
@@ -39,11 +39,12 @@ export const topicFlood: Program = async ({ checksTime }, say) => {
     (await read()).map(({ session, epoch, faultCount }) => ({ session, epoch, faultCount }))
   const before = await identities()
   const publish = checksTime ? 333_334 : 10_000
-  const lockMs: number[] = []
+  const latencies: Latencies[] = []
   const beganMs = nowMs()
   for (let round = 1; round <= roundCount; round += 1) {
-    const times = await Promise.all(all.map((one) => one.ask<number[]>({ publish }, 600_000)))
-    lockMs.push(...times.flat())
+    latencies.push(
+      ...(await Promise.all(all.map((one) => one.ask<Latencies>({ publish }, 600_000)))),
+    )
     await check(`after ${3 * publish * round} messages`)
   }
   const total = 3 * publish * roundCount
@@ -55,11 +56,18 @@ export const topicFlood: Program = async ({ checksTime }, say) => {
   await all[0]?.ask('expire')
   await until('one empty segment is left', async () => (await read())[0]?.znodeCount === 1)
   await check('after their age')
-  const p99 = lockMs.sort((one, other) => one - other)[Math.floor(lockMs.length * 0.99)] ?? NaN
-  say(
-    `${rate} messages/s, no session lost, no election; ${lockMs.length} locks, p99 ${p99.toFixed(1)} ms`,
-  )
-  if (checksTime) assert.ok(p99 < 250, "a lock's p99 is below 250 ms")
+  const lockP99 = p99Of(latencies.flatMap(({ lockMs }) => lockMs))
+  const publishP99 = p99Of(latencies.flatMap(({ publishMs }) => publishMs))
+  say(`${rate} messages/s, no session lost, no election`)
+  say(`p99 of a lock ${lockP99.toFixed(0)} ms, of a message ${publishP99.toFixed(0)} ms`)
+  if (!checksTime) return
+  // The flood uses all cores, so the time of a write depends on the machine. A lock is two writes, and a message at least one.
+  assert.ok(lockP99 < 2 * publishP99, "a lock's p99 is below that of two messages")
+  assert.ok(lockP99 < 1_000, "a lock's p99 is below a tenth of the session timeout")
+}
+
+function p99Of(times: number[]): number {
+  return times.sort((one, other) => one - other)[Math.floor(times.length * 0.99)] ?? NaN
 }
 
 function diskBytes(dir: string): number {
