@@ -22,7 +22,7 @@ export async function databaseMishaps(
   await service.addMany(world.pick([1, 2, 2, 3]))
   await deployment.settle()
   for (let count = world.pick([1, 2]); count > 0; count -= 1) {
-    await world.pick([deploy, stopAndStart, exitAndStart, cutOffBriefly])(deployment)
+    await world.pick([deploy, stopAndStart, exitAndStart, cutOffBriefly, returnLate])(deployment)
     await world.advance(world.random.integer(0, 4_000))
     const dump = world.pick([
       bucket.dump(),
@@ -67,6 +67,18 @@ async function cutOffBriefly(deployment: Deployment): Promise<void> {
   deployment.cutOff(deployment.some(1).slice(0, 1))
   await deployment.world.advance(deployment.world.pick([400, 3_000]))
   deployment.calmDown()
+}
+
+/** Most or all replicas are killed, and return with their disks after another has taken over. */
+async function returnLate(deployment: Deployment): Promise<void> {
+  const { world, service, pods } = deployment
+  const victims = world.shuffled(pods).slice(0, 2)
+  for (const pod of victims) service.crash(pod)
+  if (victims.length === pods.length) await service.add()
+  await world.advance(1_000)
+  await deployment.settle()
+  for (const pod of victims) await service.start(pod)
+  await deployment.settle()
 }
 
 /** Meanwhile a replica may start, restart or be killed. */
