@@ -111,7 +111,7 @@ describe('B11: data that an operator has put in place', () => {
     await changeHead(service, (head) => rewoundHead(head, head.chain!, 9))
     await service.start(drill)
     await world.advance(40_000)
-    expect(waitOf(drill)).toContain('`conclave restore` again')
+    expect(waitOf(drill)).toContain('`conclave backups restore`')
     const pod = await service.add({ bootstrap: 1 })
     await service.timeToWrite(15_000)
 

@@ -61,8 +61,9 @@ export const backups = defineCommand({
       about: 'with restore-map: the ACL of the znodes that it creates; default: that of the map',
     },
   },
-  details: `URL is the option backup of the service. list shows the times that it has kept. rewind makes the data of TIME the
-newest, and reset an empty tree; the replicas then restore that. export writes a file, and restore makes a file the newest data.
+  details: `URL is the bucket or database of the service: its option ensemble, or backup. list shows the times that it has kept.
+rewind makes the data of TIME the newest, and reset an empty tree; the replicas then restore that.
+export writes a file, and restore makes a file the newest data.
 restore-map copies the keys that the map at the path MAP had at TIME into the running service. It needs SECRET, and connects to
 URL, unless you pass --to or --dir. Without --force, restore and restore-map show what they would do.
 move prepares another URL for a rollout of the same service. It makes no copy for tests: replicas there join the running ones.

@@ -77,7 +77,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'other-secret':
       return `another ensemble uses ${backup}, or has done so lately, and has another secret. Its replicas go first: this one continues five minutes after its last write. If this is not that service, give it its own prefix`
     case 'drill':
-      return `this data was restored from a file, and another ensemble uses ${backup}, or has done so since. To test the file, start without the option backup. To replace the data of that service, stop it, and then run \`conclave restore\` again, into an empty directory`
+      return `this data was restored from a file, and another ensemble uses ${backup}, or has done so since. To test the file, start it standalone and without the option backup. To replace the data of that service, run \`conclave backups restore\``
     case 'foreign': {
       const name =
         blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`
