@@ -360,7 +360,9 @@ class TcpTransport implements ListeningTransport {
     if (isStale && this.#identity.directoryId !== undefined) return
     const reason = describeRefusal(facts, address)
     const report = (): void => this.#notices.addRefusal({ code, by, peer, address, reason })
-    if (code === 'WRONG_SECRET') this.#secretTrials.onRefused(facts, address, report)
+    // If our only secret is refused, no later attempt makes up for that.
+    const mayBeTrial = code === 'WRONG_SECRET' && (by === 'us' || this.#secrets.length > 1)
+    if (mayBeTrial) this.#secretTrials.onRefused(facts, address, report)
     else report()
   }
 

@@ -433,3 +433,16 @@ test('peers with different lists of secrets meet at one that both know, and repo
   expect(one.heard.upCount(2)).toBe(1)
   expect([...one.heard.refusals(), ...two.heard.refusals()]).toEqual([])
 })
+
+test('peers whose only secrets differ report that at once', async () => {
+  const [harness, clock] = [openHarness(), new FakeClock()]
+  const one = await openPeer(harness, 1, { clock })
+  const two = await openPeer(harness, 2, { clock, secret: 'another secret' })
+
+  await harness.introduce(1, 2)
+
+  for (const { heard } of [one, two]) {
+    await heard.until(() => heard.refusals().length > 0)
+    expect(heard.refusals()).toMatchObject([{ code: 'WRONG_SECRET', by: 'them' }])
+  }
+})
