@@ -42,6 +42,19 @@ test('without a callback each method returns a promise, and a read follows the w
   expect(await store.get('an id')).toBeNull()
 })
 
+test('the methods for @fastify/session also return a promise without a callback', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const store = fastifySessionStore(await appOf(group), 'sessions') as unknown as Record<
+    'get' | 'set' | 'compareAndSet',
+    (...args: unknown[]) => Promise<unknown>
+  >
+  await store.set('an id', { cookie: {} })
+  await store.compareAndSet('an id', 'an id', ada)
+
+  expect(await store.get('an id')).toEqual(ada)
+  await expect(store.compareAndSet('gone', 'gone', ada)).rejects.toHaveProperty('code', 'ENOENT')
+})
+
 test('a session that expires during its request is saved until it is swept, and never after a logout', async () => {
   await using group = await ensemble({ peers: 1 })
   const store = storeOf(await appOf(group), { ttlMs: 1_000 })

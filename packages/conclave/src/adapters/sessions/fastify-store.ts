@@ -5,7 +5,7 @@ import { checkHostVersion } from '../host-versions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { generationOf, type Session } from './session-format.ts'
 import type { SessionStoreOptions } from './session-options.ts'
-import { Sessions } from './sessions.ts'
+import { Sessions, type Callback } from './sessions.ts'
 
 /** What \@fastify/session calls. */
 export interface FastifySessionStore {
@@ -60,19 +60,21 @@ export function fastifySessionStore(
   }
   const { answer } = sessions
   return {
-    get(id, done) {
-      const known = local?.known(id)
-      if (known) done(null, known.session)
-      else answer(read(id), done)
+    get(id, done?: Callback) {
+      const known = done && local?.known(id)
+      if (!known) return answer(read(id), done)
+      done(null, known.session)
+      return undefined
     },
     set: (id, session, done) => answer(write(id, session), done),
-    compareAndSet(id, generation, session, done) {
+    compareAndSet(id, generation, session, done?: Callback) {
       const waiting =
         local && isRolling(id, generation, session)
           ? renew(local, id, generation, session)
           : compareAndSet(id, generation, session)
-      if (waiting) answer(waiting, done)
-      else done(null)
+      if (waiting || !done) return answer(Promise.resolve(waiting), done)
+      done(null)
+      return undefined
     },
     destroy: (id, done) => answer(entries.remove(id), done),
   }
