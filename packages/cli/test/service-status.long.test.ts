@@ -96,6 +96,19 @@ test('the commands take the address of a replica, a DNS name and a local socket'
   expect((await run(['status', '--to', named])).notes).toContain('needs a bucket')
 })
 
+test('with unix:// or a chroot, a command waits for a stopped peer', async () => {
+  const options = { dir: await folderWith({}), ensemble: 'standalone' }
+  await (await join(options, '/shop')).close()
+  const chrooted = await run(['ls', '/', '--to', `unix:${options.dir}:/shop`, '--timeout', '0.1'])
+  expect(chrooted).toMatchObject({ code: 3, out: '' })
+
+  const creating = run(['create', '/new', '--to', `unix://${options.dir}`])
+  expect((await run(['ls', '/', '--to', `unix://${options.dir}`, '--timeout', '0.5'])).code).toBe(3)
+  await using peer = await open(options)
+  await peer.ready()
+  expect(await creating).toMatchObject({ code: 0, out: '/new\n' })
+})
+
 test('once --durable ends only when the bucket has its run', async () => {
   const [ensemble, dir, [port]] = [await newUrl(), await folderWith({}), await freePorts(1)]
   await using peer = await open({ dir, ensemble, listen: { host: '127.0.0.1', port } })

@@ -61,7 +61,7 @@ export class Connection implements Ensemble {
   }
 
   async reader(): Promise<ZnodeReader> {
-    const { directory } = this
+    const directory = this.#target.waitsForPeer ? undefined : this.directory
     return directory === undefined || (await directory.isRunning())
       ? this.session()
       : directory.tree()
@@ -105,7 +105,7 @@ export class Connection implements Ensemble {
 
   async #open(servers: string): Promise<Session> {
     // Fail at once if the peer in `--dir` is stopped. `connect` would wait for it to start.
-    await this.directory?.assertRunning()
+    if (!this.#target.waitsForPeer) await this.directory?.assertRunning()
     const { 'auth-file': authFile, 'jaas-file': jaasFile } = this.#flags
     const auth =
       authFile === undefined ? [] : [{ scheme: 'digest', proof: await proofIn(authFile) }]

@@ -15,6 +15,8 @@ export interface Target {
   readonly rootServers?: string
   readonly bucket?: string
   readonly directory?: PeerDirectory
+  /** True if commands wait for the peer of `directory`, as for any server, and never read its files. */
+  readonly waitsForPeer?: boolean
   /** What else to try if nobody answers. */
   readonly advice?: string
 }
@@ -39,7 +41,11 @@ export function targetOf(flags: {
   if (to === '') return { type: 'servers', servers: defaultServers, advice: serviceAdvice }
   // In `unix:2181`, unix is a host.
   const [, place, chroot] = /^unix:(?!\d+(?:[,/]|$))(.+?)(:\/.*)?$/.exec(to) ?? []
-  if (place !== undefined) return localTarget(place, chroot)
+  if (place !== undefined) {
+    // Files know no chroot, and scripts of 0.8.0 and earlier rely on the wait with `unix://`.
+    const waitsForPeer = chroot !== undefined || to.includes('://')
+    return { ...localTarget(place, chroot), waitsForPeer }
+  }
   if (!isDatabaseUrl(to)) refusePassword(to)
   if (isPlaceUrl(to)) return { type: 'service', servers: to, bucket: to }
   if (/^\s*(dns|srv):\/\/|^[^/]*\?/i.test(to)) return { type: 'service', servers: to }
