@@ -15,6 +15,7 @@ const delayMs = { first: 1_000, whole: 3_000, hurried: 500 }
 const answerMs = 100
 
 const threads = new Set<WorkerChannel>()
+const seenListeners = new WeakSet<object>([beginExit, finishExit])
 let maxDelayMs = delayMs.whole
 /** Set between the two parts of the delay. */
 let unfinished: { readonly untilMs: number; readonly restoreExit: () => void } | undefined
@@ -46,9 +47,13 @@ function stopListening(): void {
   process.off('newListener', onNewListener).off('uncaughtExceptionMonitor', onUncaught)
 }
 
-/** Keeps the two listeners at the ends. The new one is added only after this event. */
-function onNewListener(event: unknown, listener: unknown): void {
-  if (event !== 'exit' || listener === beginExit || listener === finishExit) return
+/**
+ * Keeps the two listeners at the ends. The new one is added only after this event. Each listener causes one move at most,
+ * because its owner may answer with a move of its own, as a second copy of this library does.
+ */
+function onNewListener(event: unknown, listener: object): void {
+  if (event !== 'exit' || seenListeners.has(listener)) return
+  seenListeners.add(listener)
   queueMicrotask(() => {
     if (threads.size === 0) return
     process.off('exit', beginExit).prependListener('exit', beginExit)

@@ -1,0 +1,35 @@
+/** The order of the `exit` listeners. exit.long.test.ts has what they do. */
+import { setImmediate } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import type * as ProcessExit from '../../src/thread/app-side/process-exit.ts'
+import type { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
+
+async function listenInCopy(name: string): Promise<() => void> {
+  const path = `../../src/thread/app-side/process-exit.ts?${name}`
+  const { saveAtExit } = (await import(path)) as typeof ProcessExit
+  const undo = saveAtExit({} as WorkerChannel)
+  onTestFinished(undo)
+  return undo
+}
+
+test("two copies of the library both surround the application's listener", async () => {
+  const earlier = process.listeners('exit')
+  const undoFirst = await listenInCopy('first')
+  let addedCount = 0
+  // No timeout can end an endless chain of microtasks.
+  const endChain = (): void => {
+    if ((addedCount += 1) === 1_000) undoFirst()
+  }
+  const application = (): void => undefined
+  process.on('newListener', endChain)
+  onTestFinished(() => void process.off('newListener', endChain).off('exit', application))
+
+  await listenInCopy('second')
+  process.on('exit', application)
+  await setImmediate()
+
+  const added = process.listeners('exit').filter((one) => !earlier.includes(one))
+  const names = added.map(({ name }) => name)
+  expect(addedCount).toBeLessThan(1_000)
+  expect(names).toEqual(['beginExit', 'beginExit', 'application', 'finishExit', 'finishExit'])
+})
