@@ -100,7 +100,9 @@ export function checkCallOptions(
 
 /** Warns, once in a process, if the options of a call that ignores `durable` ask for it. */
 export function maybeWarnOfDurable(options: unknown): void {
-  if (!isRecord(options) || options['durable'] !== true || hasWarnedOfDurable) return
+  if (!isRecord(options) || hasWarnedOfDurable) return
+  // This calls no getter, which could throw.
+  if (Object.getOwnPropertyDescriptor(options, 'durable')?.value !== true) return
   hasWarnedOfDurable = true
   warn(
     'CONCLAVE_BAD_OPTION',
