@@ -15,7 +15,7 @@ export interface Target {
   readonly rootServers?: string
   readonly bucket?: string
   readonly directory?: PeerDirectory
-  /** True if commands wait for the peer of `directory`, as for any server, and never read its files. */
+  /** True if commands on znodes wait for the peer of `directory`, as for any server, instead of reading its files. */
   readonly waitsForPeer?: boolean
   /** What else to try if nobody answers. */
   readonly advice?: string
