@@ -1,13 +1,10 @@
 /** The order of the `exit` listeners. exit.long.test.ts has what they do. */
-import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import type * as ProcessExit from '../../src/thread/app-side/process-exit.ts'
-import type { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 
 async function listenInCopy(name: string): Promise<() => void> {
   const path = `../../src/thread/app-side/process-exit.ts?${name}`
-  const { saveAtExit } = (await import(path)) as typeof ProcessExit
-  const undo = saveAtExit({} as WorkerChannel)
+  const { saveAtExit } = (await import(path)) as { saveAtExit: (thread: object) => () => void }
+  const undo = saveAtExit({})
   onTestFinished(undo)
   return undo
 }
@@ -26,7 +23,7 @@ test("two copies of the library both surround the application's listener", async
 
   await listenInCopy('second')
   process.on('exit', application)
-  await setImmediate()
+  await new Promise((resolve) => setImmediate(resolve))
 
   const added = process.listeners('exit').filter((one) => !earlier.includes(one))
   const names = added.map(({ name }) => name)
