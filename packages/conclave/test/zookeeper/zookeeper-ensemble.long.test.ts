@@ -7,7 +7,8 @@ import { ensembleOptions, freePorts, openPeer } from '../workspace.ts'
 
 test('a session and its connection survive a change of leader', async () => {
   const ports = await freePorts(3)
-  const options = await ensembleOptions(3)
+  // A peer closes its connections after this long without a leader, and an election waits for several writes to the disk.
+  const options = await ensembleOptions(3, { timing: { silentPeerMs: 20_000 } })
   const peers = await Promise.all(
     options.map((one, index) => openPeer({ ...one, zookeeper: { port: ports[index] ?? 0 } })),
   )
