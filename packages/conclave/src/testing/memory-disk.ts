@@ -42,8 +42,8 @@ export class MemoryDisk {
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
   #prepared: MemoryStore<Replica> | null = null
-  /** For the stores that replace a corrupt one: what the directory still knows of its ensemble. */
-  readonly #remains = new WeakMap<object, Pick<RecoveredState, 'ensembleId' | 'configuration'>>()
+  /** For the stores that replace a corrupt one: what `conclave.json` keeps. The configuration is lost with the log. */
+  readonly #remains = new WeakMap<object, Pick<RecoveredState, 'ensembleId'>>()
 
   constructor(
     scheduleSync: (sync: () => void) => void,
@@ -105,12 +105,12 @@ export class MemoryDisk {
 
   async #quarantine(): Promise<void> {
     const { identity, recovered } = await this.#store.open(deaf)
-    const { ensembleId, configuration } =
+    const { ensembleId } =
       recovered.configuration === null ? (this.#remains.get(this.#store) ?? recovered) : recovered
     this.isCorrupt = false
     this.order = null
     this.#store = this.#newStore('a bad checksum')
-    this.#remains.set(this.#store, { ensembleId, configuration })
+    this.#remains.set(this.#store, { ensembleId })
     await this.#store.open(deaf, identity?.directoryId)
   }
 

@@ -126,7 +126,7 @@ export class Referee {
       const isNewer =
         other.ensembleId === own.ensembleId
           ? (other.epoch - own.epoch || other.last - own.last) > 0
-          : other.hasData && other.isDamaged !== true && lineageOf(other).includes(own.ensembleId)
+          : other.hasData && lineageOf(other).includes(own.ensembleId)
       if (isNewer) this.fail('F15: a recovery beside a newer log')
     }
     if (epoch < epochOf(own.last) + skippedEpochs) this.fail('F18: a recovery skips too few epochs')

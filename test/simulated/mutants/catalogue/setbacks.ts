@@ -4,7 +4,6 @@ import { failing, type Mutant } from '../mutant.ts'
 const core = 'packages/core/src'
 const disks = 'test/simulated/formation/disks.long.test.ts'
 const newest = 'test/simulated/formation/healing/newest-data.long.test.ts'
-const corruptSuccessor = 'test/simulated/formation/healing/corrupt-successor.long.test.ts'
 const votes = 'test/simulated/formation/votes.long.test.ts'
 
 export const setbackMutants: readonly Mutant[] = [
@@ -291,23 +290,5 @@ export const setbackMutants: readonly Mutant[] = [
       },
     ],
     found: failing(disks, 'does not collect pages'),
-  },
-  {
-    id: 'X676',
-    bug: 'voters that abstain beside a corrupt successor count as a quorum',
-    origin: '',
-    expects: ['F14'],
-    edits: [
-      { file: `${core}/formation/recovery/plan.ts`, from: '!hasCorruptSuccessor && ', to: '' },
-    ],
-    found: failing(corruptSuccessor, 'old voters end the outage'),
-  },
-  {
-    id: 'X677',
-    bug: 'a recovery repeats the epoch of a corrupt successor',
-    origin: '',
-    expects: ['F18'],
-    edits: [{ file: `${core}/formation/recovery/automatic.ts`, from: ' + forgotten', to: '' }],
-    found: failing(corruptSuccessor, 'old voters end the outage'),
   },
 ]

@@ -35,7 +35,7 @@ import {
 import { voteBlockerOf, possibleServicePeers, type Abstention } from './vote-clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRecovery, recoveredIdOf } from './epochs.ts'
 import { Hold, type HoldParts, type PendingRecovery } from './hold.ts'
-import { beats, compareData, recoveriesToCorrupt } from './lineage.ts'
+import { beats, compareData } from './lineage.ts'
 import { isSeed } from './manual.ts'
 
 export interface AutoRecoveryParts extends HoldParts {
@@ -279,10 +279,7 @@ export class AutoRecovery {
     if (pending?.inMs !== 0 || !pending.isConfirmed || pending.actor.boot !== own.boot) return null
     if (pending.type === 'recover') {
       const ensembleId = recoveredIdOf(this.#wallMs, random.uint32())
-      // A corrupt store has forgotten its epoch, so skip what the recoveries that led to it have skipped (F18).
-      const forgotten = recoveriesToCorrupt(own, discovered.introduced) * epochsSkippedByRecovery
-      const epoch = state.epochFloor + epochsSkippedByRecovery + forgotten
-      return { type: 'recover', ensembleId, epoch }
+      return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRecovery }
     }
     if (awaitsIntroduction(discovered, state.nowMs)) return null
     // Some replicas may still announce the id of an ensemble whose data is lost. Empty replicas join the lowest id, so

@@ -35,7 +35,6 @@ import {
   recoveryHoldMs,
   sessionMarginMs,
 } from '../support/timing.ts'
-import { recoveriesToCorrupt } from './lineage.ts'
 import { planRecovery, type RecoveryPlan } from './plan.ts'
 
 export interface HoldParts {
@@ -142,13 +141,13 @@ export class Hold {
       restartingCount: restarting.length,
       listed,
       quorum,
-      hasCorruptSuccessor: recoveriesToCorrupt(own, discovered.introduced) > 0,
       voterCount,
       restorer,
       enoughCount: terms.enoughCount,
     })
-    if (!('actor' in plan) && plan.type !== 'too-few-to-recover')
+    if (!('actor' in plan) && plan.type !== 'too-few-to-recover') {
       return this.#resetFor(delay ?? plan)
+    }
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const required = someHaveData ? replicas.filter((one) => !isEmpty(one)) : replicas
     this.#setDataView(viewOf(required))

@@ -41,15 +41,6 @@ export function beats(a: Announcement, b: Announcement): boolean {
   return a.hasData && b.hasData && (compareLineages(a, b) ?? 0) > 0
 }
 
-/** Returns how many recoveries lie between the data of `own` and the farthest corrupt store that beats it, or 0. */
-export function recoveriesToCorrupt(own: Announcement, others: readonly Announcement[]): number {
-  const known = lineageOf(own)
-  const counts = others
-    .filter((one) => one.healing?.isDamaged === true && beats(one, own))
-    .map((one) => lineageOf(one).filter((id) => !known.includes(id)).length)
-  return Math.max(0, ...counts)
-}
-
 function lineageOf({ ensembleId, configuration }: Descent): readonly EnsembleId[] {
   return [...(configuration?.supersedes ?? []), ensembleId]
 }

@@ -31,8 +31,6 @@ export interface RecoveryCandidates {
   readonly listed: readonly Answer[]
   /** The quorum according to this peer's log. */
   readonly quorum: Quorum
-  /** True if a replica with a corrupt store belongs to an ensemble that beats this peer's, whose voters therefore abstain (F16). */
-  readonly hasCorruptSuccessor: boolean
   readonly voterCount: number
   /** The replica that restores the archive, if only corrupt stores are left and the archive can replace them (B8). */
   readonly restorer: Announcement | undefined
@@ -60,7 +58,7 @@ export function planRecovery(candidates: RecoveryCandidates): RecoveryPlan | Rec
  * static member list, could elect a leader normally, or are too few.
  */
 function planFromData(
-  { own, replicas, restartingCount, quorum, hasCorruptSuccessor, voterCount }: RecoveryCandidates,
+  { own, replicas, restartingCount, quorum, voterCount }: RecoveryCandidates,
   withData: readonly Announcement[],
 ): RecoveryPlan | RecoveryBlocker {
   const survivors = withData.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
@@ -76,8 +74,7 @@ function planFromData(
   const voting = survivors
     .filter((one) => one.ensembleId === actor.ensembleId && one.healing?.isSuperseded === false)
     .flatMap(({ directoryId }) => memberWith(configuration, directoryId)?.id ?? [])
-  const canElect = !hasCorruptSuccessor && quorum.includes(voting)
-  if (actor === own && canElect) return { type: 'quorum-running' }
+  if (actor === own && quorum.includes(voting)) return { type: 'quorum-running' }
   const stayed = configuration.members.filter(({ hasLeft }) => hasLeft === undefined)
   // Few members mean that the service was scaled down, unless one that had left is back. Then it was stopped one by
   // one, and those that stayed longer have newer data.
