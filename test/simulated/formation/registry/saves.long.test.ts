@@ -191,6 +191,15 @@ describe('an exit', () => {
     },
   )
 
+  test('of a voter beside an observer waits until its vote has moved', async () => {
+    const deployment = await deployedWithObserver()
+    const { service, world, pods } = deployment
+    await deployment.exit(pods.filter(({ replica }) => replica === world.leader))
+
+    expect(await service.timeToWrite(10_000)).toBeLessThan(2_000)
+    expect(ownersIn(deployment)).toHaveLength(1)
+  })
+
   test('of the only voter hands over even without the bucket, and keeps it a member', async () => {
     const deployment = await deployed(2)
     const { service, pods } = deployment

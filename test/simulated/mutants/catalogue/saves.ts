@@ -126,7 +126,7 @@ const rows: readonly Row[] = [
     '!this.#needsVoteOf(id)',
     'true',
     'saves',
-    'does not stop the other',
+    'waits until its vote has moved',
   ],
   [
     'B13',
