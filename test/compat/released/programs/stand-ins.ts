@@ -27,3 +27,6 @@ export async function share(): Promise<Pick<Peer, 'session' | 'close'>> {
   // The time limit of the close runs on the real clock, so leave it out.
   return { session: (options) => peer.session(options), close: () => peer.close() }
 }
+
+/** The name that `join` imports since 0.9.0. */
+export const shareBy = share
