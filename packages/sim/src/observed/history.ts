@@ -92,13 +92,13 @@ export class SessionHistory {
   }
 
   /** Finds the call that the session's next txn in the log must belong to. */
-  matchNext(): Call | undefined {
+  matchNext(rejected: ReadonlySet<CallId>): Call | undefined {
     for (;;) {
       const call = this.calls[this.#unmatched]
       if (call === undefined) return undefined
       this.#unmatched += 1
-      // A call that definitely failed was never forwarded, so it has no number in the log.
-      if (call.request !== null && !isDefiniteFailure(call.answer)) return call
+      // A call that its peer rejected was never forwarded, so it has no number in the log.
+      if (call.request !== null && !rejected.has(call.id)) return call
     }
   }
 }

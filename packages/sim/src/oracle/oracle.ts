@@ -8,6 +8,7 @@
  */
 import {
   advanceZxid,
+  type CallId,
   type Delivery,
   type LogRecord,
   type Member,
@@ -22,6 +23,7 @@ import {
 import { CommittedLog } from '../observed/committed-log.ts'
 import {
   CallHistory,
+  isDefiniteFailure,
   type Call,
   type SessionCall,
   type SessionHistory,
@@ -65,6 +67,8 @@ export class Oracle implements Observed {
   readonly #changes = new Map<Zxid, readonly ModelChange[]>()
   /** The same changes by the end of their page, because peers apply whole pages. */
   readonly #changesOfPages = new Map<Zxid, readonly ModelChange[]>()
+  /** The calls that a peer has failed as not applied, even if a pause or a crash keeps that answer from the client. */
+  readonly #rejected = new Set<CallId>()
 
   constructor(options: OracleOptions) {
     this.peers = options.peers
@@ -110,6 +114,7 @@ export class Oracle implements Observed {
       const from = Math.max(before.lastCommitted, this.committed.end.last) as Zxid
       for (const page of peer.appended.between(from, after.lastCommitted)) this.#commit(peer, page)
     }
+    this.#noteRejections(step)
     for (const invariant of this.#listeners.onStep) invariant.onStep(step)
   }
 
@@ -147,6 +152,15 @@ export class Oracle implements Observed {
     for (const invariant of this.#listeners.atEnd) invariant.atEnd()
   }
 
+  #noteRejections({ effects }: Step): void {
+    for (const effect of effects) {
+      if (effect.type !== 'deliver') continue
+      for (const item of effect.items) {
+        if (item.type === 'failed' && isDefiniteFailure(item)) this.#rejected.add(item.call)
+      }
+    }
+  }
+
   #commit(peer: ObservedPeer, page: Page): void {
     for (const invariant of this.#listeners.onCommitted) invariant.onCommitted(peer, page)
     this.committed.append(page)
@@ -167,7 +181,7 @@ export class Oracle implements Observed {
   /** Returns the call that caused a txn, if an application made it. */
   #match(txn: Txn, zxid: Zxid): Call | undefined {
     if (txn.session === 0 || txn.requestId === 0) return undefined
-    const call = this.history.sessionOf(txn, this.model)?.matchNext()
+    const call = this.history.sessionOf(txn, this.model)?.matchNext(this.#rejected)
     if (call !== undefined) call.zxid = zxid
     return call
   }
