@@ -32,6 +32,15 @@ function closesWithLastCallback({ seen }: Difference): boolean {
   return last?.outcome === 'PEER_CLOSED' && last.atMs === seen.get('app: close')?.atMs
 }
 
+/** Whether a callback has failed just as the 2 s have ended that `close()` gives pending writes. */
+function failsAfterFlush({ program: { eventAtMs, close }, seen }: Difference): boolean {
+  const endMs = eventAtMs + (close?.graceMs ?? 0) + 2_000
+  return [...seen].some(
+    ([key, { outcome, atMs }]) =>
+      key.endsWith(': callback') && outcome === 'SESSION_CLOSED' && atMs === endMs,
+  )
+}
+
 /** Returns the actors that can cause this difference: its own, or all if the shutdown waits for them. */
 function causes(one: Difference): readonly Actor[] {
   return one.actor === undefined || one.program.close !== undefined
@@ -89,6 +98,19 @@ const entries: readonly Entry[] = [
       causes(one).some((actor) =>
         does(actor, 'publish', 'readSharedSubscription', 'readOwnSubscription'),
       ),
+  },
+  {
+    releases: ['75241d0f'],
+    why: 'close() gives each pending write 2 s, also without a quorum',
+    applies: (one) =>
+      one.program.event === 'cut' &&
+      failsAfterFlush(one) &&
+      isOneOf(`${one.aspect} ${one.before} ${one.after}`, [
+        'close "resolved" TIMEOUT',
+        'onError TIMEOUT called missing',
+        'callback TIMEOUT SESSION_CLOSED',
+        'onError SESSION_CLOSED missing called',
+      ]),
   },
   {
     releases: ['108b8216'],
