@@ -1,8 +1,16 @@
 /** The intended differences from a release in scenarios. `Intended` has the rules for an entry. */
-import type { Intended, ProgramKind } from '../compare.ts'
+import type { Difference, Intended, ProgramKind } from '../compare.ts'
 import { programOf, type Scenario, type Standby } from './program.ts'
 
 const isHandle = (holds: Standby['holds']): boolean => holds === 'acquire' || holds === 'tryAcquire'
+
+/** Whether an earlier step has made these calls of the Keyv store, with no pause after them. */
+function followsKeyvStep({ program, key }: Difference<Scenario>, pattern: RegExp): boolean {
+  if (program.type !== 'stores' || program.store !== 'keyv') return false
+  return program.steps
+    .slice(0, Number(/^step (\d+)/.exec(key)?.[1] ?? 0))
+    .some(({ calls, pauseMs }) => pauseMs === 0 && pattern.test(calls.join()))
+}
 
 const intended: readonly Intended<Scenario>[] = [
   {
@@ -44,14 +52,15 @@ const intended: readonly Intended<Scenario>[] = [
   {
     releases: ['108b8216'],
     why: "a read of the Keyv store does not wait for that store's clear(), so another process can overtake it",
-    applies: ({ program, key }) =>
-      program.type === 'stores' &&
-      program.store === 'keyv' &&
-      program.steps
-        .slice(0, Number(/^step (\d+)/.exec(key)?.[1] ?? 0))
-        .some(
-          ({ calls, pauseMs }) => pauseMs === 0 && /^clear,(get|has|count)$/.test(calls.join()),
-        ),
+    applies: (one) => followsKeyvStep(one, /^clear,(get|has|count)$/),
+  },
+  {
+    releases: ['e714c01c'],
+    why: "a write of the Keyv store waits for that store's clear(), so the next step finds the keys gone",
+    applies: (one) =>
+      one.aspect.endsWith('count') &&
+      one.after === '0' &&
+      followsKeyvStep(one, /^clear,(set|setBriefly|delete)$/),
   },
 ]
 
