@@ -12,6 +12,8 @@ import session from 'express-session'
 import { database, options } from './service.mjs'
 
 const { COOKIE_SECRET, PORT = 3000 } = process.env
+// Otherwise this replica would be ready, and fail every login.
+if (!COOKIE_SECRET) throw new Error('COOKIE_SECRET is not set: create it with openssl rand -hex 32')
 const web = express().set('trust proxy', 1)
 const server = createServer(web)
 const app = await join(options, '/shop', {
@@ -52,7 +54,7 @@ web.get('/me', (request, response) => response.json({ user: request.session.user
 
 web.post('/checkout', async (request, response) => {
   const { user } = request.session
-  // Call your payment provider here: a user's second click waits for the first.
+  // A second click runs this too, after the first. So check here that the cart is unpaid, then charge.
   const checkOut = () =>
     database.query('INSERT INTO orders (buyer) VALUES ($1) RETURNING id', [user])
   const [order] = (await app.lock(`checkout/${user}`, checkOut, { timeoutMs: 4_000 })).rows

@@ -109,6 +109,18 @@ function paired(): Promise<void> {
 }
 
 try {
+  const misconfigured = run(['examples/web-api/api.mjs'], {
+    COOKIE_SECRET: '',
+    DATA_DIR: join(folder, 'misconfigured'),
+  })
+  await until(
+    'the missing secret is named',
+    () => misconfigured.text.includes('COOKIE_SECRET is not set'),
+    deadlineMs,
+  )
+  assert.equal(await misconfigured.ended, 1)
+  console.log('ok: a replica without its cookie secret does not start')
+
   const worker = run(['examples/web-api/worker.mjs'])
   const [first, second] = await Promise.all([startReplica(), startReplica()])
   const ada = await logIn(first, 'ada')
