@@ -1,6 +1,6 @@
 /**
  * Follows docs/start/getting-started.md in one shell, from an empty folder. The comments of its commands are the expected
- * answers. Only the addresses differ from the page, and `npm pack` copies the tarball instead of building it again.
+ * answers. Only the addresses and one pause differ from the page, and `npm pack` copies the tarball instead of building it again.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
@@ -15,16 +15,24 @@ const port = /\b800\d\b/g
 const invoice = /invoice \d+/g
 /** The first start is announced, a busy machine makes calls wait, and the crash can interrupt a report. */
 const expectedWarning = /\[CONCLAVE_(BOOTSTRAP|WAITING)\]|was interrupted in/
+const lastStop = 'kill $first $second'
 
-async function scriptFor(tarball: string): Promise<string> {
+interface Guide {
+  readonly script: string
+  /** The address of the peer that the guide kills. */
+  readonly killed: string
+}
+
+async function readGuide(tarball: string): Promise<Guide> {
   const [install = '', ...steps] = readCode(page, 'sh')
   const [program = ''] = readCode(page, 'js')
-  const commands = steps.join('')
+  // A reader is slower than a script, and sees what the others print seconds after the crash.
+  const commands = replaced(steps.join(''), { [lastStop]: `sleep 4; ${lastStop}` })
   const named = [...new Set(commands.match(port))]
   const free = await freePorts(2 * named.length)
   const peerPorts = Object.fromEntries(named.map((_, at) => [free[at]!, free[named.length + at]]))
   const listen = `listen: { host: '127.0.0.1', port: ${JSON.stringify(peerPorts)}[PORT] }`
-  return [
+  const script = [
     replaced(install, { '../conclave': `'${tarball}'` }),
     `cat > shop.mjs <<'END'`,
     replaced(program, {
@@ -34,12 +42,13 @@ async function scriptFor(tarball: string): Promise<string> {
     'END',
     commands.replace(port, (one) => String(free[named.indexOf(one)])),
   ].join('\n')
+  return { script, killed: `127.0.0.1:${free.at(-1)}` }
 }
 
 /** Returns all that the commands have printed. */
 export async function checkGuide(folder: string, tarball: string): Promise<string> {
   mkdirSync(folder)
-  const script = await scriptFor(tarball)
+  const { script, killed } = await readGuide(tarball)
   const fromCache = { npm_config_prefer_offline: 'true', npm_config_audit: 'false' }
   const shell = new ServiceProcess({
     // After a failed command, the replicas would keep the output open.
@@ -57,8 +66,10 @@ export async function checkGuide(folder: string, tarball: string): Promise<strin
     assert.ok(times.length > 0, 'the job has not run')
     assert.equal(new Set(times).size, times.length, 'a report was written twice')
     const warnings = shell.text.match(/\[CONCLAVE_.*/g) ?? []
+    const isOfCrash = (line: string): boolean =>
+      line.startsWith('[CONCLAVE_VOTER_MISSING]') && line.includes(` at ${killed} `)
     assert.deepEqual(
-      warnings.filter((line) => !expectedWarning.test(line)),
+      warnings.filter((line) => !expectedWarning.test(line) && !isOfCrash(line)),
       [],
     )
     return shell.text
