@@ -35,12 +35,16 @@ timed() {
 step() {
   local name=$1 seconds=$2 took
   shift 2
+  local output
+  output=$(mktemp "$scratch/output-XXXXXX")
   printf '\n== %s: %s\n' "$name" "$*"
-  if timed "$seconds" "$@"; then
+  # Not a pipeline, which would wait for every process that the command has left behind.
+  if timed "$seconds" "$@" > >(tee "$output") 2>&1; then
     count 1 0 "$name"
     printf '== %s: passed, %s\n' "$name" "$took"
   else
     count 0 1 "$name"
+    printf '%s %s\n' "$output" "$name" >>"$scratch/failed-steps"
     printf '== %s: FAILED, %s\n' "$name" "$took"
   fi
 }
@@ -145,11 +149,21 @@ count_earlier_pass() {
   printf '\n== %s: passed on %s at %s, with the same inputs\n' "$group" "$commit" "$time"
 }
 
+# The end of a long log repeats how each failed step has ended.
+repeat_failed_steps() {
+  local output name
+  while read -r output name; do
+    printf '%s has ended with:\n' "$name"
+    tail -n 30 "$output" | cut -c 1-300 | sed 's/^/  /'
+  done <"$scratch/failed-steps"
+}
+
 finish() {
   local failed
   failed=$(sum 3)
   printf '\n'
   if [[ -s $scratch/seconds ]]; then printf 'seconds: %s\n' "$(paste -s -d , "$scratch/seconds")"; fi
+  if [[ -s $scratch/failed-steps ]]; then repeat_failed_steps; fi
   if [[ -s $scratch/failed-tests ]]; then cat "$scratch/failed-tests"; fi
   if ((failed > 0)); then
     printf 'failed: %s\n' "$(awk '$3 > 0' "$scratch/counts" | cut -d ' ' -f 4- | paste -s -d ,)"
