@@ -1,7 +1,7 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
-import { losses } from './backup/losses.ts'
-import { upheavals, type Upheaved } from './backup/upheavals.ts'
-import { disasters, interruptions, setbacks, type Healed } from './healing/disasters.ts'
+import { losses } from './archive/losses.ts'
+import { upheavals, type Upheaved } from './archive/upheavals.ts'
+import { disasters, interruptions, setbacks, type Healed } from './recovery/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
 import { databaseMishaps } from './registry/database-mishaps.ts'

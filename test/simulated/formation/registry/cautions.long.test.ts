@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import { Bucket } from '../backup/bucket.ts'
-import { Service, type Pod } from '../healing/service.ts'
-import { create, has } from '../healing/steps.ts'
+import { Bucket } from '../archive/bucket.ts'
+import { Service, type Pod } from '../recovery/service.ts'
+import { create, has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 
 /** Has no auditor, because these operators break its invariants on purpose. */

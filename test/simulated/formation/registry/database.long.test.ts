@@ -1,7 +1,7 @@
 /** U16: the place is a database, which restarts, goes back in time, is emptied and is copied. The warden fails a run at any overlap. */
 import { describe, expect, test } from 'vitest'
-import { factsOf } from '../healing/referee.ts'
-import { create, has } from '../healing/steps.ts'
+import { factsOf } from '../recovery/referee.ts'
+import { create, has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { Deployment } from './deployment.ts'

@@ -2,9 +2,9 @@
  * Decides whether docs/production/deploying.md allows two owners to overlap. It knows only what an operator would: which pods ran and
  * were ready, which could use the bucket, and when that was written. Each condition is a sentence of that page (U1, U7).
  */
-import type { Bucket } from '../backup/bucket.ts'
-import { factsOf, isClosing } from '../healing/referee.ts'
-import type { Pod, Service } from '../healing/service.ts'
+import type { Bucket } from '../archive/bucket.ts'
+import { factsOf, isClosing } from '../recovery/referee.ts'
+import type { Pod, Service } from '../recovery/service.ts'
 
 export const sentences = {
   overlap:

@@ -1,7 +1,7 @@
 /** U15: the last replicas exit, and their successor waits only for the sessions. The warden fails a run at any overlap. */
 import { describe, expect, test } from 'vitest'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod } from '../healing/service.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
 import type { Deployment } from './deployment.ts'
 import { deployed, deployedWithObserver, replaced, withVersion } from './steps.ts'
 

@@ -1,8 +1,8 @@
 /** U1 and U2: with a registry, a partition never makes two owners. The warden fails each scenario in which they overlap. */
 import { describe, expect, test } from 'vitest'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod } from '../healing/service.ts'
-import { create, has } from '../healing/steps.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
+import { create, has } from '../recovery/steps.ts'
 import type { Deployment } from './deployment.ts'
 import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'
 

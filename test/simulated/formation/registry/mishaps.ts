@@ -2,9 +2,9 @@
  * Random runs of a service with a registry. No operator ever helps: once the faults end, all replicas must be one
  * ensemble. The warden and the auditor watch throughout.
  */
-import type { Outage } from '../backup/bucket.ts'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod } from '../healing/service.ts'
+import type { Outage } from '../archive/bucket.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
 import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
 import { pairMishaps } from './pair-mishaps.ts'

@@ -1,8 +1,8 @@
 /** U2, U7 and U8: failures that follow each other make no second owner. The warden fails each scenario with an overlap. */
 import { entriesFolder } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod } from '../healing/service.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
 import { deployed, deployedWithObserver, replaced, waitOf } from './steps.ts'
 
 const memberCountOf = (pod: Pod): number | undefined => factsOf(pod).configuration?.members.length

@@ -1,5 +1,5 @@
 /** What random runs do to two replicas: failures in quick succession, and a head that is copied, deleted or set back. */
-import type { Pod } from '../healing/service.ts'
+import type { Pod } from '../recovery/service.ts'
 import type { Deployment } from './deployment.ts'
 
 /** Shorter than any hold, so that no ensemble is replaced meanwhile. */

@@ -1,9 +1,9 @@
 /** Checks U12 of docs/internals/PROTOCOL.md: a version has one holder of the casting vote, and the loser's sessions end first. */
 import type { Head, SessionId } from '@conclave/core/internal'
 import type { Session } from 'conclave'
-import type { Bucket } from '../backup/bucket.ts'
-import { isClosing } from '../healing/referee.ts'
-import type { Service } from '../healing/service.ts'
+import type { Bucket } from '../archive/bucket.ts'
+import { isClosing } from '../recovery/referee.ts'
+import type { Service } from '../recovery/service.ts'
 import { viewOf, type Write } from '../oracle.ts'
 
 export class PairWarden {

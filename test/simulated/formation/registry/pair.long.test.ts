@@ -1,8 +1,8 @@
 /** U12 to U14: either of two replicas continues alone, and never both. The oracle and the wardens fail each scenario with two histories. */
 import { describe, expect, test } from 'vitest'
 import { viewOf } from '../oracle.ts'
-import type { Pod } from '../healing/service.ts'
-import { create, epochIn, has, reopeningsIn } from '../healing/steps.ts'
+import type { Pod } from '../recovery/service.ts'
+import { create, epochIn, has, reopeningsIn } from '../recovery/steps.ts'
 import { newWorld, statusOf } from '../steps.ts'
 import { Deployment } from './deployment.ts'
 import { promises } from './promises.ts'

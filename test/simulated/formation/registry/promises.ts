@@ -2,7 +2,7 @@
  * The rows of the table of failures in docs/production/deploying.md. Each causes its event in a healthy service, and throws if writes
  * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10, U12 and U15.
  */
-import type { Pod } from '../healing/service.ts'
+import type { Pod } from '../recovery/service.ts'
 import { viewOf } from '../oracle.ts'
 import type { Deployment } from './deployment.ts'
 

@@ -1,5 +1,5 @@
 /** The steps that the scenarios with a registry have in common. */
-import type { Pod } from '../healing/service.ts'
+import type { Pod } from '../recovery/service.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { Deployment } from './deployment.ts'

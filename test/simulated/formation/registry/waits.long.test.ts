@@ -1,9 +1,9 @@
 /** B14, U4, U9 and U10: only a replica that works gets a duty, and every wait ends. */
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod } from '../healing/service.ts'
-import { create, epochIn, has } from '../healing/steps.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod } from '../recovery/service.ts'
+import { create, epochIn, has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
 import { deployed, deployedWithObserver, ownersIn, replaced, waitOf } from './steps.ts'

@@ -1,8 +1,8 @@
 /** Checks U1 of docs/internals/PROTOCOL.md: once an ensemble has written, no other one writes, or has a session that could hold a lock. */
 import type { Head } from '@conclave/core/internal'
 import type { Session } from 'conclave'
-import type { Bucket } from '../backup/bucket.ts'
-import type { Pod, Service } from '../healing/service.ts'
+import type { Bucket } from '../archive/bucket.ts'
+import type { Pod, Service } from '../recovery/service.ts'
 import type { Write } from '../oracle.ts'
 import { Excuses } from './excuses.ts'
 

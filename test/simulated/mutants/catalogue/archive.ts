@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { failing, type Mutant } from '../mutant.ts'
 
 const folder = 'packages/core/src/formation/archive'
-const scenarios = 'test/simulated/formation/backup'
+const scenarios = 'test/simulated/formation/archive'
 /** The files with the scenarios of these invariants. The others are in `rules`. */
 const suites: Readonly<Record<string, string>> = { B9: 'waits', B10: 'strangers', B11: 'strangers' }
 

@@ -3,7 +3,7 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const disks = 'test/simulated/formation/disks.long.test.ts'
-const newest = 'test/simulated/formation/healing/newest-data.long.test.ts'
+const newest = 'test/simulated/formation/recovery/newest-data.long.test.ts'
 const votes = 'test/simulated/formation/votes.long.test.ts'
 
 export const setbackMutants: readonly Mutant[] = [

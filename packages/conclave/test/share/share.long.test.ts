@@ -11,7 +11,7 @@ import { inspected } from '../../src/peer/monitoring/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import type { Report } from './sharing-program.ts'
 
-const program = await bundled('packages/conclave/test/sharing/sharing-program.ts')
+const program = await bundled('packages/conclave/test/share/sharing-program.ts')
 /** Processes start slowly on a busy machine. */
 const patience = { timeout: 60_000, interval: 20 }
 

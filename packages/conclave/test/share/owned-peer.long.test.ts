@@ -8,7 +8,7 @@ import { ServiceProcess } from '../../../../test/support/processes/service-proce
 import { sleep, until } from '../../../../test/support/processes/waiting.ts'
 import { ensembleOptions, freePorts, openPeer, temporaryFolder, timing } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/sharing/signalled-program.ts')
+const program = await bundled('packages/conclave/test/share/signalled-program.ts')
 const onError = (): undefined => undefined
 
 test('an app closes the peer that it has opened, and so does a join that fails', async () => {

@@ -4,7 +4,7 @@ import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/sharing/listening-program.ts')
+const program = await bundled('packages/conclave/test/share/listening-program.ts')
 
 describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
   test.each([

@@ -15,7 +15,7 @@ import {
   memoryBackup,
 } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { MemoryDisk } from '../../../../packages/conclave/src/testing/memory-disk.ts'
-import type { Bucket } from '../backup/bucket.ts'
+import type { Bucket } from '../archive/bucket.ts'
 import type { Policy, Replica, World } from '../world.ts'
 import { factsOf, isClosing, Referee } from './referee.ts'
 

@@ -1,8 +1,8 @@
 /** B9: a bucket causes no endless wait. The auditor checks B1 to B6 in all scenarios. */
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import { factsOf } from '../healing/referee.ts'
-import { allWaitFor, reopeningsIn } from '../healing/steps.ts'
+import { factsOf } from '../recovery/referee.ts'
+import { allWaitFor, reopeningsIn } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import { Bucket } from './bucket.ts'
 import { backedUp, loseAll, stopAll, type Backed } from './steps.ts'

@@ -5,13 +5,13 @@ import { join, type App } from 'conclave/recipes'
 import { createAdapter } from 'conclave/socket.io'
 import type { Socket } from 'socket.io-client'
 import { expect, test } from 'vitest'
-import { moveTo } from '../support/socket-io-moves.ts'
+import { moveTo } from '../../support/socket-io-moves.ts'
 import {
   nextEvent,
   socketIoReplicas,
   untilMet,
   type Replica,
-} from '../support/socket-io-replicas.ts'
+} from '../../support/socket-io-replicas.ts'
 
 const recovering = { connectionStateRecovery: {} }
 

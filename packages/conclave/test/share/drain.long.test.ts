@@ -10,7 +10,7 @@ import { ServiceProcess } from '../../../../test/support/processes/service-proce
 import { until } from '../../../../test/support/processes/waiting.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/sharing/draining-program.ts')
+const program = await bundled('packages/conclave/test/share/draining-program.ts')
 
 async function started(kind: string, isRemote = false): Promise<ServiceProcess> {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const

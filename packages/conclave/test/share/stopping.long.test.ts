@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/processes/waiting.ts'
 import { authority, certificate } from '../certificates.ts'
 import { temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/sharing/stopping-program.ts')
+const program = await bundled('packages/conclave/test/share/stopping-program.ts')
 
 async function started(kind: string): Promise<{ service: ServiceProcess; port: number }> {
   const tls = JSON.stringify(certificate('server'))

@@ -2,8 +2,8 @@
 import { rewoundHead, type Head } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import type { Pod } from '../healing/service.ts'
-import { create, has } from '../healing/steps.ts'
+import type { Pod } from '../recovery/service.ts'
+import { create, has } from '../recovery/steps.ts'
 import { backedUp, type Backed } from './steps.ts'
 
 const [old, next] = ['3f9c1e7a5b2d8064c7e1a9f35d0b6248', 'b81d4f06a2c95e37d6f8130c7a4e92b5']

@@ -7,7 +7,7 @@ import {
   encodeHead,
   headKey,
 } from '../../../../packages/storage/src/archive/head-file.ts'
-import type { Pod } from '../healing/service.ts'
+import type { Pod } from '../recovery/service.ts'
 import type { World } from '../world.ts'
 
 /** `refuses` answers with an error, `hangs` not at all, and `read-only` refuses writes. */

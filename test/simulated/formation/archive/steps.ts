@@ -1,6 +1,6 @@
 /** The steps and questions that the scenarios of the option `backup` have in common. */
-import { Service, type Pod } from '../healing/service.ts'
-import { has } from '../healing/steps.ts'
+import { Service, type Pod } from '../recovery/service.ts'
+import { has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { Auditor } from './auditor.ts'

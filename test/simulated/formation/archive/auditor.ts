@@ -1,7 +1,7 @@
 /** Checks B1 to B6 of docs/internals/PROTOCOL.md, from the bucket's heads and the acknowledged writes. */
 import { epochOf, type Head, type Zxid } from '@conclave/core/internal'
-import { factsOf } from '../healing/referee.ts'
-import type { Pod, Service } from '../healing/service.ts'
+import { factsOf } from '../recovery/referee.ts'
+import type { Pod, Service } from '../recovery/service.ts'
 import type { Write } from '../oracle.ts'
 import type { Bucket } from './bucket.ts'
 

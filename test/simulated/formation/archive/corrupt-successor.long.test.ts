@@ -1,7 +1,7 @@
 /** Two voters of a replaced ensemble return when only a corrupt store of its successor runs. */
 import { describe, expect, test } from 'vitest'
-import type { Pod, Service } from '../healing/service.ts'
-import { create, epochIn, three } from '../healing/steps.ts'
+import type { Pod, Service } from '../recovery/service.ts'
+import { create, epochIn, three } from '../recovery/steps.ts'
 import { deployed } from '../registry/steps.ts'
 import { allHave, backedUp } from './steps.ts'
 

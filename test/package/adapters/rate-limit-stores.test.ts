@@ -3,7 +3,7 @@ import { join, type App } from 'conclave/recipes'
 import { expressRateLimitStore, fastifyRateLimitStore, nestThrottlerStorage } from 'conclave/stores'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { storedText } from '../support/stored-text.ts'
+import { storedText } from '../../support/stored-text.ts'
 
 function appOf(group: TestEnsemble): Promise<App> {
   return join(group.peer(1), '/shop', { clock: group.clock })

@@ -10,7 +10,7 @@ import {
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import session from 'express-session'
 import { expect, test } from 'vitest'
-import { storedText } from '../support/stored-text.ts'
+import { storedText } from '../../support/stored-text.ts'
 
 interface Data {
   cookie: { originalMaxAge?: number }

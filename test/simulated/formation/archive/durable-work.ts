@@ -2,7 +2,7 @@
 import { Random } from '@conclave/sim'
 import type { Session } from 'conclave'
 import { Once, type OnceOptions } from 'conclave/recipes'
-import type { Pod, Service } from '../healing/service.ts'
+import type { Pod, Service } from '../recovery/service.ts'
 import type { Auditor } from './auditor.ts'
 
 /** All pods ask for the same key within this time, and now and then for an earlier one. */

@@ -1,4 +1,4 @@
-/** `conclave/keyv` with what stores of Keyv have got wrong before. install/keyv-suite.ts runs Keyv's own test suite. */
+/** `conclave/keyv` with what stores of Keyv have got wrong before. ../install/keyv-suite.ts runs Keyv's own test suite. */
 import { KeyvConclave } from 'conclave/keyv'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'

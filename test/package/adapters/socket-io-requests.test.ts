@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events'
 import { deserialize, serialize } from 'node:v8'
 import { expect, test } from 'vitest'
-import { nextEvent, socketIoReplicas, untilMet } from '../support/socket-io-replicas.ts'
+import { nextEvent, socketIoReplicas, untilMet } from '../../support/socket-io-replicas.ts'
 
 type Answer = (value: unknown) => void
 const patientMs = 50_000

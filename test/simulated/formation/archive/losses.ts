@@ -1,10 +1,10 @@
 /**
- * Random runs of a service with the option `backup`: the disasters of `../healing`, the loss of all replicas, and faults
+ * Random runs of a service with the option `backup`: the disasters of `../recovery`, the loss of all replicas, and faults
  * of the bucket. In the end, one ensemble must serve, with every write that the backup ever had.
  */
-import { Run } from '../healing/disasters.ts'
-import { factsOf } from '../healing/referee.ts'
-import { Service, type Pod } from '../healing/service.ts'
+import { Run } from '../recovery/disasters.ts'
+import { factsOf } from '../recovery/referee.ts'
+import { Service, type Pod } from '../recovery/service.ts'
 import type { World } from '../world.ts'
 import { Auditor } from './auditor.ts'
 import { Bucket, type Outage } from './bucket.ts'

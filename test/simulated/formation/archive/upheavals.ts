@@ -2,7 +2,7 @@
  * Checks B9: while the bucket answers, whatever heals without a bucket heals with one. A service goes through a plan of
  * what platforms do. If it does not write again, the same plan must also stop a service without a bucket.
  */
-import { Service } from '../healing/service.ts'
+import { Service } from '../recovery/service.ts'
 import { World } from '../world.ts'
 import { Auditor } from './auditor.ts'
 import { Bucket } from './bucket.ts'

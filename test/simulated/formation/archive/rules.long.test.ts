@@ -3,7 +3,7 @@ import { rewoundHead } from '@conclave/core/internal'
 import { Archive } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
 import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import { Service, type Pod } from '../healing/service.ts'
+import { Service, type Pod } from '../recovery/service.ts'
 import {
   allWaitFor,
   create,
@@ -12,7 +12,7 @@ import {
   loseMajority,
   reopeningsIn,
   three,
-} from '../healing/steps.ts'
+} from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { Bucket } from './bucket.ts'
