@@ -106,7 +106,7 @@ export function maybeWarnOfDurable(options: unknown): void {
   hasWarnedOfDurable = true
   warn(
     'CONCLAVE_BAD_OPTION',
-    'a call ignores the option durable, and does not wait for the bucket. Only jobs and once take that option: wrap other calls in app.durable(() => …), or await session.saved()',
+    'a call ignores the option durable, and does not wait for the shared storage. Only jobs and once take that option: wrap other calls in app.durable(() => …), or await session.saved()',
   )
 }
 

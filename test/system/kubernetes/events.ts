@@ -209,7 +209,7 @@ async function rollOverKilled(shop: Workload): Promise<void> {
   // A stopped init process forwards no SIGTERM, so each container is killed after its grace period.
   for (const { sandbox } of shop.pods) sandbox.signal('SIGSTOP')
   await rollOverCrashLoops(shop)
-  await shop.says(/the backup is restored in/)
+  await shop.says(/is restored from the shared storage in/)
 }
 
 /** One replica takes over the bucket of the three, is updated, loses its node, and hands the bucket back. */

@@ -91,9 +91,7 @@ test('a start on an unused prefix says once that it begins empty', async () => {
   await shop.create('/b', dir)
   await shop.create('/c')
 
-  expect(warnings).toEqual([
-    expect.stringContaining(`begins empty, because the backup at ${shop.backup}`),
-  ])
+  expect(warnings).toEqual([expect.stringContaining(`begins empty, because ${shop.backup}`)])
 })
 
 test('a restore needs no second thread, and leaves none behind', async () => {

@@ -132,7 +132,7 @@ export class ArchiveLink {
       return (
         wait ??
         notRoutine(
-          `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores the backup without the others`,
+          `discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)} replicas; after 30 s, this one restores from the shared storage without the others`,
           null,
         )
       )

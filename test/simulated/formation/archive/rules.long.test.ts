@@ -51,7 +51,7 @@ describe('the loss of all replicas', () => {
     await stopAll(service)
 
     expect(service.world.warningTexts).toContainEqual(
-      expect.stringMatching(/^close\(\) waits .* repair the backup: cannot use the backup/),
+      expect.stringMatching(/^close\(\) waits .* repair the shared storage: cannot use /),
     )
   })
 
@@ -243,7 +243,7 @@ describe('B7: pods that crash at every start, and stay listed,', () => {
     const old = crashAll(service)
     const { replica } = await service.add()
     await world.advance(25_000)
-    allWaitFor(service, 'the backup is restored in')
+    allWaitFor(service, 'is restored from the shared storage in')
     await service.timeToWrite(15_000)
     expect(await world.isInService(replica)).toBe(true)
     for (const pod of old) await service.start(pod)
@@ -305,7 +305,7 @@ describe('B8: corrupt stores', () => {
     await corrupt(service, service.running)
     await service.addMany(3 - count)
     await service.world.advance(20_000)
-    allWaitFor(service, 'the backup is restored in')
+    allWaitFor(service, 'is restored from the shared storage in')
     await service.world.settle()
 
     expect(allHave(service, service.auditor.saved[0]!.path)).toBe(true)

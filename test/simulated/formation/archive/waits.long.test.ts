@@ -127,7 +127,7 @@ describe('one empty replica', () => {
     const service = await stopped()
     await service.add({ bootstrap: 3 })
     await service.world.advance(28_000)
-    allWaitFor(service, 'restores the backup without the others')
+    allWaitFor(service, 'restores from the shared storage without the others')
 
     expect(await service.timeToWrite(60_000)).toBeLessThan(15_000)
   })

@@ -4,7 +4,7 @@ import { maxEpoch } from '../../zxid.ts'
 import type { Warning } from '../support/notices.ts'
 
 export function emptyStartWarning(label: string): Warning {
-  const message = `this service begins empty, because the backup at ${label} has no data. That is right for a first deploy. Otherwise check that URL`
+  const message = `this service begins empty, because ${label} has no data. That is right for a first deploy. Otherwise check that URL`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 
@@ -13,17 +13,17 @@ export function replacedChainWarning(
   { upToMs }: Chain,
 ): Warning {
   const time = formatTime(upToMs)
-  const message = `the data that an operator has restored or recovered replaces the backup at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\`, and add any settings of the option backup to that URL`
+  const message = `the data that an operator has restored or recovered replaces the data at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\`, and add any settings of the option backup to that URL`
   return { type: 'warn', code: 'CONCLAVE_RESTARTED', message }
 }
 
 export function takenPrefixWarning(label: string): Warning {
-  const message = `this service has stopped, because another one uses ${label}. Keep these replicas and their directories: they may have the only copy of the data. First check that URL. If it is right, the prefix was emptied, and a new replica has begun an empty service there. To bring the data back, stop the new replicas, and move all objects out of the prefix. This service then uploads its data, and continues without their writes. Afterwards start them on empty directories`
+  const message = `this service has stopped, because another one uses ${label}. Keep these replicas and their directories: they may have the only copy of the data. First check that URL. If it is right, the prefix was emptied, and a new replica has begun an empty service there. To bring the data back, stop the new replicas, and empty the prefix: in object storage, move all objects out of it; in PostgreSQL, delete its rows from the table. This service then uploads its data, and continues without their writes. Afterwards start them on empty directories`
   return { type: 'warn', code: 'CONCLAVE_PREFIX_TAKEN', message }
 }
 
 export function copiedPrefixWarning(label: string): Warning {
-  const message = `this replica has joined a running service that does not write to ${label}. If that is a copy of a bucket, this replica reads and changes the data of the original service. To work on the copy instead, stop this replica, run \`conclave backups export\` on the copy, \`conclave restore\` that file into an empty directory, and start it as standalone, without the option backup. If you are moving the service to this bucket, or replacing credentials that no longer work, finish the rollout`
+  const message = `this replica has joined a running service that does not write to ${label}. If that is a copy of its shared storage, this replica reads and changes the data of the original service. To work on the copy instead, stop this replica, run \`conclave backups export\` on the copy, \`conclave restore\` that file into an empty directory, and start it as standalone, without the option backup. If you are moving the service to this URL, or replacing credentials that no longer work, finish the rollout`
   return { type: 'warn', code: 'CONCLAVE_PREFIX_COPIED', message }
 }
 

@@ -29,24 +29,23 @@ export function reasonOfBlocker(blocker: ArchiveBlocker, label: string): Reason 
 
 /** `label` is the URL of the archive. */
 export function describeBlocker(blocker: ArchiveBlocker, label: string): string {
-  const backup = `the backup at ${label}`
   switch (blocker.type) {
     case 'reading':
-      return `waits for an answer from ${backup}`
+      return `waits for an answer from ${label}`
     case 'restoring':
-      return `restores ${backup}`
+      return `restores the data from ${label}`
     case 'opening':
-      return `takes ${backup} into use`
+      return `is taking ownership of ${label}`
     case 'closed':
-      return `accepts no writes until the leader has taken ${backup} into use; the leader's log and status say what it waits for`
+      return `accepts no writes until the leader has taken ownership of ${label}; the leader's log and status say what it waits for`
     case 'failing':
-      return `cannot use ${backup}: ${blocker.failure}`
+      return `cannot use ${label}: ${blocker.failure}`
     case 'isolated':
-      return `accepts no writes, because it reaches neither ${label} nor ${blocker.missed.join(', ')}, so other replicas may continue the service. It resumes when either is back. The request to the bucket has failed: ${blocker.failure}`
+      return `accepts no writes, because it reaches neither ${label} nor ${blocker.missed.join(', ')}, so other replicas may continue the service. It resumes when either is back. The request to the shared storage has failed: ${blocker.failure}`
     case 'leader-isolated':
       return `accepts no writes until the leader reaches either ${label} or all replicas; the leader's status says which are missing`
     case 'stopped':
-      return `accepts no writes, because it cannot write to ${label}, and bucketOutage is stop. It resumes when the bucket is back. The request has failed: ${blocker.failure}`
+      return `accepts no writes, because it cannot write to ${label}, and bucketOutage is stop. It resumes when the shared storage is back. The request has failed: ${blocker.failure}`
     case 'leader-stopped':
       return `accepts no writes until the leader can write to ${label}, because bucketOutage is stop; the leader's status has the failure`
     case 'unreached':
@@ -54,36 +53,36 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'stray':
       return `could not reach the service at ${label} while that ran, so it lets other replicas go first for a minute`
     case 'head-missing':
-      return `${backup} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
+      return `${label} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
     case 'in-use':
-      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${backup}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
+      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
     case 'empty':
-      return `${label} has no data, so this replica waits whether a running service fills it again. That is normal for a first deploy, and takes 12 s, or at most 30`
+      return `${label} has no data, so this replica is waiting, in case a running service rewrites it. That is normal for a first deploy, and takes 12 s, or at most 30`
     case 'inherited':
-      return `${label} has been restarted, restored or copied, so this replica waits whether a running service writes to it. That takes 12 s, or at most 30`
+      return `${label} has been restarted, restored or copied, so this replica is waiting, in case a running service writes to it. That takes 12 s, or at most 30`
     case 'copied':
       return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, add conclave.movedTo=HOST/DATABASE to the URL. After a restart, this ends by itself`
     case 'claimed': {
       const detail =
         blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`
-      return `another replica restores ${backup}, ${detail}. That is normal: this one joins it afterwards, or takes over if it is silent for 30 s`
+      return `another replica restores the data from ${label}, ${detail}. That is normal: this one joins it afterwards, or takes over if it is silent for 30 s`
     }
     case 'data-is-older':
-      return `${backup} is newer than the data in this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
+      return `${label} has newer data than this directory: start all replicas on empty directories. With listed members, restore them from \`conclave backups export\``
     case 'nothing-to-restore':
-      return `${backup} is empty, and bootstrap is false`
+      return `${label} is empty, and bootstrap is false`
     case 'no-replacement':
-      return `${backup} cannot replace the corrupt store, because it has no data of that ensemble: check the prefix. To continue with whatever it has, start on an empty directory`
+      return `${label} cannot replace the corrupt store, because it has no data of that ensemble: check the prefix. To continue with whatever it has, start on an empty directory`
     case 'other-secret':
-      return `another ensemble uses ${backup}, or has done so lately, and has another secret. Its replicas go first: this one continues five minutes after its last write. If this is not that service, give it its own prefix`
+      return `another ensemble uses ${label}, or has done so lately, and has another secret. Its replicas go first: this one continues five minutes after its last write. If this is not that service, give it its own prefix`
     case 'drill':
-      return `this data was restored from a file, and another ensemble uses ${backup}, or has done so since. To test the file, start it standalone and without the option backup. To replace the data of that service, run \`conclave backups restore\``
+      return `this data was restored from a file, and another ensemble uses ${label}, or has done so since. To test the file, start it standalone and without the option backup. To replace the data of that service, run \`conclave backups restore\``
     case 'foreign': {
       const name =
         blocker.name === null ? 'without a name' : `named ${JSON.stringify(blocker.name)}`
       if (blocker.hasData)
-        return `${backup} belongs to another service, ${name}, and the data in this directory does not. To join that service, use another directory (the option dir). Otherwise give each service its own prefix`
-      return `${backup} belongs to another service, ${name}: give each service its own prefix, and keep the name of the ensemble`
+        return `${label} belongs to another service, ${name}, and the data in this directory does not. To join that service, use another directory (the option dir). Otherwise give each service its own prefix`
+      return `${label} belongs to another service, ${name}: give each service its own prefix, and keep the name of the ensemble`
     }
   }
 }

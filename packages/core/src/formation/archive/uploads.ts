@@ -141,7 +141,7 @@ export class Uploads {
     if (incompleteId === undefined || incompleteId === this.#incompleteId) return
     this.#incompleteId = incompleteId
     const { state, options } = this.#parts
-    const message = `objects of the backup at ${options.label} were deleted, so the leader uploads all data again: remove any rule that expires them, or moves them to offline storage`
+    const message = `objects at ${options.label} were deleted, so the leader uploads all data again: remove any rule or job that deletes them, or moves them to offline storage`
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 

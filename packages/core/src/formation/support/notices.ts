@@ -12,7 +12,7 @@ export function bootstrapWarning(
   backup: string | undefined,
 ): Warning {
   const tokens = volumes === false ? 'may be lower than before' : 'start low again'
-  const why = backup === undefined ? '' : `, because the backup at ${backup} has no data`
+  const why = backup === undefined ? '' : `, because ${backup} has no data`
   const check = backup === undefined ? '' : 'check that URL. If it is correct, '
   const message = `this service begins empty${why}. That is right for a first deploy, and needs no action. Otherwise ${check}the former data is lost, and fencing tokens ${tokens}: set minToken if a database refuses them. The replicas have begun a new ensemble, ${String(ensembleId)}; bootstrap=false makes them wait instead`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
@@ -33,7 +33,7 @@ export function overtimeWarning(backupFailure: string | undefined): Warning {
   const rest =
     backupFailure === undefined
       ? ': let the rollout wait for readiness, or limit the wait with timeoutMs'
-      : `, and the backup may lack the last writes. Start a replica, or repair the backup: ${backupFailure}`
+      : `, and the shared storage may lack the last writes. Start a replica, or repair the shared storage: ${backupFailure}`
   const message = `close() waits for a new replica to take over the data, because all voters are leaving${rest}`
   return { type: 'warn', code: 'CONCLAVE_WAITING', message }
 }

@@ -58,7 +58,7 @@ export function describe(obstacle: Obstacle): string {
 
 /** Describes a pending bootstrap of replicas whose archive has data. */
 export function describePendingRestore(inMs: number): string {
-  return `no replica with data answers: the backup is restored ${describeDelay(inMs)}, unless one returns`
+  return `no replica with data answers: the data is restored from the shared storage ${describeDelay(inMs)}, unless one returns`
 }
 
 /** Describes a lost quorum while the registry at `label` does not answer either. Returns `null` for other obstacles. */
@@ -69,7 +69,7 @@ export function describeRegistryOutage(obstacle: Obstacle, label: string): strin
   if (blocker.type === 'awaiting-lookup')
     return `does not reach ${voters}, and waits for an answer from ${label}. It needs either one to resume`
   if (blocker.type !== 'lookup-failed') return null
-  return `reaches neither ${voters} nor ${label}, and needs either one to resume. The request to the bucket has failed: ${blocker.failure}`
+  return `reaches neither ${voters} nor ${label}, and needs either one to resume. The request to the shared storage has failed: ${blocker.failure}`
 }
 
 /** Rounds up to 5 s, because every change of the status text is reported. */
