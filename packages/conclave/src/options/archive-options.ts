@@ -1,6 +1,7 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
+import { warnOnce } from '../platform/warning.ts'
 import {
   labelOfTable,
   postgresTableOf,
@@ -8,7 +9,6 @@ import {
   type PostgresTable,
 } from './postgres-options.ts'
 import { isPostgresUrl, splitPostgresUrl } from './postgres-url.ts'
-import { warnOnce } from './weak-credentials.ts'
 
 interface CloudPlace {
   /** Empty, or ends with `/`. */

@@ -2,8 +2,9 @@
 import { CoordinationError } from '@conclave/core/internal'
 import { badSecretOption, refuseUnknownKeys, requireBag, type Bag } from '@conclave/runtime'
 import { SaslLogin, SaslUsers } from '@conclave/zookeeper'
+import { warnOnce } from '../platform/warning.ts'
 import { readJaasSection } from './jaas-file.ts'
-import { checkPassword, warnOnce } from './weak-credentials.ts'
+import { checkPassword } from './weak-credentials.ts'
 
 /** The users that a peer knows. */
 export interface SaslUserList {

@@ -3,9 +3,7 @@
  * a secret takes a rolling restart. No warning shows a value.
  */
 import { hash } from 'node:crypto'
-import { workerData } from 'node:worker_threads'
-import { warn } from '@conclave/runtime'
-import type { ThreadJob } from '../platform/program-thread.ts'
+import { warnOnce } from '../platform/warning.ts'
 import { savedText } from './saved-text.ts'
 
 /** The same minimum as for the secret files of `conclave serve`. */
@@ -84,17 +82,4 @@ export function checkSuperDigest(digest: string): void {
     (password) => digest === `${name}:${hash('sha1', `${name}:${password}`, 'base64')}`,
   )
   if (guessed !== undefined) checkPassword(guessed, 'the password of zookeeper.superDigest')
-}
-
-/** The warnings already emitted, each with a hash of its value. */
-const warnings = new Set<string>()
-/** These threads emit no warnings, because they only repeat the checks of the thread that opened the peer. */
-const peerThreads: readonly unknown[] = ['peer', 'spare'] satisfies ThreadJob[]
-
-/** Emits a warning about the options, once in a process for each value. */
-export function warnOnce(code: string, message: string, value: string | Uint8Array = ''): void {
-  const key = message + hash('sha256', value)
-  if (warnings.has(key) || peerThreads.includes(workerData)) return
-  warnings.add(key)
-  warn(code, message)
 }

@@ -1,5 +1,8 @@
-/** What the warnings about memory and disk share. */
-import type { warn } from '@conclave/runtime'
+/** Limits how often a warning is emitted: once an hour for memory and disk, and once in a process for options. */
+import { hash } from 'node:crypto'
+import { workerData } from 'node:worker_threads'
+import { warn } from '@conclave/runtime'
+import type { ThreadJob } from './program-thread.ts'
 
 const repeatMs = 3_600_000
 
@@ -23,4 +26,17 @@ export class RepeatedWarning {
 
 export function mibText(bytes: number): string {
   return `${String(Math.round(bytes / 2 ** 20))} MiB`
+}
+
+/** The warnings already emitted, each with a hash of its value. */
+const warnings = new Set<string>()
+/** These threads emit no warnings, because they only repeat the checks of the thread that opened the peer. */
+const peerThreads: readonly unknown[] = ['peer', 'spare'] satisfies ThreadJob[]
+
+/** Emits a warning about the options, once in a process for each value. */
+export function warnOnce(code: string, message: string, value: string | Uint8Array = ''): void {
+  const key = message + hash('sha256', value)
+  if (warnings.has(key) || peerThreads.includes(workerData)) return
+  warnings.add(key)
+  warn(code, message)
 }
