@@ -122,11 +122,11 @@ describe('packages', () => {
 
   test('only the adapters import the packages that applications may lack', () => {
     const hosts = mayDependOn['conclave'] ?? []
-    // The places in clouds and in PostgreSQL import only types, and load their SDK when they are used.
+    // The storage drivers import only types, and load their SDK when they are used.
     const strays = inPackages
       .filter(
         ({ fileName }) =>
-          !/^packages\/conclave\/src\/(adapters\/|.*\/(clouds|postgres)\/)/.test(fileName),
+          !/^packages\/conclave\/src\/(adapters|archive\/(clouds|postgres|sdk))\//.test(fileName),
       )
       .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
 

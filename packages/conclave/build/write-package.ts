@@ -146,7 +146,7 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
       ...entries,
       main: join(root, 'packages/cli/src/main.ts'),
       worker: join(root, 'packages/conclave/src/thread/worker-side/program.ts'),
-      'webpack-sdks': join(root, 'packages/conclave/src/peer/archive/clouds/webpack-sdks.ts'),
+      'webpack-sdks': join(root, 'packages/conclave/src/archive/sdk/webpack-sdks.ts'),
     },
     external,
     plugins: [sources, untraced],

@@ -1,6 +1,6 @@
 /** Looks up the replicas for a client. Of a bucket, it only reads the head. */
 import { messageOf, type EnsembleId } from '@conclave/core/internal'
-import type { ArchiveLocation } from '../options/archive-options.ts'
+import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import type { Discovery } from '../options/discovery-options.ts'
 import { lookUp } from '../peer/discovery/look-up.ts'
 import type { Candidate } from './known-replicas.ts'

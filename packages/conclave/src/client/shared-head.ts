@@ -5,8 +5,8 @@
 import type { HeadReading } from '@conclave/core/internal'
 import { realClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
-import type { ArchiveLocation } from '../options/archive-options.ts'
-import { openArchive } from '../peer/archive/open-archive.ts'
+import type { ArchiveLocation } from '../archive/url/archive-options.ts'
+import { openArchive } from '../archive/open-archive.ts'
 
 /** How long a result serves further clients. */
 const reuseMs = 1_000

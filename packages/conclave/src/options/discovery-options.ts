@@ -22,7 +22,12 @@ import {
   type Bag,
 } from '@conclave/runtime'
 import type { StoredIdentity } from '@conclave/storage'
-import { archiveOption, isArchiveUrl, settingsIn, type ArchiveLocation } from './archive-options.ts'
+import {
+  archiveOption,
+  isArchiveUrl,
+  settingsIn,
+  type ArchiveLocation,
+} from '../archive/url/archive-options.ts'
 
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {

@@ -20,7 +20,7 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
-import type { ArchiveLocation } from './archive-options.ts'
+import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   backupOption,

@@ -28,7 +28,7 @@ import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@con
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
 import { fingerprinter } from './archive/fingerprints.ts'
-import { originOf } from './archive/origin.ts'
+import { originOf } from '../archive/origin.ts'
 import { Registrar, type Whereabouts } from './archive/registrar.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
@@ -39,7 +39,7 @@ import { ApplicationPeer } from './application-peer.ts'
 import { LocalBackend } from './local-backend.ts'
 import { OutageWatch } from './monitoring/outage-watch.ts'
 import type { Status } from './api/peer.ts'
-import type { ArchiveLocation } from '../options/archive-options.ts'
+import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 
 /** Lets a store build a replica from its snapshot. */

@@ -1,7 +1,7 @@
 /** The archive of the option `backup`, for a peer in virtual time. */
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { Archive, type Place } from '@conclave/storage'
-import { TimedPlace } from '../peer/archive/timed-place.ts'
+import { TimedPlace } from '../archive/timed-place.ts'
 import type { Dependencies } from '../peer/start-peer.ts'
 
 /** The option `backup` of such a peer. Nothing opens this path. */

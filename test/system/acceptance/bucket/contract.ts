@@ -1,8 +1,8 @@
 /** `contract.ts URL MISSING`: checks the contract of places. Each check replaces NUMBER in the URL. MISSING has no bucket. */
 import assert from 'node:assert/strict'
 import { placeContract } from '@conclave/storage/suite'
-import { archiveOption } from '../../../../packages/conclave/src/options/archive-options.ts'
-import { openArchive } from '../../../../packages/conclave/src/peer/archive/open-archive.ts'
+import { archiveOption } from '../../../../packages/conclave/src/archive/url/archive-options.ts'
+import { openArchive } from '../../../../packages/conclave/src/archive/open-archive.ts'
 
 const [, , url = '', missing] = process.argv
 for (const [index, [name, check]] of Object.entries(placeContract).entries()) {

@@ -2,7 +2,7 @@
 import type { Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import type { Archive } from '@conclave/storage'
-import { skipsVerification } from '../../options/postgres-options.ts'
+import { skipsVerification } from '../../archive/url/postgres-options.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import { usingArchive } from './using-archive.ts'
 

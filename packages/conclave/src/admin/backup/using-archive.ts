@@ -3,10 +3,10 @@ import type { Call } from '@conclave/core'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { badOption, systemClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
-import { archiveOption, type ArchiveLocation } from '../../options/archive-options.ts'
+import { archiveOption, type ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { registryKeys } from '../../options/discovery-options.ts'
 import { resolveCall } from '../../options/options.ts'
-import { openArchive } from '../../peer/archive/open-archive.ts'
+import { openArchive } from '../../archive/open-archive.ts'
 import {
   cancellationError,
   onCancelled,

@@ -25,7 +25,7 @@ import {
   type SeedOfStore,
   type SnapshotReader,
 } from '@conclave/storage'
-import type { ArchiveLocation } from '../../options/archive-options.ts'
+import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import type { Registrar } from './registrar.ts'
 
 type Effect<Type> = Extract<ArchiveEffect, { readonly type: Type }>

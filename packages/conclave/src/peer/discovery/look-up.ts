@@ -11,10 +11,10 @@ import { isIP } from 'node:net'
 import { formatAddress, messageOf, show, type MemberAddress } from '@conclave/core/internal'
 import { onAbort, systemClock } from '@conclave/runtime'
 import { Registry } from '@conclave/storage'
-import type { ArchiveLocation } from '../../options/archive-options.ts'
+import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { addressOption, type AddressSource } from '../../options/discovery-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
-import { openArchive } from '../archive/open-archive.ts'
+import { openArchive } from '../../archive/open-archive.ts'
 
 /** The application's function may never settle. It is called again after this time. */
 const functionDeadlineMs = 30_000

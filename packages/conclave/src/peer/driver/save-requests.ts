@@ -5,7 +5,7 @@
 import type { Event, PeerCore, Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
-import { isPostgresUrl } from '../../options/postgres-url.ts'
+import { isPostgresUrl } from '../../archive/url/postgres-url.ts'
 import { Histogram } from './histogram.ts'
 
 const holdMs = 1_000

@@ -27,10 +27,10 @@ import {
   type StoppedStore,
 } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
-import type { ArchiveLocation } from '../../options/archive-options.ts'
+import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { newDirectoryId, systemEntropy } from '../../platform/entropy.ts'
-import { openArchive } from '../archive/open-archive.ts'
+import { openArchive } from '../../archive/open-archive.ts'
 
 /** The result of `recover`. */
 export interface Recovered {

@@ -1,7 +1,7 @@
 /** The settings that say which service a peer belongs to. It tells them to the processes that share its directory. */
 import type { RequestListener } from 'node:http'
 import { formatAddress } from '@conclave/core/internal'
-import { endpointOf } from '../../options/archive-options.ts'
+import { endpointOf } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { fingerprinter } from '../archive/fingerprints.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { archiveOption } from '../../src/options/archive-options.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 
 test.each([undefined, '', ' \n'])('%j means no backup', (given) => {
   expect(archiveOption(given)).toBeNull()

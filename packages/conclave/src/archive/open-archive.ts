@@ -1,8 +1,8 @@
 /** Opens the archive that the option `backup` names. */
 import { systemClock } from '@conclave/runtime'
 import { Archive, FolderPlace, type Place } from '@conclave/storage'
-import type { ArchiveLocation, ArchivePlace } from '../../options/archive-options.ts'
-import { systemEntropy } from '../../platform/entropy.ts'
+import type { ArchiveLocation, ArchivePlace } from './url/archive-options.ts'
+import { systemEntropy } from '../platform/entropy.ts'
 import { AzurePlace } from './clouds/azure-place.ts'
 import { GooglePlace } from './clouds/google-place.ts'
 import { S3Place } from './clouds/s3-place.ts'

@@ -1,7 +1,7 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
-import { warnOnce } from '../platform/warning.ts'
+import { warnOnce } from '../../platform/warning.ts'
 import {
   labelOfTable,
   postgresTableOf,

@@ -2,11 +2,11 @@
 import { placeContract } from '@conclave/storage/suite'
 import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
-import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import type { PostgresTable } from '../../src/options/postgres-options.ts'
-import { PostgresPlace } from '../../src/peer/archive/postgres/postgres-place.ts'
+import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
+import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
+import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
+import { PostgresPlace } from '../../../src/archive/postgres/postgres-place.ts'
 import { archiveAt, newOwner, placeAt, urlOf } from './databases.ts'
 
 const server = await startPostgres()

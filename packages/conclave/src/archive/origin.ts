@@ -1,6 +1,6 @@
 /** Says where a peer reads the head, so that a pair can tell its own from a copy (U13). */
 import { createHash } from 'node:crypto'
-import { endpointOf, type ArchiveLocation } from '../../options/archive-options.ts'
+import { endpointOf, type ArchiveLocation } from './url/archive-options.ts'
 
 /** The SDK of S3 also takes its endpoint from these. */
 const s3Variables = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL', 'AWS_PROFILE']

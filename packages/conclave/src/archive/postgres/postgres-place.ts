@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { entriesFolder, type Place, type StoredObject } from '@conclave/storage'
-import type { PostgresTable } from '../../../options/postgres-options.ts'
-import { loadSdk } from '../clouds/load-sdk.ts'
+import type { PostgresTable } from '../url/postgres-options.ts'
+import { loadSdk } from '../sdk/load-sdk.ts'
 import {
   isLostCreation,
   isMissingTable,

@@ -1,7 +1,7 @@
 /** Writes to the place at the URL in its argument, once for each message, and sends the outcome. For credentials.long.test.ts. */
-import { sleep } from '../../../../test/support/processes/waiting.ts'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import { openArchive } from '../../src/peer/archive/open-archive.ts'
+import { sleep } from '../../../../../test/support/processes/waiting.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
+import { openArchive } from '../../../src/archive/open-archive.ts'
 
 const { place } = openArchive(archiveOption(process.argv[2])!)
 for (;;) {

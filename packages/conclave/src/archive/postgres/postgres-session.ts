@@ -9,7 +9,7 @@ import {
   type PostgresLogin,
   type PostgresServer,
   type PostgresTls,
-} from '../../../options/postgres-options.ts'
+} from '../url/postgres-options.ts'
 
 export type Driver = typeof Sdk
 /** Every value is text, as the server has sent it. */

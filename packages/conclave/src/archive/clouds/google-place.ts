@@ -7,9 +7,9 @@ import { posix } from 'node:path'
 import { env } from 'node:process'
 import { TransientError, type Place, type StoredObject } from '@conclave/storage'
 import type * as Sdk from 'google-auth-library'
-import type { ArchivePlace } from '../../../options/archive-options.ts'
-import { failure, unknownFailure } from './failure.ts'
-import { loadSdk } from './load-sdk.ts'
+import type { ArchivePlace } from '../url/archive-options.ts'
+import { failure, unknownFailure } from '../sdk/failure.ts'
+import { loadSdk } from '../sdk/load-sdk.ts'
 
 type Bucket = Extract<ArchivePlace, { type: 'gs' }>
 

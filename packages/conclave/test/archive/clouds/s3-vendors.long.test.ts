@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import type { Chain } from '@conclave/core/internal'
 import type { Archive } from '@conclave/storage'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import { openArchive } from '../../src/peer/archive/open-archive.ts'
-import { temporaryFolder } from '../workspace.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
+import { openArchive } from '../../../src/archive/open-archive.ts'
+import { temporaryFolder } from '../../workspace.ts'
 
 type Script = (request: IncomingMessage, response: ServerResponse) => unknown
 

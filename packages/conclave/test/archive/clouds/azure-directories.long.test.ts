@@ -6,8 +6,8 @@ import { Readable } from 'node:stream'
 import type { PageEnd } from '@conclave/core/internal'
 import { Archive, MemoryPlace } from '@conclave/storage'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import { openArchive } from '../../src/peer/archive/open-archive.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
+import { openArchive } from '../../../src/archive/open-archive.ts'
 
 test('retention deletes the directories of expired chains, and of no others', async () => {
   const place = new MemoryPlace()

@@ -8,9 +8,9 @@ import { env } from 'node:process'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { systemClock } from '@conclave/runtime'
 import type { Place, StoredObject } from '@conclave/storage'
-import type { ArchivePlace } from '../../../options/archive-options.ts'
-import { failure, unknownFailure } from './failure.ts'
-import { loadSdk } from './load-sdk.ts'
+import type { ArchivePlace } from '../url/archive-options.ts'
+import { failure, unknownFailure } from '../sdk/failure.ts'
+import { loadSdk } from '../sdk/load-sdk.ts'
 
 type Bucket = Extract<ArchivePlace, { type: 's3' }>
 type Permission = 'GetObject' | 'PutObject' | 'DeleteObject' | 'ListBucket'

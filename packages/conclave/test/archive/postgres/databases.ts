@@ -1,9 +1,9 @@
 /** Databases and places on a test's own server of PostgreSQL. */
 import type { Archive, Place } from '@conclave/storage'
 import { onTestFinished } from 'vitest'
-import type { PostgresServer } from '../../../../test/support/postgres/postgres-server.ts'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import { openArchive } from '../../src/peer/archive/open-archive.ts'
+import type { PostgresServer } from '../../../../../test/support/postgres/postgres-server.ts'
+import { archiveOption } from '../../../src/archive/url/archive-options.ts'
+import { openArchive } from '../../../src/archive/open-archive.ts'
 
 let count = 0
 

@@ -12,15 +12,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { describe, expect, test, type TestContext } from 'vitest'
-import { bundled } from '../../../../test/support/processes/one-file.ts'
-import { until } from '../../../../test/support/processes/waiting.ts'
-import type { ArchivePlace } from '../../src/options/archive-options.ts'
-import { authority, certificate } from '../certificates.ts'
+import { bundled } from '../../../../../test/support/processes/one-file.ts'
+import { until } from '../../../../../test/support/processes/waiting.ts'
+import type { ArchivePlace } from '../../../src/archive/url/archive-options.ts'
+import { authority, certificate } from '../../certificates.ts'
 
 type Cloud = Exclude<ArchivePlace['type'], 'file' | 'postgres'>
 type Save = (name: string, text: string) => string
 
-const program = await bundled('packages/conclave/test/backup/credentials-program.ts')
+const program = await bundled('packages/conclave/test/archive/clouds/credentials-program.ts')
 const lifeMs = 5_000
 
 /** The variables that make each SDK ask `url` for its tokens, and nobody else. */
@@ -136,7 +136,7 @@ describe.concurrent.each(Object.keys(identities) as Cloud[])('a place at %s://',
 })
 
 test("a peer's thread outlasts an unhandled rejection of an SDK, but no other", async () => {
-  const file = await bundled('packages/conclave/test/backup/rejecting-program.ts')
+  const file = await bundled('packages/conclave/test/archive/clouds/rejecting-program.ts')
 
   expect(await once(new Worker(file, { workerData: 'peer' }), 'error')).toMatchObject([
     { message: 'a bug of its own' },

@@ -1,7 +1,7 @@
 /** Interprets the errors of PostgreSQL and its driver, and says what to do about them. */
 import { messageOf } from '@conclave/core/internal'
-import type { PostgresTable } from '../../../options/postgres-options.ts'
-import { failure } from '../clouds/failure.ts'
+import type { PostgresTable } from '../url/postgres-options.ts'
+import { failure } from '../sdk/failure.ts'
 
 /** Returns the SQLSTATE, or the code of Node's error, or an empty string. */
 export function codeOf(error: unknown): string {

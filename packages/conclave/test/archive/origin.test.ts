@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { archiveOption } from '../../src/options/archive-options.ts'
-import { originOf } from '../../src/peer/archive/origin.ts'
+import { archiveOption } from '../../src/archive/url/archive-options.ts'
+import { originOf } from '../../src/archive/origin.ts'
 
 const origin = (url: string, env = {}): string => originOf(archiveOption(url)!, env)
 

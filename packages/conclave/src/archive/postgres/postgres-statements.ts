@@ -4,7 +4,7 @@
  * A row records its *origin*: the run of the server, the database, and the file of the table. A restart, a failover, a restore
  * and a copy each change one of them. A version is the row's random id and the *current* origin, so none outlasts such an event.
  */
-import type { PostgresTable } from '../../../options/postgres-options.ts'
+import type { PostgresTable } from '../url/postgres-options.ts'
 
 export type Statements = Readonly<
   Record<

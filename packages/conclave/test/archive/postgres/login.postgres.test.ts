@@ -2,9 +2,9 @@
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { startPgBouncer } from '../../../../test/support/postgres/pgbouncer.ts'
-import { startPostgres } from '../../../../test/support/postgres/postgres-server.ts'
-import { freePorts } from '../../../../test/support/processes/free-ports.ts'
+import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
+import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
+import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
 import { newOwner, placeAt, urlOf } from './databases.ts'
 
 const server = await startPostgres({
@@ -27,7 +27,7 @@ for (const user of ['plain', 'cleartext', 'trusted'])
 const shop = urlOf(server, owner)
 const bytes = Buffer.from('bytes')
 const pem = (name: string): string =>
-  fileURLToPath(new URL(`../../../../test/support/certificates/${name}.pem`, import.meta.url))
+  fileURLToPath(new URL(`../../../../../test/support/certificates/${name}.pem`, import.meta.url))
 
 /** Returns the message with which a write fails. */
 async function refusalAt(url: string): Promise<string> {

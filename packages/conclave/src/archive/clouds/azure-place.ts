@@ -6,10 +6,10 @@ import type * as Identity from '@azure/identity'
 import type * as Sdk from '@azure/storage-blob'
 import { CoordinationError } from '@conclave/core/internal'
 import type { Place, StoredObject } from '@conclave/storage'
-import type { ArchivePlace } from '../../../options/archive-options.ts'
+import type { ArchivePlace } from '../url/archive-options.ts'
 import { AzureTokens } from './azure-tokens.ts'
-import { failure, unknownFailure } from './failure.ts'
-import { loadSdk } from './load-sdk.ts'
+import { failure, unknownFailure } from '../sdk/failure.ts'
+import { loadSdk } from '../sdk/load-sdk.ts'
 
 type Container = Extract<ArchivePlace, { type: 'az' }>
 

@@ -9,7 +9,7 @@ import {
   type PostgresLogin,
   type PostgresServer,
   type PostgresTls,
-} from '../../../options/postgres-options.ts'
+} from '../url/postgres-options.ts'
 import { codeOf, isMissingTable } from './postgres-errors.ts'
 import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
 
