@@ -2,17 +2,17 @@
 export { Archive, type Compression } from './archive/archive.ts'
 export { runsUpTo, type StoredChain } from './archive/chain-objects.ts'
 export { loadCurrent, tryLoad, type LoadedChain } from './archive/chain-reader.ts'
-export { FolderPlace } from './archive/folder-place.ts'
+export { FolderObjectStore } from './archive/folder-object-store.ts'
 export { CorruptHead } from './archive/head-file.ts'
 export { entriesFolder, Registry } from './archive/registry.ts'
 export { maxAddressCount } from './archive/registration.ts'
-export { MemoryPlace } from './archive/memory-place.ts'
+export { MemoryObjectStore } from './archive/memory-object-store.ts'
 export {
   TransientError,
-  type Place,
+  type ObjectStore,
   type StoredObject,
   type VersionedObject,
-} from './archive/place.ts'
+} from './archive/object-store.ts'
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { beginEpoch, replicaOfBackup } from './backup/loaded-backup.ts'

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { Archive, FolderPlace, loadCurrent } from '@conclave/storage'
+import { Archive, FolderObjectStore, loadCurrent } from '@conclave/storage'
 import type { Project } from './project.ts'
 
 const endings = {
@@ -31,7 +31,7 @@ export async function checkExit(project: Project, command: readonly string[]): P
     const [printed, ended] = await Promise.all([text(service.stderr!), once(service, 'close')])
     assert.deepEqual(ended, [1, null], printed)
     assert.match(printed, /a bug of the shop/)
-    const archive = new Archive(new FolderPlace(join(folder, 'bucket')), () => 1)
+    const archive = new Archive(new FolderObjectStore(join(folder, 'bucket')), () => 1)
     const { replica } = await loadCurrent(archive, (await archive.readHead()).head!)
     assert.ok(replica.tree.get('/last'), `the bucket lacks the last write before the ${name}`)
   }

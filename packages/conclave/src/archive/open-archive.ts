@@ -1,30 +1,32 @@
 /** Opens the archive that the option `backup` names. */
 import { systemClock } from '@conclave/runtime'
-import { Archive, FolderPlace, type Place } from '@conclave/storage'
+import { Archive, FolderObjectStore, type ObjectStore } from '@conclave/storage'
 import type { ArchiveLocation, ArchivePlace } from './url/archive-options.ts'
 import { systemEntropy } from '../platform/entropy.ts'
-import { AzurePlace } from './clouds/azure-place.ts'
-import { GooglePlace } from './clouds/google-place.ts'
-import { S3Place } from './clouds/s3-place.ts'
-import { PostgresPlace } from './postgres/postgres-place.ts'
-import { briefBytes, TimedPlace } from './timed-place.ts'
+import { AzureObjectStore } from './clouds/azure-object-store.ts'
+import { GoogleObjectStore } from './clouds/google-object-store.ts'
+import { S3ObjectStore } from './clouds/s3-object-store.ts'
+import { PostgresObjectStore } from './postgres/postgres-object-store.ts'
+import { briefBytes, TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation): Archive {
-  return new Archive(new TimedPlace(openPlace(place), systemClock), () => systemEntropy.seed())
+  return new Archive(new TimedObjectStore(openObjectStore(place), systemClock), () =>
+    systemEntropy.seed(),
+  )
 }
 
-function openPlace(place: ArchivePlace): Place {
+function openObjectStore(place: ArchivePlace): ObjectStore {
   switch (place.type) {
     case 'file':
-      return new FolderPlace(place.path)
+      return new FolderObjectStore(place.path)
     case 's3':
-      return new S3Place(place)
+      return new S3ObjectStore(place)
     case 'gs':
-      return new GooglePlace(place)
+      return new GoogleObjectStore(place)
     case 'az':
-      return new AzurePlace(place)
+      return new AzureObjectStore(place)
     case 'postgres':
-      return new PostgresPlace(place, briefBytes)
+      return new PostgresObjectStore(place, briefBytes)
   }
 }

@@ -4,7 +4,7 @@ import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import type { Clock } from '@conclave/recipes'
 import { Random, type HistoryEntry } from '@conclave/sim'
-import { MemoryPlace } from '@conclave/storage'
+import { MemoryObjectStore } from '@conclave/storage'
 import { warnWithoutCode } from '@conclave/runtime'
 import { zoneOption } from '../options/discovery-options.ts'
 import type { PeerOptions } from '../options/options.ts'
@@ -40,7 +40,7 @@ export class TestEnsemble implements AsyncDisposable {
    */
   readonly clock: Clock
   /** @internal The bucket of the options `bucket` and `backup`. */
-  readonly bucket: MemoryPlace = new MemoryPlace()
+  readonly bucket: MemoryObjectStore = new MemoryObjectStore()
   readonly #time: VirtualTime
   readonly #idle = new IdleWatch()
   readonly #network: MemoryNetwork

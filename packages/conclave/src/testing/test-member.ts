@@ -10,7 +10,7 @@ import {
   type SessionId,
 } from '@conclave/core/internal'
 import type { MemoryNetwork } from '@conclave/net'
-import { pageCodec, type Place } from '@conclave/storage'
+import { pageCodec, type ObjectStore } from '@conclave/storage'
 import { hash, Random } from '@conclave/sim'
 import type { PeerOptions } from '../options/options.ts'
 import { ApplicationPeer } from '../peer/application-peer.ts'
@@ -45,7 +45,7 @@ export interface MemberDependencies {
   /** With discovery: returns the addresses that this member finds. */
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
   /** The bucket, if the peers have one. They then reopen by themselves, as those of `open()` do. */
-  readonly bucket?: Place | undefined
+  readonly bucket?: ObjectStore | undefined
   /** Default: no warnings, because a test causes bootstraps and stops on purpose. */
   readonly warn?: Dependencies['warn']
   /** Replaces parts of each start, for simulations with other disks or clocks. */

@@ -1,6 +1,6 @@
 /** A process with a bucket that ends without `close()`. The simulation has the cases with several replicas. */
 import { execFile } from 'node:child_process'
-import { Archive, FolderPlace, loadCurrent } from '@conclave/storage'
+import { Archive, FolderObjectStore, loadCurrent } from '@conclave/storage'
 import { expect, test } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { temporaryFolder } from '../workspace.ts'
@@ -29,7 +29,7 @@ test.each([
   async (how, code) => {
     const bucket = await temporaryFolder()
     const { stderr, ...ending } = await run(bucket, ...how)
-    const archive = new Archive(new FolderPlace(bucket), () => 1)
+    const archive = new Archive(new FolderObjectStore(bucket), () => 1)
     const { head } = await archive.readHead()
     const { replica } = await loadCurrent(archive, head!)
 

@@ -1,6 +1,6 @@
 /**
- * An archive: the head and the chains in one place. The core decides what to write and when; chain-reader.ts restores.
- * Every method rejects with the errors of the place.
+ * An archive: the head and the chains in one object store. The core decides what to write and when; chain-reader.ts restores.
+ * Every method rejects with the errors of the object store.
  */
 import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
@@ -19,7 +19,7 @@ import {
   type StoredChain,
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
-import type { Place } from './place.ts'
+import type { ObjectStore } from './object-store.ts'
 
 /** gzip. Tests in virtual time pass one that does not wait for a thread. */
 export interface Compression {
@@ -50,7 +50,7 @@ const maxParallelLists = 8
 const probesFolder = 'probes/'
 
 export class Archive {
-  readonly place: Place
+  readonly place: ObjectStore
   readonly compression: Compression
   /** Returns a random integer. */
   readonly #random: () => number
@@ -58,7 +58,7 @@ export class Archive {
   readonly #probeKey: string
   #hasConditionalWrites = false
 
-  constructor(place: Place, random: () => number, compression = pooledGzip) {
+  constructor(place: ObjectStore, random: () => number, compression = pooledGzip) {
     this.place = place
     this.compression = compression
     this.#random = random
@@ -91,7 +91,7 @@ export class Archive {
     return this.place.swap(headKey, encodeHead(head), version)
   }
 
-  /** Proves that the place accepts writes. */
+  /** Proves that the object store accepts writes. */
   async probe(): Promise<void> {
     await this.checkConditionalWrites()
     await this.place.put(
@@ -104,7 +104,7 @@ export class Archive {
     return this.place.delete(this.#probeKey)
   }
 
-  /** Rejects if the place ignores the conditions of writes, as some imitations of S3 do. Checks only once. */
+  /** Rejects if the object store ignores the conditions of writes, as some imitations of S3 do. Checks only once. */
   async checkConditionalWrites(): Promise<void> {
     if (this.#hasConditionalWrites) return
     // A read precedes the first write: SeaweedFS creates a missing bucket for a write, so a misspelt name would start empty.

@@ -8,7 +8,7 @@
  * The parts of a snapshot are gzip members, so their concatenation is the compressed backup file.
  */
 import type { Zxid } from '@conclave/core/internal'
-import type { StoredObject } from './place.ts'
+import type { StoredObject } from './object-store.ts'
 
 export const chainsFolder = 'chains/'
 

@@ -1,6 +1,6 @@
 /**
  * Rebuilds the replicated state from a chain: loads its snapshot, and applies its runs. An object that is corrupt or
- * missing costs only what comes after it. A failure of the place is no corruption, and rejects.
+ * missing costs only what comes after it. A failure of the object store is no corruption, and rejects.
  */
 import {
   CoordinationError,
@@ -14,7 +14,7 @@ import { buildReplica, noObserver } from '../backup/loaded-backup.ts'
 import { pageCodec } from '../codec/page-codec.ts'
 import type { Archive } from './archive.ts'
 import { runsUpTo, type StoredChain } from './chain-objects.ts'
-import type { StoredObject } from './place.ts'
+import type { StoredObject } from './object-store.ts'
 
 export interface LoadedChain {
   readonly chain: StoredChain

@@ -2,7 +2,7 @@
  * The entries of a registry: `replicas/<run>-<count>`, each one line of JSON with a `Registration`. A replica renews its entry
  * under the next count. So a key that stays is that of a dead replica, and no two clocks are ever compared.
  *
- * Every method rejects with the errors of the place.
+ * Every method rejects with the errors of the object store.
  */
 import type { Listing, Registration } from '@conclave/core/internal'
 import type { Archive } from './archive.ts'

@@ -1,5 +1,5 @@
 import type { HeadReading, Zxid } from '@conclave/core/internal'
-import { Archive, MemoryPlace } from '@conclave/storage'
+import { Archive, MemoryObjectStore } from '@conclave/storage'
 import { expect, test, vi } from 'vitest'
 import { chainIdOf, partKey, runKey, runsUpTo } from '../../src/archive/chain-objects.ts'
 
@@ -9,7 +9,7 @@ const part = (fromMs: number, number = 1, isLast = true): string =>
 const run = (after: number, last: number): string => runKey(idAt(0), after as Zxid, last as Zxid, 0)
 
 async function archiveOf(...keys: string[]): Promise<Archive> {
-  const place = new MemoryPlace()
+  const place = new MemoryObjectStore()
   for (const key of keys) await place.put(key, Uint8Array.of(1))
   return new Archive(place, () => 1)
 }

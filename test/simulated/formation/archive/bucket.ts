@@ -1,7 +1,7 @@
 /** A bucket in virtual time. Each pod reaches it over its own connection, which can be slow, lossy or down. */
 import type { Head } from '@conclave/core/internal'
 import { Random } from '@conclave/sim'
-import { MemoryPlace, type Place, type StoredObject } from '@conclave/storage'
+import { MemoryObjectStore, type ObjectStore, type StoredObject } from '@conclave/storage'
 import {
   decodeHead,
   encodeHead,
@@ -17,14 +17,14 @@ export type Outage = 'refuses' | 'hangs' | 'read-only'
 const inherited = new WeakSet<object>()
 
 /** Replaces all objects of `place`, which gives them new versions. */
-function inherit(objects: MemoryPlace['objects'], place: MemoryPlace): void {
+function inherit(objects: MemoryObjectStore['objects'], place: MemoryObjectStore): void {
   place.objects.clear()
   for (const [key, { bytes }] of objects) void place.put(key, bytes)
   for (const stored of place.objects.values()) inherited.add(stored)
 }
 
 export class Bucket {
-  readonly place = new MemoryPlace()
+  readonly place = new MemoryObjectStore()
   /** Stands for the URL with which a pod starts. `copy` leads to the result of `makeCopy`, which no hook watches, and all others to `place`. */
   originOf: (pod: Pod) => string = () => 'bucket'
   /** The longest time that a request takes to arrive, and its answer to return. */
@@ -46,8 +46,8 @@ export class Bucket {
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
   /** Set this before the first pod starts. */
-  database: Place['database']
-  readonly #copy = new MemoryPlace()
+  database: ObjectStore['database']
+  readonly #copy = new MemoryObjectStore()
   readonly #world: World
   readonly #random: Random
 
@@ -72,7 +72,7 @@ export class Bucket {
   }
 
   /** Returns what a database needs to go back to now. */
-  dump(): MemoryPlace['objects'] {
+  dump(): MemoryObjectStore['objects'] {
     return new Map(this.place.objects)
   }
 
@@ -89,7 +89,7 @@ export class Bucket {
   }
 
   /** Returns the connection of one run of the pod's peer. */
-  connect(pod: Pod): Place {
+  connect(pod: Pod): ObjectStore {
     const isWatched = this.originOf(pod) !== 'copy'
     const place = isWatched ? this.place : this.#copy
     const { database } = this
@@ -97,7 +97,7 @@ export class Bucket {
       database && inherited.has(place.objects.get(key)!) ? { ...found, isInherited: true } : found
     const list = async (folder: string): Promise<StoredObject[]> =>
       (await place.list(folder)).map((one) => mark(one, one.key))
-    const getVersioned = async (key: string): ReturnType<Place['getVersioned']> => {
+    const getVersioned = async (key: string): ReturnType<ObjectStore['getVersioned']> => {
       const found = place.objects.get(key)
       return found === undefined ? null : mark(found, key)
     }

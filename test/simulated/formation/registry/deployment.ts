@@ -1,6 +1,6 @@
 /** A service whose option `ensemble` is the URL of its bucket, and what its scenarios and random runs do to it. */
 import type { Head } from '@conclave/core/internal'
-import { entriesFolder, type MemoryPlace } from '@conclave/storage'
+import { entriesFolder, type MemoryObjectStore } from '@conclave/storage'
 import { memoryHost } from '../../../../packages/conclave/src/testing/ensemble-options.ts'
 import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
 import { Auditor } from '../archive/auditor.ts'
@@ -68,7 +68,7 @@ export class Deployment {
   }
 
   /** Restarts the database, by default with all that it has. */
-  goBack(dump?: MemoryPlace['objects']): void {
+  goBack(dump?: MemoryObjectStore['objects']): void {
     this.auditor.onGoneBack()
     this.bucket.goBack(dump)
   }

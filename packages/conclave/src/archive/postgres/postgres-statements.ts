@@ -1,5 +1,5 @@
 /**
- * The SQL of a place in PostgreSQL. In every statement `$1` is the prefix, and `$2` a key or a folder.
+ * The SQL of an object store in PostgreSQL. In every statement `$1` is the prefix, and `$2` a key or a folder.
  *
  * A row records its *origin*: the run of the server, the database, and the file of the table. A restart, a failover, a restore
  * and a copy each change one of them. A version is the row's random id and the *current* origin, so none outlasts such an event.

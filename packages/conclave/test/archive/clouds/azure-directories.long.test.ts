@@ -4,13 +4,13 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import type { PageEnd } from '@conclave/core/internal'
-import { Archive, MemoryPlace } from '@conclave/storage'
+import { Archive, MemoryObjectStore } from '@conclave/storage'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import { openArchive } from '../../../src/archive/open-archive.ts'
 
 test('retention deletes the directories of expired chains, and of no others', async () => {
-  const place = new MemoryPlace()
+  const place = new MemoryObjectStore()
   const ids: string[] = []
   for (const day of [1, 2, 3, 4, 5]) {
     const start = { end: { last: 1, crc: 0 } as PageEnd, generation: 1, upToMs: day * 86_400_000 }

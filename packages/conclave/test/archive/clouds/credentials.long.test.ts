@@ -1,5 +1,5 @@
 /**
- * The part of the contract of places that concerns credentials: if they fail or hang, only requests fail, and the place
+ * The part of the contract of object stores that concerns credentials: if they fail or hang, only requests fail, and the store
  * works again once they do. The real SDKs use scripted servers on loopback, in a process that an unhandled rejection ends.
  */
 import { fork } from 'node:child_process'

@@ -1,5 +1,5 @@
-/** Databases and places on a test's own server of PostgreSQL. */
-import type { Archive, Place } from '@conclave/storage'
+/** Databases and object stores on a test's own server of PostgreSQL. */
+import type { Archive, ObjectStore } from '@conclave/storage'
 import { onTestFinished } from 'vitest'
 import type { PostgresServer } from '../../../../../test/support/postgres/postgres-server.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
@@ -26,6 +26,6 @@ export function archiveAt(url: string): Archive {
   return archive
 }
 
-export function placeAt(url: string): Place {
+export function objectStoreAt(url: string): ObjectStore {
   return archiveAt(url).place
 }

@@ -1,11 +1,11 @@
-/** How a place reaches a real PostgreSQL, and what it says if it cannot. */
+/** How an object store reaches a real PostgreSQL, and what it says if it cannot. */
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
-import { newOwner, placeAt, urlOf } from './databases.ts'
+import { newOwner, objectStoreAt, urlOf } from './databases.ts'
 
 const server = await startPostgres({
   hasTls: true,
@@ -31,7 +31,7 @@ const pem = (name: string): string =>
 
 /** Returns the message with which a write fails. */
 async function refusalAt(url: string): Promise<string> {
-  const error: unknown = await placeAt(url)
+  const error: unknown = await objectStoreAt(url)
     .put('a', bytes)
     .catch((thrown: unknown) => thrown)
   expect(error).toBeInstanceOf(Error)
@@ -47,14 +47,14 @@ test.each([
   ['a verified certificate', `${shop}?sslmode=verify-full&sslrootcert=${pem('authority')}`],
   ['a socket', `postgres://${owner}:hush@/?host=${server.folder}&port=${server.port}`],
 ])('a URL with %s works', async (_, url) => {
-  await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+  await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
 })
 
 test('of several hosts, the primary is used', async () => {
   const hosts = [...(await freePorts(1)), standby.port, server.port].map(
     (one) => `127.0.0.1:${one}`,
   )
-  const place = placeAt(`postgres://${owner}:hush@${hosts.join()}/${owner}`)
+  const place = objectStoreAt(`postgres://${owner}:hush@${hosts.join()}/${owner}`)
 
   // A host that is slow to log in is skipped as well.
   await expect.poll(() => place.put('a', bytes)).toBeUndefined()
@@ -62,7 +62,7 @@ test('of several hosts, the primary is used', async () => {
 
 test('a connection that the server has ended is replaced', async () => {
   const name = await newOwner(server)
-  const place = placeAt(urlOf(server, name))
+  const place = objectStoreAt(urlOf(server, name))
   await place.put('a', bytes)
   await server.query(
     `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${name}'`,
@@ -126,19 +126,19 @@ describe('a missing right', () => {
     await followRemedy(url, database)
     await followRemedy(url, database)
 
-    await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+    await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
   })
 
   test('to write does not keep a client from reading, and is granted likewise', async () => {
     const [url, database, guest] = await newGuest()
-    await placeAt(urlOf(server, database)).put('a', bytes)
+    await objectStoreAt(urlOf(server, database)).put('a', bytes)
     await server.query(
       `GRANT USAGE ON SCHEMA conclave TO ${guest}; GRANT SELECT ON conclave.objects TO ${guest}`,
       database,
     )
-    expect(await placeAt(url).getVersioned('a')).toMatchObject({ bytes })
+    expect(await objectStoreAt(url).getVersioned('a')).toMatchObject({ bytes })
 
     await followRemedy(url, database)
-    await expect(placeAt(url).put('a', bytes)).resolves.toBeUndefined()
+    await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
   })
 })

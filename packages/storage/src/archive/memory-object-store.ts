@@ -1,7 +1,7 @@
-/** A place in memory, for tests. */
-import type { Place, StoredObject } from './place.ts'
+/** An object store in memory, for tests. */
+import type { ObjectStore, StoredObject } from './object-store.ts'
 
-export class MemoryPlace implements Place {
+export class MemoryObjectStore implements ObjectStore {
   readonly objects = new Map<string, { readonly bytes: Uint8Array; readonly version: string }>()
   #writeCount = 0
 
@@ -13,7 +13,7 @@ export class MemoryPlace implements Place {
     this.#write(key, bytes)
   }
 
-  async getVersioned(key: string): ReturnType<Place['getVersioned']> {
+  async getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
     return this.objects.get(key) ?? null
   }
 

@@ -1,10 +1,15 @@
 /**
- * Gives every request to a place a time limit, and ends all of them at `close()`. Within that limit, it repeats a request
+ * Gives every request to an object store a time limit, and ends all of them at `close()`. Within that limit, it repeats a request
  * after a transient failure, and a download after any failure, which would otherwise begin a whole restore again.
  */
 import { messageOf } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { entriesFolder, TransientError, type Place, type StoredObject } from '@conclave/storage'
+import {
+  entriesFolder,
+  TransientError,
+  type ObjectStore,
+  type StoredObject,
+} from '@conclave/storage'
 
 /** A renewal of the head that hangs must leave time for others within the hold. */
 const briefMs = 5_000
@@ -18,15 +23,15 @@ const maxAttempts = 4
 
 class Unanswered extends Error {}
 
-export class TimedPlace implements Place {
-  readonly database: Place['database']
+export class TimedObjectStore implements ObjectStore {
+  readonly database: ObjectStore['database']
   readonly deleteBelow?: (folder: string) => Promise<void>
-  readonly #place: Place
+  readonly #place: ObjectStore
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
   #isClosed = false
 
-  constructor(place: Place, clock: Clock) {
+  constructor(place: ObjectStore, clock: Clock) {
     this.database = place.database
     this.#place = place
     this.#clock = clock
@@ -55,7 +60,7 @@ export class TimedPlace implements Place {
     )
   }
 
-  getVersioned(key: string): ReturnType<Place['getVersioned']> {
+  getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
     return this.#within(briefMs, (signal) => this.#place.getVersioned(key, signal))
   }
 

@@ -1,5 +1,5 @@
 /**
- * A place in a folder, usually on a network file system. The folder must exist: if it is missing, its volume may not be
+ * An object store in a folder, usually on a network file system. The folder must exist: if it is missing, its volume may not be
  * mounted, and the archive must not pass for an empty one.
  *
  * A versioned object is a subfolder of numbered files, of which the highest counts. A writer creates the next number
@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import { isMissing, rename, syncDirectory } from '../files/files.ts'
 import { chainsFolder } from './chain-objects.ts'
-import type { Place, StoredObject } from './place.ts'
+import type { ObjectStore, StoredObject } from './object-store.ts'
 import { entriesFolder } from './registry.ts'
 
 /** Older versions are deleted. A writer that is further behind could reuse a number, and then finds a higher one. */
@@ -20,7 +20,7 @@ const keptVersionCount = 30
 /** Another process can remove a subfolder that it has emptied, just before a put creates its file there. */
 const maxPutAttempts = 10
 
-export class FolderPlace implements Place {
+export class FolderObjectStore implements ObjectStore {
   readonly #root: string
 
   constructor(root: string) {
@@ -40,7 +40,7 @@ export class FolderPlace implements Place {
     return this.#inFolder(() => attempt(1))
   }
 
-  getVersioned(key: string): ReturnType<Place['getVersioned']> {
+  getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
     return this.#inFolder(async () => {
       const [latest] = await this.#versionsOf(key)
       if (latest === undefined) return null

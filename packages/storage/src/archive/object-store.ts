@@ -17,9 +17,9 @@ export interface VersionedObject {
 /** A request has failed, but may succeed a second later, for example because it was throttled. */
 export class TransientError extends Error {}
 
-/** Every method rejects with an error whose message says what has failed, and what to do. A missing place is a failure.
- * `signal` cancels a request, if the place can. */
-export interface Place {
+/** Every method rejects with an error whose message says what has failed, and what to do. A missing object store is a failure.
+ * `signal` cancels a request, if the object store can. */
+export interface ObjectStore {
   /**
    * Set for a database. Its requests are cheap, but it can lose its last writes or all of them, and be copied. After each such event,
    * and after a restart, all versions are new, and the objects from before are *inherited*.
@@ -52,9 +52,9 @@ export interface Place {
   folders(folder: string, signal?: AbortSignal): Promise<string[]>
   /** Deletes an object, if it exists. */
   delete(key: string, signal?: AbortSignal): Promise<void>
-  /** Deletes all objects below a folder in one atomic request, if the place can. */
+  /** Deletes all objects below a folder in one atomic request, if the object store can. */
   deleteBelow?(folder: string, signal?: AbortSignal): Promise<void>
-  /** Deletes an empty folder. Only a place whose folders can outlast their objects needs it. */
+  /** Deletes an empty folder. Only an object store whose folders can outlast their objects needs it. */
   deleteFolder?(folder: string, signal?: AbortSignal): Promise<void>
   /** Frees its connections. */
   close(): void

@@ -1,11 +1,11 @@
-/** A place in a container of Azure Blob Storage. It uses Azure's SDK, an optional dependency. The version of a blob is its ETag. */
+/** An object store in a container of Azure Blob Storage. It uses Azure's SDK, an optional dependency. The version of a blob is its ETag. */
 import { posix } from 'node:path'
 import { env } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type * as Identity from '@azure/identity'
 import type * as Sdk from '@azure/storage-blob'
 import { CoordinationError } from '@conclave/core/internal'
-import type { Place, StoredObject } from '@conclave/storage'
+import type { ObjectStore, StoredObject } from '@conclave/storage'
 import type { ArchivePlace } from '../url/archive-options.ts'
 import { AzureTokens } from './azure-tokens.ts'
 import { failure, unknownFailure } from '../sdk/failure.ts'
@@ -18,7 +18,7 @@ const clientOptions = { retryOptions: { maxTries: 3, retryDelayInMs: 200 } }
 const credentialsAdvice =
   'check AZURE_STORAGE_CONNECTION_STRING, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or the identity of the service'
 
-export class AzurePlace implements Place {
+export class AzureObjectStore implements ObjectStore {
   readonly #client: Sdk.ContainerClient
   readonly #container: Container
   readonly #closed = new AbortController()
@@ -40,7 +40,7 @@ export class AzurePlace implements Place {
     return (await this.getVersioned(key, signal))?.bytes ?? null
   }
 
-  getVersioned(key: string, signal?: AbortSignal): ReturnType<Place['getVersioned']> {
+  getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
     return this.#request('Get Blob', ['BlobNotFound'], async () => {
       // The SDK rejects an answer without an ETag.
       const found = await this.#blobAt(key).download(0, undefined, cancelledBy(signal))

@@ -1,11 +1,11 @@
 /**
- * A place in a bucket of Google Cloud Storage, through its JSON API. The version of an object is its generation. Google's
+ * An object store in a bucket of Google Cloud Storage, through its JSON API. The version of an object is its generation. Google's
  * library, an optional dependency, finds the Application Default Credentials.
  */
 import { existsSync } from 'node:fs'
 import { posix } from 'node:path'
 import { env } from 'node:process'
-import { TransientError, type Place, type StoredObject } from '@conclave/storage'
+import { TransientError, type ObjectStore, type StoredObject } from '@conclave/storage'
 import type * as Sdk from 'google-auth-library'
 import type { ArchivePlace } from '../url/archive-options.ts'
 import { failure, unknownFailure } from '../sdk/failure.ts'
@@ -38,7 +38,7 @@ const scopes = 'https://www.googleapis.com/auth/devstorage.read_write'
 const credentialsAdvice =
   'check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the service'
 
-export class GooglePlace implements Place {
+export class GoogleObjectStore implements ObjectStore {
   readonly #sdk = loadSdk('google-auth-library', 'a backup at gs://') as typeof Sdk
   readonly #bucket: Bucket
   /** Dropped when its credentials fail, so that a renewed key file is read. */
@@ -52,7 +52,7 @@ export class GooglePlace implements Place {
     return (await this.getVersioned(key, signal))?.bytes ?? null
   }
 
-  async getVersioned(key: string, signal?: AbortSignal): ReturnType<Place['getVersioned']> {
+  async getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
     const found = await this.#onObject({ method: 'GET', key, query: { alt: 'media' } }, signal)
     return (
       found && { bytes: found.body, version: generationOf(found.headers.get('x-goog-generation')) }

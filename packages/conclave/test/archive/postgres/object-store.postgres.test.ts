@@ -1,13 +1,13 @@
-/** A table of a real PostgreSQL as a place, directly and through PgBouncer. */
-import { placeContract } from '@conclave/storage/suite'
+/** A table of a real PostgreSQL as an object store, directly and through PgBouncer. */
+import { objectStoreContract } from '@conclave/storage/suite'
 import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
-import { PostgresPlace } from '../../../src/archive/postgres/postgres-place.ts'
-import { archiveAt, newOwner, placeAt, urlOf } from './databases.ts'
+import { PostgresObjectStore } from '../../../src/archive/postgres/postgres-object-store.ts'
+import { archiveAt, newOwner, objectStoreAt, urlOf } from './databases.ts'
 
 const server = await startPostgres()
 afterAll(() => server.close())
@@ -31,13 +31,13 @@ describe.each([
     return [`${address}?conclave.table=${table}`, table]
   }
 
-  for (const [name, check] of Object.entries(placeContract))
-    test(name, () => check(placeAt(newTable()[0])))
+  for (const [name, check] of Object.entries(objectStoreContract))
+    test(name, () => check(objectStoreAt(newTable()[0])))
 
   test('is created by racing writers, of which one wins', async () => {
     const [url] = newTable()
     const versions = await Promise.all(
-      Array.from({ length: 20 }, () => placeAt(url).swap('head', bytes, null)),
+      Array.from({ length: 20 }, () => objectStoreAt(url).swap('head', bytes, null)),
     )
 
     expect(versions.filter((one) => one !== null)).toHaveLength(1)
@@ -45,7 +45,7 @@ describe.each([
 
   test('cancels a statement that waits for a lock, and works afterwards', async () => {
     const [url, table] = newTable()
-    const place = new PostgresPlace(archiveOption(url)?.place as PostgresTable, 1_024)
+    const place = new PostgresObjectStore(archiveOption(url)?.place as PostgresTable, 1_024)
     onTestFinished(() => place.close())
     await place.put('a', bytes)
     const locker = new Client(server.address)
@@ -67,7 +67,7 @@ describe.each([
 
 test('a missing table is empty, and only a new object creates it', async () => {
   const name = await newOwner(server)
-  const place = placeAt(urlOf(server, name))
+  const place = objectStoreAt(urlOf(server, name))
   const tables = (): Promise<unknown> =>
     server.query(`SELECT schemaname, tablename FROM pg_tables WHERE tableowner = '${name}'`, name)
 
@@ -81,7 +81,7 @@ test('a missing table is empty, and only a new object creates it', async () => {
 
 test('services with different prefixes share a table, and no object', async () => {
   const url = urlOf(server, await newOwner(server))
-  const [shop, blog] = [placeAt(url), placeAt(`${url}?conclave.prefix=blog`)]
+  const [shop, blog] = [objectStoreAt(url), objectStoreAt(`${url}?conclave.prefix=blog`)]
   await shop.put('chains/a/1', bytes)
   await blog.put('chains/b/1', bytes)
   await blog.deleteBelow?.('chains/')
@@ -91,7 +91,7 @@ test('services with different prefixes share a table, and no object', async () =
 })
 
 test('folders whose names begin alike are all listed', async () => {
-  const place = placeAt(`${server.address}?conclave.prefix=alike`)
+  const place = objectStoreAt(`${server.address}?conclave.prefix=alike`)
   for (const key of ['a', 'a-b/1', 'a.c', 'a/1', 'a/2', 'a0/1', 'ab/1'])
     await place.put(`chains/${key}`, bytes)
 
@@ -101,7 +101,7 @@ test('folders whose names begin alike are all listed', async () => {
 test('any number of requests use two connections, which end with the place', async () => {
   const name = await newOwner(server)
   await server.query(`ALTER ROLE ${name} CONNECTION LIMIT 2`)
-  const place = placeAt(urlOf(server, name))
+  const place = objectStoreAt(urlOf(server, name))
   await place.put('a', bytes)
   const keys = Array.from({ length: 30 }, (_, index) => `chains/a/${index}`)
 
@@ -119,7 +119,7 @@ test("a write waits for the disk, and works, whatever the role's and the driver'
   const textParser = types.getTypeParser(types.builtins.TEXT) as (text: string) => string
   types.setTypeParser(types.builtins.TEXT, () => 'garbled')
   onTestFinished(() => types.setTypeParser(types.builtins.TEXT, textParser))
-  const [one, other] = [placeAt(urlOf(server, name)), placeAt(urlOf(server, name))]
+  const [one, other] = [objectStoreAt(urlOf(server, name)), objectStoreAt(urlOf(server, name))]
   let version = await one.swap('head', bytes, null)
   await server.query(
     `CREATE FUNCTION check_flush() RETURNS trigger LANGUAGE plpgsql AS
@@ -139,7 +139,7 @@ test("a write waits for the disk, and works, whatever the role's and the driver'
 })
 
 test('rows are read as text, even if the application has made binary results the default of pg', async () => {
-  const place = placeAt(urlOf(server, await newOwner(server)))
+  const place = objectStoreAt(urlOf(server, await newOwner(server)))
   defaults.binary = true
   onTestFinished(() => void (defaults.binary = false))
   const version = await place.swap('head', bytes, null)
@@ -150,7 +150,7 @@ test('rows are read as text, even if the application has made binary results the
 
 test('a request that waits for a lock until its time limit names that cause', async () => {
   const url = urlOf(server, await newOwner(server))
-  const [place, locker] = [placeAt(url), new Client(url)]
+  const [place, locker] = [objectStoreAt(url), new Client(url)]
   await place.put('a', bytes)
   await locker.connect()
   onTestFinished(() => locker.end())
@@ -187,12 +187,12 @@ describe('a row is inherited, and its earlier version is void,', () => {
 
   test.each(Object.entries(events))('%s', async (_, happen) => {
     const name = await newOwner(server)
-    const before = placeAt(urlOf(server, name))
+    const before = objectStoreAt(urlOf(server, name))
     const earlier = await before.swap('head', bytes, null)
     await before.put('replicas/1', bytes)
     before.close()
 
-    const place = placeAt(await happen(name))
+    const place = objectStoreAt(await happen(name))
     await place.put('replicas/2', bytes)
     const found = await place.getVersioned('head')
 

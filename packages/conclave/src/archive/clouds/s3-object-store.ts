@@ -1,5 +1,5 @@
 /**
- * A place in a bucket of S3, or of a service that imitates it. It uses AWS' SDK, an optional dependency, for the sake of
+ * An object store in a bucket of S3, or of a service that imitates it. It uses AWS' SDK, an optional dependency, for the sake of
  * its credentials: variables, profiles, and the roles of ECS and EKS.
  */
 import { createHash } from 'node:crypto'
@@ -7,7 +7,7 @@ import { posix } from 'node:path'
 import { env } from 'node:process'
 import type * as Sdk from '@aws-sdk/client-s3'
 import { systemClock } from '@conclave/runtime'
-import type { Place, StoredObject } from '@conclave/storage'
+import type { ObjectStore, StoredObject } from '@conclave/storage'
 import type { ArchivePlace } from '../url/archive-options.ts'
 import { failure, unknownFailure } from '../sdk/failure.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
@@ -31,7 +31,7 @@ const reloadMs = 5_000
 const firstPatienceMs = 10_000
 const maxPatienceMs = 160_000
 
-export class S3Place implements Place {
+export class S3ObjectStore implements ObjectStore {
   readonly #sdk = loadSdk('@aws-sdk/client-s3', 'a backup at s3://') as typeof Sdk
   readonly #bucket: Bucket
   #client: Sdk.S3Client
@@ -53,7 +53,7 @@ export class S3Place implements Place {
     return (await this.getVersioned(key, signal))?.bytes ?? null
   }
 
-  getVersioned(key: string, signal?: AbortSignal): ReturnType<Place['getVersioned']> {
+  getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
     return this.#request('GetObject', signal, ['NoSuchKey'], async (options) => {
       const { Body, ETag = '' } = await this.#client.send(
         new this.#sdk.GetObjectCommand(this.#objectAt(key)),

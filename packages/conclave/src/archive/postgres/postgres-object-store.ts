@@ -1,9 +1,9 @@
 /**
- * A place in a table of PostgreSQL, through the optional dependency `pg`. A missing table is empty, and the first write of an
+ * An object store in a table of PostgreSQL, through the optional dependency `pg`. A missing table is empty, and the first write of an
  * object creates it, so a reader needs no right but SELECT. postgres-statements.ts explains versions and inherited rows.
  */
 import { randomBytes } from 'node:crypto'
-import { entriesFolder, type Place, type StoredObject } from '@conclave/storage'
+import { entriesFolder, type ObjectStore, type StoredObject } from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import {
@@ -21,8 +21,8 @@ type LaneName = 'brief' | 'bulk'
 
 const maxAttempts = 4
 
-export class PostgresPlace implements Place {
-  readonly database: Place['database']
+export class PostgresObjectStore implements ObjectStore {
+  readonly database: ObjectStore['database']
   readonly #table: PostgresTable
   readonly #briefBytes: number
   readonly #statements: Statements
@@ -47,7 +47,7 @@ export class PostgresPlace implements Place {
     return row === undefined ? null : bytesOf(row)
   }
 
-  async getVersioned(key: string, signal?: AbortSignal): ReturnType<Place['getVersioned']> {
+  async getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
     const [row] = await this.#run('get', [key], 'brief', signal)
     if (row === undefined) return null
     return { bytes: bytesOf(row), version: row['version'] ?? '', ...inheritanceOf(row) }
