@@ -1,22 +1,25 @@
 /**
  * `npm run mutants`: plants every bug of the catalogue, one at a time, and shows what finds it.
  *
- *   npm run mutants                   finds each, then measures with fresh seeds the median number until a kill
- *   npm run mutants -- --fixed        only finds each, as in CI
- *   npm run mutants -- M01 M07        only these
- *   npm run mutants -- --part 2/3     about a third of them
- *   npm run mutants -- --write        also records the medians in medians.json
+ *   npm run mutants                      finds each, then measures with fresh seeds the median number until a kill
+ *   npm run mutants -- --fixed           only finds each, as in CI
+ *   npm run mutants -- M01 M07           only these
+ *   npm run mutants -- --editing PATH…   only those that edit these files or folders
+ *   npm run mutants -- --for PATH…       runs nothing, and prints the tests that kill those
+ *   npm run mutants -- --part 2/3        about a third of them
+ *   npm run mutants -- --write           also records the medians in medians.json
  *
  * Exits with 1 if a mutant is not found as one of its expected invariants, if it needs more than five
  * times as many seeds as in medians.json, if an edit does not fit the sources, or if the original
  * sources break an invariant in the same scenarios.
  */
 import { createHash } from 'node:crypto'
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, rmSync, writeSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { partOf } from '../../support/part.ts'
 import { answerHelp } from '../../support/usage.ts'
 import { allMutants } from './all-mutants.ts'
+import { mutantsEditing, testsOf } from './by-source.ts'
 import { readMedians, writeMedians } from './medians.ts'
 import type { Mutant } from './mutant.ts'
 import { root } from './plant.ts'
@@ -30,6 +33,9 @@ const { values, positionals } = parseArgs({
   options: {
     fixed: { type: 'boolean', default: false },
     write: { type: 'boolean', default: false },
+    /** With either of these, the arguments are paths instead of ids. */
+    editing: { type: 'boolean', default: false },
+    for: { type: 'boolean', default: false },
     part: { type: 'string', default: '1/1' },
     /**
      * Fresh seeds: the first one, the maximum number, the number of kills that is enough, and the
@@ -54,6 +60,28 @@ function controls(): Mutant[] {
     edits: [],
     found: { type: 'simulation', scenario, seconds: 15 },
   }))
+}
+
+/** Returns the mutants with these ids, or all if there is none. */
+function byIds(ids: readonly string[]): Mutant[] {
+  const found = [...allMutants, ...controls()].filter(
+    ({ id }) => ids.length === 0 || ids.includes(id),
+  )
+  const unknown = ids.find((name) => !found.some(({ id }) => id === name))
+  if (unknown !== undefined) throw new Error(`there is no mutant ${unknown}`)
+  return found
+}
+
+/** Returns the mutants that edit these paths. Exits with 1 if there is none, so that an empty run does not pass. */
+function byPaths(paths: readonly string[]): Mutant[] {
+  const found = mutantsEditing(allMutants, paths)
+  if (found.length > 0) return found
+  console.error(
+    paths.length === 0
+      ? 'name a source file or folder'
+      : `no mutant edits ${paths.join(' or ')}: try a folder above`,
+  )
+  return process.exit(1)
 }
 
 /** Depends only on the id, so that a new mutant moves no other to another part. */
@@ -88,11 +116,11 @@ const options: TrialOptions = {
   directory,
   fresh: values.fixed ? null : { first, seeds, kills, ms: seconds * 1_000 },
 }
-const wanted = [...allMutants, ...controls()].filter(
-  ({ id }) => positionals.length === 0 || positionals.includes(id),
-)
-const unknown = positionals.find((name) => !wanted.some(({ id }) => id === name))
-if (unknown !== undefined) throw new Error(`there is no mutant ${unknown}`)
+const wanted = values.for || values.editing ? byPaths(positionals) : byIds(positionals)
+if (values.for) {
+  writeSync(1, `${testsOf(wanted).join('\n')}\n`)
+  process.exit(0)
+}
 const part = partOf(values.part)
 const trials: Trial[] = []
 const faults: string[] = []
