@@ -1,11 +1,19 @@
-/** Makes the bootstraps and automatic recoveries of a peer with the option `backup` depend on its archive. */
+/**
+ * Formation's only door to the archive of a peer with the option `backup`. It makes bootstraps and automatic recoveries depend
+ * on the archive, and passes on what discovery learns.
+ */
+import type { Member } from '../ensemble/configuration.ts'
+import type { Announcement } from '../step/announcement.ts'
 import type { Reason } from '../step/reason.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
-import type { RegistryUse } from '../step/registry.ts'
+import type { Listing, Registration, RegistryUse } from '../step/registry.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
+import { noFormationFacts, type Archiver, type FormationFacts } from './archive/archiver.ts'
+import { awaitsHead } from './archive/pauses.ts'
 import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
 import { describeUnreached, hasUnreachedSurvivor, type Unreached } from './discovery/unreached.ts'
+import type { ArchiveOwner } from './membership/reconciler.ts'
 import type { Choice } from './membership/search.ts'
 import type { RecoveryAction } from './recovery/automatic.ts'
 import type { Obstacle } from './support/obstacle.ts'
@@ -18,63 +26,140 @@ import {
 import { leaderlessMs, longWaitMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
-  readonly applicant: Applicant
+  readonly archiver: Archiver
   readonly state: ZabState
   readonly discovered: DiscoveredPeers
   readonly options: FormationOptions
   readonly voterCount: number
 }
 
+/** Where the peer stands in a round of formation's decisions. */
+interface Standing {
+  readonly hasData: boolean
+  /** Whether the peer is synced with a leader, and when that last changed. */
+  readonly synced: { readonly is: boolean; readonly sinceMs: number }
+  readonly leader: Member | undefined
+  /** True if a member has announced a leader. */
+  readonly hearsLeader: boolean
+  /** True on a leader that must list the registry's entries. */
+  readonly needsEntries: boolean
+}
+
 export class ArchiveLink {
   /** With `bootstrap=false`, the replicas still gather as for a bootstrap, but only to restore. */
   readonly founderCount: number
-  readonly #applicant: Applicant
+  /** For the search and for automatic recovery. */
+  readonly applicant: Applicant
+  readonly #archiver: Archiver
   readonly #state: ZabState
   readonly #discovered: DiscoveredPeers
   readonly #directoryId: string
   readonly #mayStartEmpty: boolean
+  #facts = noFormationFacts
   /** Since when the peer has searched although it has a leader, because the head pauses its ensemble. */
   #pausedSinceMs = Infinity
 
-  constructor({ applicant, state, discovered, options, voterCount }: Parts) {
+  constructor({ archiver, state, discovered, options, voterCount }: Parts) {
     const { founderCount, directoryId } = options
     this.founderCount = founderCount || (discovered.hasRegistry ? 1 : voterCount)
-    this.#applicant = applicant
+    this.#archiver = archiver
+    this.applicant = archiver.applicant
     this.#state = state
     this.#discovered = discovered
     this.#directoryId = directoryId
     this.#mayStartEmpty = founderCount > 0
   }
 
+  get facts(): FormationFacts {
+    return this.#facts
+  }
+
+  /** For the reconciler. */
+  get owner(): ArchiveOwner {
+    return this.#archiver
+  }
+
+  get announced(): Pick<Announcement, 'hasArchive' | 'ownership'> {
+    return { hasArchive: true, ownership: this.#archiver.ownership }
+  }
+
+  get label(): string {
+    return this.#archiver.view.label
+  }
+
+  /** On a leader: why it cannot use the archive. */
+  get failure(): string | undefined {
+    return this.#archiver.view.failure
+  }
+
+  /** True while the ensemble does not serve until it owns an open head. */
+  get awaitsHead(): boolean {
+    return awaitsHead(this.#archiver.pause)
+  }
+
+  /** True on a follower whose leader has said that it has no lease. */
+  get awaitsLease(): boolean {
+    return this.#archiver.lease?.hasLeaderNone === true
+  }
+
+  /** True if this leader's ensemble runs twice, and the other leader has the head (U14). */
+  get isForked(): boolean {
+    return this.#archiver.pair?.fork.isProven === true
+  }
+
+  onLeaving(): void {
+    this.#facts = { ...this.#facts, isLeaving: true }
+  }
+
+  onProbed(answer: Announcement, askedMs: number): void {
+    this.#archiver.lease?.onProbed(answer, askedMs)
+  }
+
+  onRegistryConsulted(own: Registration, listing: Listing | null): void {
+    this.#archiver.onRegistryConsulted(own, listing?.owners)
+  }
+
+  /** Warns if this peer stops now as the last leader, and its last writes are not in the archive. */
+  warnIfUnfinished(): void {
+    this.#archiver.warnIfUnfinished()
+  }
+
+  /** Only a peer that cannot serve, or a leader that misses something, reads the registry. A settled ensemble does not. */
+  step({ hasData, synced, leader, hearsLeader, needsEntries }: Standing): void {
+    const heard = this.#discovered.heardOf(leader?.directoryId)
+    const isCurrent = heard?.epoch === this.#state.currentEpoch
+    const leaderWithoutArchive = isCurrent && heard.hasArchive !== true ? leader?.id : undefined
+    this.#facts = { ...this.#facts, leaderWithoutArchive }
+    const isSearching = synced.is
+      ? this.awaitsHead && !this.#facts.isLeaving
+      : this.#watch(hasData, synced.sinceMs, hearsLeader)
+    this.#useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', synced.is)
+  }
+
   /** Lets a peer without a leader watch the head, and returns true if it does. An ordinary election causes no request. */
-  watch(hasData: boolean, leaderlessSinceMs: number, hearsLeader: boolean): boolean {
+  #watch(hasData: boolean, leaderlessSinceMs: number, hearsLeader: boolean): boolean {
     if (hasData && this.#state.nowMs - leaderlessSinceMs < leaderlessMs) return false
-    if (hearsLeader && this.#discovered.hasRegistry) this.#applicant.restartHold()
+    if (hearsLeader && this.#discovered.hasRegistry) this.applicant.restartHold()
     // The time without a leader begins again whenever an empty peer finds an ensemble, or loses it.
-    const hasMissedOwner = this.#applicant.ownerSeenMs > leaderlessSinceMs + silentAddressMs
+    const hasMissedOwner = this.applicant.ownerSeenMs > leaderlessSinceMs + silentAddressMs
     const hasMissedSurvivor =
-      !this.#applicant.hasSeenClosedHead &&
-      hasUnreachedSurvivor(this.#discovered, this.#directoryId)
+      !this.applicant.hasSeenClosedHead && hasUnreachedSurvivor(this.#discovered, this.#directoryId)
     const isCutOff = hasMissedOwner || hasMissedSurvivor
     const isStray = this.#discovered.hasRegistry && !hasData && isCutOff
-    this.#applicant.yields = this.#discovered.isUnreached
-      ? 'unreached'
-      : isStray
-        ? 'stray'
-        : undefined
-    this.#applicant.watch(this.#mayStartEmpty)
+    const yields = this.#discovered.isUnreached ? 'unreached' : isStray ? 'stray' : undefined
+    this.applicant.watch(this.#mayStartEmpty, yields)
     return true
   }
 
   /** Tells the lookups what to do with the registry, and how urgent that is. */
-  useRegistry(use: RegistryUse, hasLeader: boolean): void {
+  #useRegistry(use: RegistryUse, hasLeader: boolean): void {
     const { nowMs } = this.#state
     if (!this.#discovered.hasRegistry) return
     this.#pausedSinceMs =
       hasLeader && use === 'search' ? Math.min(this.#pausedSinceMs, nowMs) : Infinity
     const waitsLong = hasLeader
       ? nowMs - this.#pausedSinceMs >= longWaitMs
-      : this.#applicant.isSparing
+      : this.applicant.isSparing
     this.#discovered.registryUse = use
     this.#discovered.isSparing = use === 'list' || (use === 'search' && waitsLong)
   }
@@ -83,7 +168,7 @@ export class ArchiveLink {
   clear(action: RecoveryAction, isClosing: boolean): RecoveryAction | null {
     if (action.type !== 'bootstrap' && action.type !== 'recover') return action
     const { ensembleId } = action.type === 'bootstrap' ? action.configuration : action
-    const seed = this.#applicant.clear({
+    const seed = this.applicant.clear({
       ensembleId,
       mayStartEmpty: this.#mayStartEmpty,
       isClosing,
@@ -93,7 +178,7 @@ export class ArchiveLink {
       return { ...action, ...seed, epoch: Math.max(action.epoch, seed.epoch ?? 0) }
     if (seed.ensembleId === undefined) return action
     // An owner that has uploaded nothing may still run. It no longer serves, so its replicas must join this ensemble (F17).
-    const claimed = { ensembleId: seed.ensembleId, supersedes: this.#applicant.owners }
+    const claimed = { ensembleId: seed.ensembleId, supersedes: this.applicant.owners }
     return { ...action, configuration: { ...action.configuration, ...claimed } }
   }
 
@@ -117,18 +202,18 @@ export class ArchiveLink {
     const isCutOff = ['bootstrap-pending', 'recovery-pending', 'recovery-blocked'].includes(
       obstacle.type,
     )
-    const mayRun = !this.#applicant.hasSeenClosedHead && !this.#applicant.terms.holdsClaim
+    const mayRun = !this.applicant.hasSeenClosedHead && !this.applicant.terms.holdsClaim
     const unreached = isCutOff && mayRun && describeUnreached(this.#discovered, this.#directoryId)
     if (!unreached) return reason
-    const { wait } = this.#applicant
+    const { wait } = this.applicant
     const onlyWaits = obstacle.type !== 'recovery-blocked' && !needsAttention(wait)
     return notRoutine(describeCutOff(unreached, onlyWaits ? null : reason), null)
   }
 
   /** Returns the status of a peer that is about to bootstrap or recover, if the archive delays or replaces that. */
   #reasonFor(obstacle: Obstacle): Reason | null {
-    const { wait, hasSeenChain } = this.#applicant
-    if (obstacle.type === 'too-few-to-bootstrap' && this.#applicant.awaitsOthers)
+    const { wait, hasSeenChain } = this.applicant
+    if (obstacle.type === 'too-few-to-bootstrap' && this.applicant.awaitsOthers)
       return (
         wait ??
         notRoutine(

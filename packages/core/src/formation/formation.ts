@@ -38,8 +38,7 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import type { Archiver } from './archive/archiver.ts'
-import { awaitsHead } from './archive/pauses.ts'
+import type { Archiver, FormationFacts } from './archive/archiver.ts'
 import { ArchiveLink } from './archive-link.ts'
 import { ChosenEnsemble } from './chosen-ensemble.ts'
 import { DiscoveredPeers } from './discovery/discovered-peers.ts'
@@ -72,8 +71,6 @@ export interface FormationParts {
   readonly zab: Zab
   readonly random: Random
   readonly replica: () => Replica
-  /** Only with the option `backup`. */
-  readonly archiver: Archiver | undefined
 }
 
 type Phase =
@@ -114,7 +111,8 @@ export class Formation {
   #isInOvertime = false
   #bootstrappedAtMs = 0
 
-  constructor(options: FormationOptions, parts: FormationParts) {
+  /** `archiver` exists only with the option `backup`. */
+  constructor(options: FormationOptions, parts: FormationParts, archiver: Archiver | undefined) {
     assertFormationTimes()
     const { state, random } = parts
     const hasRegistry = state.options.archive?.isRegistry === true
@@ -134,7 +132,10 @@ export class Formation {
       if (options[mark]) this.#marks.set(mark, true)
     }
     const voterCount = options.voters ?? defaultVoterCount
-    const applicant = parts.archiver?.applicant
+    this.#archive = archiver
+      ? new ArchiveLink({ archiver, state, discovered, options, voterCount })
+      : null
+    const applicant = this.#archive?.applicant
     this.#phase = this.#hasData
       ? { type: 'joining' }
       : {
@@ -145,9 +146,6 @@ export class Formation {
       options.volumes === false
         ? new AutoRecovery({ ...parts, applicant, options, discovered, voterCount })
         : null
-    this.#archive = applicant
-      ? new ArchiveLink({ applicant, state, discovered, options, voterCount })
-      : null
     this.#addressToCheck = this.#chosen.member?.address
   }
 
@@ -189,7 +187,7 @@ export class Formation {
       isDiskHung,
       isDamaged: this.#state.damaged !== null,
       jointVoters: before && inForce ? [votersOf(before.members), votersOf(inForce.members)] : [],
-      ...(this.#archive && { hasArchive: true, ownership: this.#parts.archiver?.ownership }),
+      ...this.#archive?.announced,
     }
   }
 
@@ -207,6 +205,10 @@ export class Formation {
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },
     }
+  }
+
+  get archiveFacts(): FormationFacts | undefined {
+    return this.#archive?.facts
   }
 
   /** Adds formation's state to the status that Zab reports. */
@@ -249,8 +251,7 @@ export class Formation {
     const grantedMs = this.#options.shrink ? overtimeMs : 0
     const departure = new Departure(this.#state.nowMs, withinMs, grantedMs)
     this.#phase = { type: 'leaving', departure, hasJoined: this.#hasJoined }
-    const votes = this.#parts.archiver?.pair?.votes
-    if (votes !== undefined) votes.isLeaving = true
+    this.#archive?.onLeaving()
     this.#nextDecisionMs = 0
   }
 
@@ -279,7 +280,13 @@ export class Formation {
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leaderMember = this.#findLeader()
-    this.#watchArchive(leaderMember)
+    this.#archive?.step({
+      hasData: this.#hasData,
+      synced: this.#synced,
+      leader: leaderMember,
+      hearsLeader: this.#chosen.hasLeader,
+      needsEntries: this.#reconciler?.needsEntries === true,
+    })
     this.#stepReconciler()
     this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
     if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
@@ -290,8 +297,8 @@ export class Formation {
 
   /** Such a leader must tell its archiver before the head is read. Otherwise that would open a closed head again (B9). */
   get #isNewLeavingLeader(): boolean {
-    const { zab, archiver } = this.#parts
-    if (this.#phase.type !== 'leaving' || archiver === undefined) return false
+    const { zab } = this.#parts
+    if (this.#phase.type !== 'leaving' || this.#archive === null) return false
     return zab.servedLearners !== null && this.#reconciler?.epoch !== this.#state.currentEpoch
   }
 
@@ -304,27 +311,9 @@ export class Formation {
     return currentEpoch > 0 || !history.isEmpty || (damaged !== null && ensembleId !== 0)
   }
 
-  /** Only a peer that cannot serve, or a leader that misses something, reads the registry. A settled ensemble does not. */
-  #watchArchive(leader: Member | undefined): void {
-    const { archiver } = this.#parts
-    if (archiver === undefined) return
-    const heard = this.#discovered.heardOf(leader?.directoryId)
-    const isCurrent = heard?.epoch === this.#state.currentEpoch
-    archiver.saves.leaderWithoutArchive =
-      isCurrent && heard.hasArchive !== true ? leader?.id : undefined
-    const { is, sinceMs } = this.#synced
-    const isSearching = is
-      ? awaitsHead(archiver.pause) && this.#phase.type !== 'leaving'
-      : this.#archive?.watch(this.#hasData, sinceMs, this.#chosen.hasLeader) === true
-    const needsEntries = this.#reconciler?.needsEntries === true
-    this.#archive?.useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', is)
-  }
-
   #onRegistryConsulted(event: FormationEvent & { readonly type: 'registry-consulted' }): void {
     const { own, listing = null, failure } = event
-    const { archiver } = this.#parts
-    if (archiver !== undefined) archiver.roster.own = own
-    if (listing !== null) archiver?.onListed(listing.owners)
+    this.#archive?.onRegistryConsulted(own, listing)
     if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
     // A leader that serves introduces itself only while the head is its own, and reports failures as those of the backup.
     if (
@@ -342,7 +331,7 @@ export class Formation {
     if (sameAddress(address, this.#addressToCheck)) this.#addressToCheck = undefined
     if ('failure' in result) return
     const askedMs = this.#discovered.contactAt(address)?.askedMs ?? -Infinity
-    this.#parts.archiver?.lease?.onProbed(result.announcement, askedMs)
+    this.#archive?.onProbed(result.announcement, askedMs)
     this.#hear(result.announcement, address)
   }
 
@@ -380,7 +369,7 @@ export class Formation {
   #stepRecovery(): void {
     const { type } = this.#phase
     if (this.#autoRecovery === null || type === 'left' || type === 'stopped') return
-    const isForked = type !== 'leaving' && this.#parts.archiver?.pair?.fork.isProven === true
+    const isForked = type !== 'leaving' && this.#archive?.isForked === true
     const wanted = isForked
       ? ({ type: 'set-aside', successorId: this.#state.ensembleId } as const)
       : this.#autoRecovery.step(this.announcement, this.#wallMs)
@@ -416,9 +405,7 @@ export class Formation {
       )
       if (isFounder) {
         this.#bootstrappedAtMs = this.#wallMs
-        outbox.add(
-          bootstrapWarning(ensembleId, this.#options.volumes, this.#parts.archiver?.view.label),
-        )
+        outbox.add(bootstrapWarning(ensembleId, this.#options.volumes, this.#archive?.label))
       }
       return null
     }
@@ -471,6 +458,7 @@ export class Formation {
         ...this.#options,
         discovered: this.#discovered,
         neighbours: this.#neighbours,
+        archiver: this.#archive?.owner,
         pairBackoff: this.#pairBackoff,
       })
     }
@@ -482,7 +470,7 @@ export class Formation {
     const { id, members, isBound: areIdsBound } = this.#state
     // Every member answers probes, and so uses discovery: the leader may now bind server ids to directories.
     // That cannot be undone, so a directory that was started with the wrong bucket must not get the mark.
-    if (!areIdsBound && this.#parts.archiver?.applicant.mayBeForeign !== true) {
+    if (!areIdsBound && this.#archive?.applicant.mayBeForeign !== true) {
       const ids = new Set([id, ...this.#chosen.others.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }
@@ -520,7 +508,7 @@ export class Formation {
   #noteOvertime(departure: Departure): void {
     const { nowMs, outbox } = this.#state
     if (!this.#isInOvertime && departure.isInOvertime(nowMs))
-      outbox.add(overtimeWarning(this.#parts.archiver?.view.failure))
+      outbox.add(overtimeWarning(this.#archive?.failure))
     this.#isInOvertime = departure.isInOvertime(nowMs)
   }
 
@@ -548,11 +536,11 @@ export class Formation {
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
       // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.
-      const isArchived = result === 'last' && awaitsHead(this.#parts.archiver?.pause ?? null)
+      const isArchived = result === 'last' && this.#archive?.awaitsHead === true
       if (isUnusual && this.#options.volumes !== true && !isArchived) {
         outbox.add(noHandoverWarning(result))
       }
-      if (result !== 'released') this.#parts.archiver?.warnIfUnfinished()
+      if (result !== 'released') this.#archive?.warnIfUnfinished()
     }
     this.#phase = { type: 'left', hasJoined: this.#hasJoined }
     this.#parts.zab.close()
@@ -568,7 +556,7 @@ export class Formation {
       zone: this.#options.zone,
       addressToCheck: this.#addressToCheck,
       unverified: this.#reconciler?.unverified,
-      awaitsLease: this.#parts.archiver?.lease?.hasLeaderNone === true,
+      awaitsLease: this.#archive?.awaitsLease === true,
       watched: this.#autoRecovery?.watched ?? [],
     })
     this.#neighbours.probe(targets)

@@ -97,8 +97,7 @@ export class PeerCore {
     this.#router.keepsSessions = () => archiver?.pause === 'exiting'
     this.#router.pausesReads = archive?.isRegistry === true
     this.#archiver = archiver ?? null
-    this.#formation =
-      formation === undefined ? null : new Formation(formation, { ...parts, archiver })
+    this.#formation = formation === undefined ? null : new Formation(formation, parts, archiver)
   }
 
   /** This peer's server id. With discovery, it is 0 until the peer becomes a member. */
@@ -186,7 +185,7 @@ export class PeerCore {
     for (const event of events) this.#on(event)
     // Check timeouts last: after a pause, queued messages must be handled before a peer is declared silent.
     if (events[0]?.type === 'tick') this.#zab.onTick()
-    this.#archiver?.step()
+    this.#archiver?.step(this.#formation?.archiveFacts)
     this.#formation?.step()
     const wasPaused = this.#router.isPaused()
     this.#router.flush()
@@ -330,7 +329,7 @@ export class PeerCore {
   }
 
   #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {
-    this.#archiver?.limitLastCheck(withinMs)
+    this.#archiver?.onClosing(withinMs)
     if (stays === true) this.#zab.close()
     else if (this.#formation !== null) this.#formation.leave(withinMs, overtimeMs)
     else if (this.#archiver !== null) this.#archiver.closeAfterEnding(withinMs, overtimeMs)

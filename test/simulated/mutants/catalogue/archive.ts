@@ -165,7 +165,7 @@ const rows: readonly Row[] = [
     'B6',
     'a bootstrap does not supersede an owner that has uploaded nothing',
     '../archive-link',
-    'supersedes: this.#applicant.owners',
+    'supersedes: this.applicant.owners',
     'supersedes: []',
     'a first that has uploaded nothing',
   ],

@@ -108,8 +108,8 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
     expects: ['B6'],
     edits: [
       {
-        file: `${core}/formation/formation.ts`,
-        from: 'if (listing !== null) archiver?.onListed(listing.owners)',
+        file: `${core}/formation/archive/archiver.ts`,
+        from: 'if (owners !== undefined) this.#tenure?.onListed(owners)',
         to: '',
       },
     ],

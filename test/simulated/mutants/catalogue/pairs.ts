@@ -148,7 +148,7 @@ const rows: readonly Row[] = [
     'U13',
     'a follower at another URL writes no alias',
     'at another URL',
-    [[identity, 'this.isWritingAlias = !leads', 'this.isWritingAlias = false']],
+    [[identity, 'leads ? {} : this.#forAlias', '{}']],
   ],
   [
     'U12',

@@ -231,7 +231,7 @@ const rows: readonly Row[] = [
   [
     'U3',
     'a settled ensemble reads the registry',
-    'core/src/formation/formation',
+    'core/src/formation/archive-link',
     "isSearching ? 'search'",
     "true ? 'search'",
     'discovery',

@@ -4,10 +4,15 @@
  */
 import { countsIn } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
-import type { Seed } from '../../step/archive.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { ArchiveOptions, Seed } from '../../step/archive.ts'
 import type { Reason } from '../../step/reason.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
-import type { Claimant } from './claim.ts'
+import type { Claim, Claimant } from './claim.ts'
+import type { HeadAccess } from './head-access.ts'
+import type { HeadWatch } from './head-watch.ts'
 import { isClosedMarker } from './marker-access.ts'
 import {
   closedMarkerOf,
@@ -20,8 +25,17 @@ import {
   type OwnData,
 } from './own-data.ts'
 import { reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
-import type { TenureParts } from './tenure.ts'
 import { headHoldMs } from './timing.ts'
+
+interface ApplicantParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+  readonly watch: HeadWatch
+  readonly claim: Claim
+  readonly replica: () => Replica
+}
 
 /** A bootstrap or an automatic recovery that formation is ready for. */
 export interface Intent {
@@ -31,13 +45,12 @@ export interface Intent {
 }
 
 export class Applicant {
-  /** See `Claimant`. */
-  yields: Claimant['yields']
-  readonly #parts: TenureParts
+  readonly #parts: ApplicantParts
+  #yields: Claimant['yields']
   #logged: OwnData | null = null
   #blocker: ArchiveBlocker | null = null
 
-  constructor(parts: TenureParts) {
+  constructor(parts: ApplicantParts) {
     this.#parts = parts
   }
 
@@ -140,9 +153,10 @@ export class Applicant {
     return this.#blocker && reasonOfBlocker(this.#blocker, this.#parts.options.label)
   }
 
-  /** Reads the head now and then, so that this hold runs beside that of formation. */
-  watch(mayStartEmpty: boolean): void {
+  /** Reads the head now and then, so that this hold runs beside that of formation. `yields` holds until the next call. */
+  watch(mayStartEmpty: boolean, yields: Claimant['yields']): void {
     const { claim } = this.#parts
+    this.#yields = yields
     const claimant = this.#claimantOf({ ensembleId: 0, mayStartEmpty, isClosing: false })
     this.#blocker = claim.blockerOf(claimant) ?? claim.restoreBlocker
     claim.polling.step(this.#blocker)
@@ -195,7 +209,7 @@ export class Applicant {
     return {
       data,
       ensembleId,
-      yields: this.yields,
+      yields: this.#yields,
       mayRestore: true,
       mayStartEmpty: mayStartEmpty || data.lineage.length > 0,
     }

@@ -4,22 +4,33 @@
  * Invariant U11: a prefix that another service has taken, a replica on a copy of the prefix, and the use of half of the
  * epochs each cause a warning, and change nothing.
  */
+import type { ArchiveOptions } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
 import { maxEpoch } from '../../zxid.ts'
+import type { HeadAccess } from './head-access.ts'
+import type { MarkerAccess } from './marker-access.ts'
 import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from './notices.ts'
-import type { Tenure, TenureParts } from './tenure.ts'
+import type { Tenure } from './tenure.ts'
 import { copyCheckDelaysMs } from './timing.ts'
 
+interface CautionParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+  readonly marker: MarkerAccess
+}
+
 export class Cautions {
-  /** True on a follower until its read of the head is answered. */
-  isReading = false
-  readonly #parts: TenureParts
+  readonly #parts: CautionParts
   /** One for each read that is left. Only a peer that starts empty chooses its ensemble by the head. */
   #delaysMs: readonly number[]
   #waitsSinceMs = Infinity
   #hasWarnedOfEpochs = false
   #hasWarnedOfPrefix = false
 
-  constructor(parts: TenureParts) {
+  constructor(parts: CautionParts) {
     const { options, state } = (this.#parts = parts)
     this.#delaysMs = options.isRegistry && state.currentEpoch === 0 ? copyCheckDelaysMs : []
   }
@@ -32,8 +43,7 @@ export class Cautions {
   }
 
   /** A leader names a new member in its head within seconds. So a head that still omits this peer may not be the leader's. */
-  onHeadAccessed(): void {
-    if (!this.isReading) return
+  #onHeadRead(): void {
     const { state, access, options } = this.#parts
     const members = access.reading?.head?.profile?.members
     const isNamed = members?.some((one) => one.directoryId === state.options.formation?.directoryId)
@@ -41,7 +51,6 @@ export class Cautions {
       state.outbox.add(copiedPrefixWarning(options.label))
     this.#delaysMs = isNamed === true ? [] : this.#delaysMs.slice(1)
     this.#waitsSinceMs = Infinity
-    this.isReading = false
   }
 
   #maybeReadHead(): void {
@@ -52,9 +61,8 @@ export class Cautions {
     const isMember = state.members.some(({ id, hasLeft }) => id === state.id && hasLeft !== true)
     this.#waitsSinceMs =
       isMember && zab.followed !== 0 ? Math.min(this.#waitsSinceMs, state.nowMs) : Infinity
-    if (access.isBusy || state.nowMs < this.#waitsSinceMs + delayMs) return
-    this.isReading = true
-    access.read('read', 0)
+    if (state.nowMs < this.#waitsSinceMs + delayMs) return
+    access.read('read', 0, { onAnswer: () => this.#onHeadRead() })
   }
 
   #maybeWarnOfEpochs({ epoch }: Tenure): void {

@@ -50,7 +50,7 @@ import {
   usualSessionMs,
 } from './timing.ts'
 
-export interface ClaimParts {
+interface ClaimParts {
   readonly state: ZabState
   readonly options: ArchiveOptions
   readonly access: HeadAccess

@@ -5,15 +5,24 @@
  * Invariant U14: a leader does not replace the head of another leader of its epoch (tenure.ts). If it keeps its quorum while
  * that other leader renews the head, it sets its files aside, and joins with a new directory.
  */
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { HeadAccess } from './head-access.ts'
 import { ownerOf, profileOf } from './own-data.ts'
-import type { Tenure, TenureParts } from './tenure.ts'
+import type { Tenure } from './tenure.ts'
+
+interface ForkParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly access: HeadAccess
+}
 
 export class Fork {
-  readonly #parts: TenureParts
+  readonly #parts: ForkParts
   /** The first head of the other leader that this one has read, and the first round after a later one. */
   #seen: { readonly epoch: number; readonly counter: number; round?: number } | null = null
 
-  constructor(parts: TenureParts) {
+  constructor(parts: ForkParts) {
     this.#parts = parts
   }
 

@@ -11,6 +11,21 @@ import type { HeadWatch } from './head-watch.ts'
 /** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. */
 type ReadKind = 'read' | 'watch' | 'probe'
 
+interface RequestOptions {
+  /** A time limit below the usual one. */
+  readonly withinMs?: number | undefined
+  /** Tells the asker that its request has ended, even if it has failed or was forgotten. */
+  readonly onAnswer?: (() => void) | undefined
+}
+
+interface Request extends Pick<RequestOptions, 'onAnswer'> {
+  readonly kind: ReadKind | 'write'
+  readonly sentMs: number
+  isStale?: true
+}
+
+type Answer = Extract<ArchiveEvent, { type: 'head-accessed' }>
+
 export class HeadAccess {
   /** `undefined` until the head is read, and after a request that has failed. */
   reading: HeadReading | undefined
@@ -22,16 +37,9 @@ export class HeadAccess {
   written: Head | null = null
   /** When the last request that failed was sent. */
   failedMs = -Infinity
-  /** The time that the test kit has skipped: in all, and before the last write. */
-  skippedMs = 0
-  skippedBeforeWriteMs = 0
   readonly #watch: HeadWatch
   readonly #state: ZabState
-  #request: {
-    readonly kind: ReadKind | 'write'
-    readonly sentMs: number
-    isStale?: true
-  } | null = null
+  #request: Request | null = null
   #answeredMs = -Infinity
   #hasWriteFailed = false
 
@@ -42,6 +50,11 @@ export class HeadAccess {
 
   get isBusy(): boolean {
     return this.#request !== null
+  }
+
+  /** True if the asker of the request in flight waits for its answer. */
+  get isAwaited(): boolean {
+    return this.#request?.onAnswer !== undefined
   }
 
   /** Forgets the head, and the answer to a request in flight. */
@@ -58,36 +71,38 @@ export class HeadAccess {
   }
 
   /** Reads the head, unless a request is in flight, or one was answered within `intervalMs`. */
-  read(kind: ReadKind, intervalMs: number, withinMs?: number): void {
+  read(kind: ReadKind, intervalMs: number, { withinMs, onAnswer }: RequestOptions = {}): void {
     const { nowMs, outbox } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
-    this.#request = { kind, sentMs: nowMs }
+    this.#request = { kind, sentMs: nowMs, onAnswer }
     outbox.add({ type: 'read-head', probes: kind === 'probe', greets: kind !== 'read', withinMs })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
-  write(head: Head, withinMs?: number): void {
+  write(head: Head, { withinMs, onAnswer }: RequestOptions = {}): void {
     const { reading } = this
     if (this.isBusy || reading === undefined) return
-    this.#request = { kind: 'write', sentMs: this.#state.nowMs }
+    this.#request = { kind: 'write', sentMs: this.#state.nowMs, onAnswer }
     this.written = null
     const [counter, version] =
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
     this.#state.outbox.add({ type: 'write-head', head: { ...head, counter }, version, withinMs })
   }
 
-  onAccessed({ reading, failure }: Extract<ArchiveEvent, { type: 'head-accessed' }>): void {
+  onAccessed(answer: Answer): void {
     const request = this.#request
     this.#request = null
-    if (request === null || request.isStale === true) return
+    if (request !== null && request.isStale !== true) this.#note(request, answer)
+    request?.onAnswer?.()
+  }
+
+  #note({ kind, sentMs }: Request, { reading, failure }: Answer): void {
     const { nowMs } = this.#state
-    const { kind, sentMs } = request
     if (kind === 'write') this.#hasWriteFailed = failure !== undefined
     if (failure !== undefined || kind !== 'read' || !this.#hasWriteFailed) this.failure = failure
     if (failure !== undefined) this.failedMs = sentMs
     if (kind === 'write' && reading !== undefined) {
       this.writtenMs = sentMs
-      this.skippedBeforeWriteMs = this.skippedMs
       this.written = reading.head
     }
     // A conflict is no failure, so read again at once.

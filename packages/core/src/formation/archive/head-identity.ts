@@ -9,10 +9,19 @@
  */
 import { causeOf } from '../../ensemble/cause.ts'
 import type { EnsembleId } from '../../ids.ts'
-import type { Head, HeadPairing } from '../../step/archive.ts'
+import type { ArchiveOptions, Head, HeadPairing } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { HeadAccess } from './head-access.ts'
 import { ownerOf } from './own-data.ts'
-import type { TenureParts } from './tenure.ts'
 import { backoffMs, pollMs } from './timing.ts'
+
+interface IdentityParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+}
 
 export function headIdOf({ nonce }: HeadPairing, origin: string): string {
   return `${nonce.toString(36)}@${origin}`
@@ -25,13 +34,12 @@ export function ownPairingIn(head: Head, ensembleId: EnsembleId): HeadPairing | 
 }
 
 export class HeadIdentity {
-  /** True on a follower until its requests for an alias are answered. */
-  isWritingAlias = false
-  readonly #parts: TenureParts
+  readonly #parts: IdentityParts
+  readonly #forAlias = { onAnswer: () => this.#writeAlias() }
   /** The committed version, and when to look for its alias (on a leader) or to write it (on a follower). */
   #due = { version: 0, atMs: Infinity, failureCount: 0 }
 
-  constructor(parts: TenureParts) {
+  constructor(parts: IdentityParts) {
     this.#parts = parts
   }
 
@@ -72,21 +80,22 @@ export class HeadIdentity {
     }
     if (nowMs < this.#due.atMs || access.isBusy) return
     this.#due.atMs = Infinity
-    this.isWritingAlias = !leads
-    access.read('read', 0)
+    access.read('read', 0, leads ? {} : this.#forAlias)
   }
 
-  onHeadAccessed(): void {
-    if (!this.isWritingAlias) return
+  /** Continues after each of a follower's requests, until the head has its alias. */
+  #writeAlias(): void {
     const { state, zab, access, options } = this.#parts
     const { version } = this.#due
     const head = access.reading?.head
     const pairing = head ? ownPairingIn(head, state.ensembleId) : undefined
     if (access.failure !== undefined)
       this.#due.atMs = state.nowMs + backoffMs((this.#due.failureCount += 1))
-    else if (zab.isFollowing && access.reading === undefined) access.read('read', 0)
+    else if (zab.isFollowing && access.reading === undefined) access.read('read', 0, this.#forAlias)
     else if (zab.isFollowing && head && pairing && pairing.alias?.version !== version)
-      access.write({ ...head, pairing: { ...pairing, alias: { origin: options.origin, version } } })
-    this.isWritingAlias = access.isBusy
+      access.write(
+        { ...head, pairing: { ...pairing, alias: { origin: options.origin, version } } },
+        this.#forAlias,
+      )
   }
 }

@@ -11,7 +11,6 @@ import type { Configurations } from '../../ensemble/configurations.ts'
 import { countsIn, type CastingVote } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../step/archive.ts'
-import type { Lease } from './lease.ts'
 import { headHoldMs, leaseMs, usualSessionMs } from './timing.ts'
 
 /** For a claim of a head that has no claim of this peer yet. `own` has the peer's epoch, and the longest timeout in its log. */
@@ -36,7 +35,11 @@ export function assertMayClaim(
 }
 
 /** For a leader with a registry that is not paused. `sessionMs` is the longest timeout of its sessions. */
-export function assertMayServe(lease: Lease, sessionMs: number, options: ArchiveOptions): void {
+export function assertMayServe(
+  lease: { readonly leftMs: number; readonly sessionMs: number; readonly isByHead: boolean },
+  sessionMs: number,
+  options: ArchiveOptions,
+): void {
   assert(lease.leftMs > 0, 'U1: a leader serves only under a lease')
   assert(sessionMs <= lease.sessionMs, 'U1: the lease covers every session')
   assert(lease.isByHead || !options.stopsInOutage, 'U8: only the head has renewed the lease')

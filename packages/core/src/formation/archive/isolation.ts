@@ -1,20 +1,29 @@
 /** What a leader does if its lease (lease.ts) has run out, and it does not reach the archive. */
+import type { ArchiveOptions } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
 import { nameOf } from '../support/notices.ts'
-import type { Lease, LeaseParts } from './lease.ts'
+import type { HeadAccess } from './head-access.ts'
+import type { Lease } from './lease.ts'
 import { describeBlocker, type ArchiveBlocker } from './reasons.ts'
 import { pollMs } from './timing.ts'
 
+interface IsolationParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+}
+
 export class Isolation {
-  readonly #parts: LeaseParts
+  readonly #parts: IsolationParts
   readonly #lease: Lease
-  readonly #label: string
   #sinceMs = Infinity
   #hasActed = false
 
-  constructor(parts: LeaseParts, lease: Lease, label: string) {
+  constructor(parts: IsolationParts, lease: Lease) {
     this.#parts = parts
     this.#lease = lease
-    this.#label = label
   }
 
   /** Why this peer's leader does not serve, if it is isolated. */
@@ -31,7 +40,7 @@ export class Isolation {
 
   /** Warns, and lets the next voter lead, which may reach the archive. Each peer does that once for each outage. */
   step(isExiting: boolean): void {
-    const { state, zab, access } = this.#parts
+    const { state, zab, options, access } = this.#parts
     // After a cancelled exit, pings can renew the lease only in a later epoch (U15).
     if (this.#lease.isSurrendered && !isExiting && access.failure !== undefined)
       return zab.endEpoch()
@@ -42,7 +51,7 @@ export class Isolation {
     this.#sinceMs = isOwn ? Math.min(this.#sinceMs, nowMs) : Infinity
     if (blocker === null || this.#hasActed || nowMs < this.#sinceMs + pollMs) return
     this.#hasActed = true
-    const message = `this replica ${describeBlocker(blocker, this.#label)}`
+    const message = `this replica ${describeBlocker(blocker, options.label)}`
     outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
     const synced = voters.filter((one) => zab.syncedLearners.includes(one))
     const next = synced.find((one) => one > id) ?? synced[0]

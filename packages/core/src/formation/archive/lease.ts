@@ -37,7 +37,7 @@ import {
 } from './timing.ts'
 import type { WatchFile } from './watch-file.ts'
 
-export interface LeaseParts {
+interface LeaseParts {
   readonly state: ZabState
   readonly zab: Zab
   readonly options: ArchiveOptions

@@ -5,10 +5,23 @@
  * Invariants: B1 nothing is written after a closed marker; B4 fencing tokens rise; B5 a new ensemble first owns the head;
  * B6 a replaced ensemble does not serve; U1 a leader with a registry needs the lease.
  */
-import { isClosedMarker } from './marker-access.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { Lease } from './lease.ts'
+import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
 import { isPristine } from './own-data.ts'
-import type { Tenure, TenureParts } from './tenure.ts'
+import type { Tenure } from './tenure.ts'
 import { firstLookMs } from './timing.ts'
+
+interface PauseParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly marker: MarkerAccess
+  readonly replica: () => Replica
+  /** Only with a registry. */
+  readonly lease: Lease | null
+}
 
 /**
  * What this run of the peer has seen of the archive. It only advances:
@@ -35,7 +48,7 @@ export type Pause =
   | 'exiting'
 
 /** Returns the first reason why this peer does not serve, or `null` if it serves. */
-export function pauseOf(parts: TenureParts, tenure: Tenure | null, contact: Contact): Pause | null {
+export function pauseOf(parts: PauseParts, tenure: Tenure | null, contact: Contact): Pause | null {
   const { state, zab, marker, replica, lease } = parts
   const { applied } = marker
   const leads = zab.role === 'leader'

@@ -5,19 +5,25 @@
  * without end. Each hand-over uses up one of the epochs that a takeover skips (B4).
  */
 import type { PeerId } from '../../ids.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import type { HeadAccess } from './head-access.ts'
 import { ownerOf } from './own-data.ts'
-import type { TenureParts } from './tenure.ts'
 import { maxReliefEpochs, reliefMs, renewMs } from './timing.ts'
 
+interface ReliefParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly access: HeadAccess
+}
+
 export class Relief {
-  /** True on a follower until its probe is answered. */
-  isProbing = false
-  readonly #parts: TenureParts
+  readonly #parts: ReliefParts
   #failingSinceMs = Infinity
   #askedMs = -Infinity
   #handedOverMs = -Infinity
 
-  constructor(parts: TenureParts) {
+  constructor(parts: ReliefParts) {
     this.#parts = parts
   }
 
@@ -41,16 +47,12 @@ export class Relief {
   }
 
   onRequest(): void {
-    const { access } = this.#parts
-    if (access.isBusy) return
-    this.isProbing = true
-    access.read('probe', 0)
+    this.#parts.access.read('probe', 0, { onAnswer: () => this.#onProbed() })
   }
 
-  onProbed(): void {
+  #onProbed(): void {
     const { state, zab, access } = this.#parts
     const head = access.reading?.head
-    this.isProbing = false
     if (!head || ownerOf(head) !== state.ensembleId) return
     if (state.currentEpoch - head.epoch < maxReliefEpochs)
       state.send(zab.followed, { type: 'relief-offer' })

@@ -5,36 +5,48 @@
  * it too, even after a restart.
  */
 import { memberWith, type Member } from '../../ensemble/configuration.ts'
+import type { DirectoryId } from '../../ids.ts'
 import type { Registration } from '../../step/registry.ts'
 import type { ZabState } from '../../zab/state.ts'
+import { unreachedMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 
+/** What a leader with discovery has seen of its observers. */
+export interface RollCall {
+  /** The ones that it is about to remove. */
+  readonly gone: readonly Member[]
+  /** With a registry: the ones that do not answer its probes, and for how long they have been synced meanwhile. */
+  readonly unanswered: readonly { readonly member: Member; readonly forMs: number }[]
+}
+
 export class Roster {
-  /** With a registry: all addresses of this peer. The configuration has only one, which no other peer may have tried. */
-  own: Registration | undefined
-  /** The members that the leader is about to remove. */
-  omitted: readonly Member[] = []
-  /** The observers that the leader cannot reach (U10). */
-  unreached: readonly Member[] = []
   readonly #state: ZabState
   readonly #access: HeadAccess
+  #own: Registration | undefined
+  #omitted: readonly Member[] = []
+  #unreached: readonly Member[] = []
 
   constructor(state: ZabState, access: HeadAccess) {
     this.#state = state
     this.#access = access
   }
 
+  /** With a registry: all addresses of this peer. The configuration has only one, which no other peer may have tried. */
+  get own(): Registration | undefined {
+    return this.#own
+  }
+
   /** The members for the next head, the leader first. */
   get members(): readonly Registration[] {
     const { id: ownId, members, configurations } = this.#state
     return members
-      .filter(({ id, hasLeft }) => hasLeft !== true && !this.omitted.some((one) => one.id === id))
+      .filter(({ id, hasLeft }) => hasLeft !== true && !this.#omitted.some((one) => one.id === id))
       .sort((a, b) => Number(b.id === ownId) - Number(a.id === ownId))
       .flatMap(({ id, directoryId, address }) => {
         if (id === ownId && this.own !== undefined) return this.own
         if (directoryId === undefined || address === undefined) return []
         const isCommitted = memberWith(configurations.committed, directoryId) !== undefined
-        const isUnreached = this.unreached.some((one) => one.directoryId === directoryId)
+        const isUnreached = this.isUnreached(directoryId)
         return isCommitted
           ? { directoryId, addresses: [address], ...(isUnreached && { isUnreached }) }
           : []
@@ -44,6 +56,22 @@ export class Roster {
   /** True if the head cannot be written, so that it may name only replicas that are gone. */
   get isStale(): boolean {
     return this.#access.failure !== undefined
+  }
+
+  onRegistered(own: Registration): void {
+    this.#own = own
+  }
+
+  /** Decides which observers the next head omits, and which it marks as unreached. A mark stays until the observer answers (U10). */
+  step({ gone, unanswered }: RollCall): void {
+    this.#omitted = gone
+    this.#unreached = unanswered
+      .filter(({ member, forMs }) => this.isUnreached(member.directoryId) || forMs >= unreachedMs)
+      .map(({ member }) => member)
+  }
+
+  isUnreached(directoryId: DirectoryId | undefined): boolean {
+    return this.#unreached.some((one) => one.directoryId === directoryId)
   }
 
   /** Returns false only if this leader's last write has succeeded, and omits the member. */

@@ -33,20 +33,28 @@ interface Asked {
   reply?: SaveReply
 }
 
+interface RequestParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly marker: MarkerAccess
+  /** The leader's own side. */
+  readonly saves: { readonly hasStandby: boolean }
+}
+
 export class SaveRequests {
-  /** True if another process will take the leader's peer over after its exit. */
-  hasStandby = false
   readonly #state: ZabState
   readonly #zab: Zab
   readonly #marker: MarkerAccess
+  readonly #own: RequestParts['saves']
   /** At most one for each member. */
   readonly #open = new Map<PeerId, Asked>()
   #exitsSinceMs = Infinity
 
-  constructor(state: ZabState, zab: Zab, marker: MarkerAccess) {
+  constructor({ state, zab, marker, saves }: RequestParts) {
     this.#state = state
     this.#zab = zab
     this.#marker = marker
+    this.#own = saves
   }
 
   get isEmpty(): boolean {
@@ -79,7 +87,7 @@ export class SaveRequests {
   get holdsWrites(): boolean {
     if (!this.areAllExiting) return false
     const isReleased = this.#open.get(this.#state.id)?.reply?.mayExit === true
-    return !this.hasStandby || isReleased || this.#isExitYoung
+    return !this.#own.hasStandby || isReleased || this.#isExitYoung
   }
 
   /** True while the leader exits, and should not hand over its vote yet. */

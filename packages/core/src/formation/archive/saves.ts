@@ -6,26 +6,39 @@
  * head, so no clock is involved.
  */
 import type { PeerId } from '../../ids.ts'
-import type { Head, SaveEvent } from '../../step/archive.ts'
+import type { Replica } from '../../state/replica.ts'
+import type { ArchiveOptions, Head, SaveEvent } from '../../step/archive.ts'
 import { saveProtocolVersion } from '../../step/messages.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
 import { samePageEnd, type Zxid } from '../../zxid.ts'
 import { leaderlessMs } from '../support/timing.ts'
+import type { HeadAccess } from './head-access.ts'
 import { assertSaved } from './invariants.ts'
+import type { MarkerAccess } from './marker-access.ts'
 import { ownerOf, savedUpToIn } from './own-data.ts'
 import { describeBlocker } from './reasons.ts'
 import type { SaveReply, SaveRequest } from './save-requests.ts'
-import type { TenureParts } from './tenure.ts'
 import { headGapMs, rewarnMs } from './timing.ts'
+
+interface SaveParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+  readonly marker: MarkerAccess
+  readonly replica: () => Replica
+  /** The version of the protocol on the last link to each peer. */
+  readonly versions: ReadonlyMap<PeerId, number>
+}
 
 export class Saves {
   savedUpTo = 0 as Zxid
   /** What this peer asks of its leader, which may be itself. Each change makes a new object. */
   request: SaveRequest = { upTo: 0 as Zxid, isExiting: false }
-  /** With discovery: the leader, if it has announced that it has no archive. */
-  leaderWithoutArchive: PeerId | undefined
   /** True if another process will take this peer over after its exit. */
   hasStandby = false
-  readonly #parts: TenureParts
+  readonly #parts: SaveParts
   /** The last request that the current leader has got. */
   #sent: SaveRequest | null = null
   #failure: string | undefined
@@ -35,7 +48,7 @@ export class Saves {
   #syncedMs = -Infinity
   #nextReadMs = -Infinity
 
-  constructor(parts: TenureParts) {
+  constructor(parts: SaveParts) {
     this.#parts = parts
   }
 
@@ -46,11 +59,6 @@ export class Saves {
   /** Why the wait does not end, if that is known. */
   get failure(): string | undefined {
     return this.isWaiting ? this.#failure : undefined
-  }
-
-  /** True if the leader would not answer, so that this peer reads the head until a regular upload is there. */
-  get readsHead(): boolean {
-    return this.isWaiting && this.#isOlder(this.#parts.zab.followed)
   }
 
   handle(event: SaveEvent): void {
@@ -87,9 +95,9 @@ export class Saves {
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
-  /** Call this only while `readsHead` is true. */
-  onHeadRead(): void {
-    const { state, access, marker, options } = this.#parts
+  #onHeadRead(): void {
+    const { state, zab, access, marker, options } = this.#parts
+    if (!this.isWaiting || !this.#isOlder(zab.followed)) return
     const { reading, failure } = access
     this.#failure =
       failure === undefined
@@ -106,12 +114,13 @@ export class Saves {
     this.#confirm(upTo)
   }
 
-  step(): void {
+  /** `leaderWithoutArchive` is the leader, if discovery has shown that it has no archive. */
+  step(leaderWithoutArchive: PeerId | undefined): void {
     const { state, zab } = this.#parts
     const leader = zab.followed
     if (leader !== 0 || zab.servedLearners !== null) this.#syncedMs = state.nowMs
     if (leader === 0) this.#sent = null
-    else if (this.#isOlder(leader)) this.#maybeReadHead()
+    else if (this.#isOlder(leader)) this.#maybeReadHead(leader === leaderWithoutArchive)
     else this.#maybeAsk(leader)
     if (this.#exitUpTo !== null) this.#maybeGiveUpExit(leader)
   }
@@ -136,13 +145,14 @@ export class Saves {
     this.#parts.state.send(leader, { type: 'save-request', ...request })
   }
 
-  #maybeReadHead(): void {
-    const { state, zab, access } = this.#parts
+  /** An older leader would not answer, so this peer reads the head until a regular upload is there. */
+  #maybeReadHead(isLeaderWithoutArchive: boolean): void {
+    const { state, access } = this.#parts
     if (!this.isWaiting) return
-    if (this.leaderWithoutArchive === zab.followed) return this.onRefusal()
-    if (state.nowMs < this.#nextReadMs) return
+    if (isLeaderWithoutArchive) return this.onRefusal()
+    if (access.isBusy || state.nowMs < this.#nextReadMs) return
     this.#nextReadMs = state.nowMs + headGapMs
-    access.read('read', 0)
+    access.read('read', 0, { onAnswer: () => this.#onHeadRead() })
   }
 
   #savedUpToBy(head: Head): number {

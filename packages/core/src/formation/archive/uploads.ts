@@ -23,7 +23,7 @@ import {
   renewMs,
 } from './timing.ts'
 
-export interface UploadParts {
+interface UploadParts {
   readonly state: ZabState
   readonly options: ArchiveOptions
   readonly checkpoints: Checkpoints
@@ -52,8 +52,6 @@ const recordBytes = 64
 export class Uploads {
   /** Why the last upload has failed. */
   failure: string | undefined
-  /** How long a leader that stops waits for a check of the chain. */
-  checkWaitMs = lastCheckMs
   readonly #parts: UploadParts
   /** The result of the last upload, which the head may not name yet. */
   #uploaded: Chain | null = null
@@ -66,6 +64,8 @@ export class Uploads {
   #failedMs = -Infinity
   #failureCount = 0
   #nextCheckMs: number | undefined
+  /** How long a leader that stops waits for a check of the chain. */
+  #checkWaitMs = lastCheckMs
   #awaitsCheckUntilMs = -Infinity
   /** The last chain that has lacked an object. */
   #incompleteId: string | undefined
@@ -95,6 +95,11 @@ export class Uploads {
   /** Makes the next step check that the chain has all its objects. */
   requestCheck(): void {
     this.#nextCheckMs = -Infinity
+  }
+
+  /** Keeps a slow listing from using up a short `close()`, which would leave the head open. */
+  onClosing(withinMs: number): void {
+    this.#checkWaitMs = Math.min(lastCheckMs, withinMs / 4)
   }
 
   /** Forgets all uploads, because another leader may have changed the chain. */
@@ -185,7 +190,7 @@ export class Uploads {
     this.#nextCheckMs ??= nowMs + checkChainMs
     if (nowMs < this.#nextCheckMs) return
     this.#nextCheckMs = nowMs + checkChainMs
-    this.#awaitsCheckUntilMs = nowMs + this.checkWaitMs
+    this.#awaitsCheckUntilMs = nowMs + this.#checkWaitMs
     outbox.add({ type: 'check-chain', chain })
   }
 
