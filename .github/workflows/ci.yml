@@ -46,6 +46,5 @@ jobs:
           # The checks build programs from the released commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.group == 'kubernetes' || endsWith(matrix.group, 'registry') || endsWith(matrix.group, 'bucket')
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run ${{ matrix.group }}
