@@ -84,10 +84,12 @@ describe('invariants', () => {
 
   test('the code uses only invariants of the page', () => {
     const known = new Set(invariants.map(([name]) => name))
+    const letters = new Set(invariants.map(([name = '']) => name[0]))
+    const pattern = new RegExp(`\\b[${[...letters].join('')}][1-9]\\d?\\b`, 'g')
     const unknown = sources
       .filter(({ path }) => path !== 'test/repository/protocol-doc.test.ts')
       .flatMap(({ path, text }) =>
-        [...text.matchAll(/\b[ZFDCSQWR][1-9]\d?\b/g)]
+        [...text.matchAll(pattern)]
           .map((match) => match[0])
           .filter((name) => !known.has(name))
           .map((name) => `${path}: ${name}`),
