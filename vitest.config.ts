@@ -89,6 +89,58 @@ const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 /** Long tests that use no real clock. CI runs them beside its other steps. */
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
+/**
+ * The long tests that CI leaves to the groups `all-tests` and `all-scenarios`, to stay within its budget. Every folder keeps
+ * at least one file for each commit, and a new file runs for each commit until it is listed here.
+ */
+const deferred = [
+  'packages/cli/test/{backup-commands,directory-commands,doctor-command,http-port,jobs-command,program-processes}',
+  'packages/cli/test/{protected-port,restore-map,restore-service,serve-discovery,serve-life,serve-tls,service-status}',
+  'packages/cli/test/timeouts',
+  'packages/conclave/test/{aborted-signals,busy-directory,fake-timers,weighted-ensemble}',
+  'packages/conclave/test/archive/clouds/{azure-directories,credentials}',
+  'packages/conclave/test/backup/{corrupt-snapshot,dead-address,directory,dump,exit,folder,lost-writes,moved-recipes}',
+  'packages/conclave/test/backup/{partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
+  'packages/conclave/test/client/{failures,monitoring,recipes,replacements}',
+  'packages/conclave/test/dashboard/{dashboard,discovery,pair,tree-reader,whole-ensemble}',
+  'packages/conclave/test/discovery/{adapters,ensemble,pause-warnings,recover-running,recover,standalone-warning}',
+  'packages/conclave/test/durable/{durable-jobs,sessions}',
+  'packages/conclave/test/http/{backup-route,commands,foreign-change,metrics,tool-routes}',
+  'packages/conclave/test/peer/{earlier-sessions,full-memory,moved-member,reconfiguration,reports,socket-files}',
+  'packages/conclave/test/peer/wildcard-address',
+  'packages/conclave/test/recipes/over-the-wire',
+  'packages/conclave/test/share/{closed-peer,drain,next-holder,other-service,owned-peer,signal-grace,signal-listeners}',
+  'packages/conclave/test/share/{stopping,turn}',
+  'packages/conclave/test/thread/{application-sessions,blocked-application,busy-directory,call-names}',
+  'packages/conclave/test/thread/{diagnostics-relay,large-snapshot,odd-options,packed-errors,shared-state,thread-host}',
+  'packages/conclave/test/thread/{thread-life,thread-peer,thread-state,watches-in-time}',
+  'packages/conclave/test/zookeeper/{counted-writes,zookeeper-ensemble,zookeeper-follower,zookeeper-limits}',
+  'packages/conclave/test/zookeeper/{zookeeper-moves,zookeeper-oddities,zookeeper-order,zookeeper-outstanding}',
+  'packages/conclave/test/zookeeper/{zookeeper-port,zookeeper-read-only,zookeeper-reconfig,zookeeper-tls}',
+  'packages/conclave/test/zookeeper/{zookeeper-watches,zookeeper-words}',
+  'packages/recipes/test/table/limiter-checkpoints',
+  'packages/sim/test/runner/shrink',
+  'packages/storage/test/directory/{former-owner,moved-directory,one-owner,system-files}',
+  'packages/storage/test/snapshot/{database-lock,kept-addon,keyspace,level-compactor,level-manifest,level-reader}',
+  'packages/storage/test/snapshot/{level-rebuild,missing-addon,received-snapshot,snapshot-transfer,split-keys}',
+  'packages/storage/test/snapshot/thread-reader',
+  'packages/storage/test/store/{reader-thread,replaced-store,store-install,store-rot}',
+  'test/compat/released/{released-bucket,shared-work,socket-io,stores}',
+  'test/package/adapters/{local-sessions,socket-io-recovery}',
+  'test/package/examples/{fastify-service,security,sessions}',
+  'test/package/examples/recipes/rate-limit-stores',
+  'test/simulated/differential/resending',
+  'test/simulated/formation/{disks,introductions,starvation,votes}',
+  'test/simulated/formation/archive/{corrupt-successor,rules,strangers}',
+  'test/simulated/formation/recovery/{interruptions,restarts}',
+  'test/simulated/formation/registry/{cautions,discovery,final-head,log,saves,waits}',
+  'test/simulated/recipes/{contract,time-limits}',
+  'test/simulated/simulation/command',
+  'test/system/{discovery-commands,salvage-command,text}',
+].map((name) => `${name}.long.test.ts`)
+/** CI sets this variable for each commit. */
+const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
+
 /** Tests that start Debian's PostgreSQL and PgBouncer. `npm run test:postgres` runs them. */
 const postgres = ['packages/*/test/**/*.postgres.test.ts']
 
@@ -128,8 +180,11 @@ export default defineConfig({
               extends: true,
               test: { name: 'quick', include: all, exclude: [...long, ...postgres] },
             },
-            { extends: true, test: { name: 'long', include: long, exclude: simulated } },
-            { extends: true, test: { name: 'simulated', include: simulated } },
+            {
+              extends: true,
+              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
+            },
+            { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
             { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,

@@ -18,18 +18,21 @@ sum() {
 
 has_failed() { (($(sum 3 "$group") > 0)); }
 
-# timed SECONDS COMMAND...: runs a command, and sets `took` to its duration and CPU time. That time lacks the processes
-# that have outlived their parents.
+# timed SECONDS COMMAND...: runs a command, adds its CPU time to that of the group, and sets `took` to its duration and CPU time.
 timed() {
-  local started=$SECONDS status=0 file="$scratch/times-$BASHPID"
-  # In a shell of its own, so that no step in the background is counted.
-  (
-    trap 'times >"$file"' EXIT
-    timeout --kill-after=10 "$@" </dev/null
-  ) || status=$?
-  took="$((SECONDS - started)) s, $(awk -F '[ms ]+' 'NR == 2 { printf "%.0f", 60 * ($1 + $3) + $2 + $4 }' "$file") s of CPU"
+  local started=$SECONDS status=0 file="$scratch/cpu-$BASHPID"
+  echo 0 >"$file"
+  perl .ci/cpu-time.pl "$file" timeout --kill-after=10 "$@" </dev/null || status=$?
+  took="$((SECONDS - started)) s, $(<"$file") s of CPU"
+  printf '%s %d\n' "$group" "$(<"$file")" >>"$scratch/cpu"
   return $status
 }
+
+# Prints the seconds of CPU time that all processes of this machine have used since its start, or 0 if that is unknown.
+cpu_of_machine() {
+  awk -v hertz="$(getconf CLK_TCK)" '$1 == "cpu" { printf "%.0f", ($2 + $3 + $4 + $7 + $8) / hertz }' /proc/stat 2>/dev/null || echo 0
+}
+cpu_of_machine_at_start=$(cpu_of_machine)
 
 # step NAME SECONDS COMMAND...: runs a command and counts it as one. The time limit only ends a command that hangs.
 step() {
@@ -103,8 +106,10 @@ tools() {
   step 'install tools' 600 bash -euc 'needs "$@"' needs "$@"
 }
 
-# from_conda PACKAGE...: installs packages of conda-forge into `$scratch/conda`, in place of earlier ones.
+# from_conda PACKAGE...: installs packages of conda-forge into `$scratch/conda`, in place of other ones.
 from_conda() {
+  [[ ${in_conda-} != "$*" || ! -d $scratch/conda/bin ]] || return 0
+  in_conda=$*
   rm -rf "$scratch/conda"
   step "get $1" 600 micromamba create --yes --quiet --prefix "$scratch/conda" --override-channels --channel conda-forge "$@"
 }
@@ -158,11 +163,26 @@ repeat_failed_steps() {
   done <"$scratch/failed-steps"
 }
 
+# Prints the duration of each group, and its CPU time beside its budget. `budgets` is in .ci/run.
+print_times() {
+  local name seconds cpu budget remark all_cpu=0 all_budgets=0 row='%-20s %8s %8s %8s%s\n'
+  printf "$row" group seconds CPU budget ''
+  while read -r name seconds; do
+    cpu=$(awk -v group="$name" '$1 == group { sum += $2 } END { print sum + 0 }' "$scratch/cpu")
+    budget=${budgets[$name]-} remark=''
+    if ((cpu > ${budget:-$cpu})); then remark='  over budget'; fi
+    printf "$row" "$name" "$seconds" "$cpu" "${budget:--}" "$remark"
+    all_cpu=$((all_cpu + cpu)) all_budgets=$((all_budgets + ${budget:-0}))
+  done <"$scratch/seconds"
+  printf "$row" all $SECONDS $all_cpu $all_budgets ''
+  printf 'The whole machine has used %d s of CPU meanwhile.\n\n' $(($(cpu_of_machine) - cpu_of_machine_at_start))
+}
+
 finish() {
   local failed
   failed=$(sum 3)
   printf '\n'
-  if [[ -s $scratch/seconds ]]; then printf 'seconds: %s\n' "$(paste -s -d , "$scratch/seconds")"; fi
+  print_times
   if [[ -s $scratch/failed-steps ]]; then repeat_failed_steps; fi
   if [[ -s $scratch/failed-tests ]]; then cat "$scratch/failed-tests"; fi
   if ((failed > 0)); then

@@ -1,5 +1,5 @@
 /**
- * `npm run test:compat -- [names] [--short] [--apache]`: runs existing clients of ZooKeeper, each on three
+ * `npm run test:compat -- [names] [--short] [--apache] [--list]`: runs existing clients of ZooKeeper, each on three
  * peers of its own. `session` and `session-3.5` run our own sessions on Apache ZooKeeper. The
  * clients are installed first; a client that cannot be installed is a failure.
  *
@@ -13,6 +13,7 @@
  * programs expect the right answers.
  */
 import { parseArgs } from 'node:util'
+import { printList } from '../support/list.ts'
 import { sleep } from '../support/processes/waiting.ts'
 import { apacheEnsemble } from './apache-zookeeper.ts'
 import { authenticating, namedOnly } from './authentication.ts'
@@ -24,6 +25,7 @@ import { survivors, type StartSurvivor } from './survivors.ts'
 const { values, positionals } = parseArgs({
   options: {
     apache: { type: 'boolean', default: false },
+    list: { type: 'boolean', default: false },
     short: { type: 'boolean', default: false },
     survive: { type: 'boolean', default: false },
     kills: { type: 'string', default: '3' },
@@ -36,6 +38,8 @@ const unknown = positionals.filter((name) => !names.includes(name))
 if (unknown.length > 0)
   throw new Error(`no client ${unknown.join()}; there are ${names.join(', ')}`)
 if (values.survive) positionals.push(...Object.keys(survivors))
+/** The programs that start their own servers. */
+const own = { ...authenticating, ...(positionals.length === 0 ? {} : namedOnly) }
 
 /** Returns the clients that were selected on the command line. */
 function asked<Client>(clients: Readonly<Record<string, Client>>): [string, Client][] {
@@ -92,10 +96,13 @@ async function runPrograms(isChosen: (name: string) => boolean): Promise<void> {
 }
 
 async function runAuthenticating(): Promise<void> {
-  const own = { ...authenticating, ...(positionals.length === 0 ? {} : namedOnly) }
   for (const [name, program] of asked(own)) passed.push(await passes(name, program(values.apache)))
 }
 
+if (values.list) {
+  const chosen = asked({ ...programs, ...own, ...survivors }).map(([name]) => name)
+  printList(names, chosen)
+}
 const passed: boolean[] = []
 const withJava = /^(java|curator|zkcli|examples|session)/
 // Clients mostly wait, or are being installed, so two run at a time. Two runs of Maven must not fill its cache together.

@@ -1,7 +1,7 @@
 /**
  * `.ci/run all-released`: checks that the programs of each released commit compile and run with today's package, installed
  * from its tarball. It continues after a failure, so that one run shows all that is broken. With `--tests`, it runs only the
- * tests of the releases. With `--short`, as for each commit, it checks only the last two releases.
+ * tests of the releases. With `--short`, as for each commit, it checks only the last release.
  */
 import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
@@ -25,7 +25,7 @@ async function check(name: string, fn: () => string | Promise<string>): Promise<
   }
 }
 
-const running = process.argv.includes('--short') ? releases.slice(-2) : releases
+const running = process.argv.includes('--short') ? releases.slice(-1) : releases
 const project = await installedProject()
 // The project finds test tools and the hosts of adapters one folder up.
 symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
@@ -34,8 +34,7 @@ symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
 await Promise.all([checkAllTests(), process.argv.includes('--tests') || checkPrograms()])
 
 async function checkAllTests(): Promise<void> {
-  for (const [release, files] of await testsToRun()) {
-    if (!running.includes(release)) continue
+  for (const [release, files] of await testsToRun(running)) {
     await check(`tests of ${release}`, () => checkTests(project, release, files))
   }
 }

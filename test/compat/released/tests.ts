@@ -33,13 +33,13 @@ interface Failure {
 }
 
 /**
- * Returns the test files to run of each release. It leaves out those whose code runs anyway: as a test of today, or of a
+ * Returns the test files to run of each wanted release. It leaves out those whose code runs anyway: as a test of today, or of a
  * later release. So a released test is run from the moment at which its successor is changed or deleted.
  */
-export async function testsToRun(): Promise<Map<Release, string[]>> {
+export async function testsToRun(wanted: readonly Release[]): Promise<Map<Release, string[]>> {
   const running = new Set((await publicTests(root)).values())
   const chosen = new Map<Release, string[]>()
-  for (const release of tested) {
+  for (const release of tested.filter((one) => wanted.includes(one))) {
     const all = [...(await publicTests(releaseFolder(release)))]
     const own = all.filter(([file, hash]) => !leftOut.test(file) && !running.has(hash))
     for (const [, hash] of own) running.add(hash)

@@ -1,6 +1,6 @@
 /**
  * `npm run test:manual`: starts `npm run manual`, and reads the site in Chromium, wide and narrow. `--screenshots FOLDER`
- * saves pictures. Needs Debian's `chromium`.
+ * saves pictures. Needs Debian's `chromium`. `--links` builds no site, and only checks the links and anchors of the Markdown.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -15,7 +15,9 @@ import { listFiles, readText, root } from '../../support/source-files.ts'
 import { openPage, startBrowser } from '../dashboard/browser.ts'
 import { run } from '../install/project.ts'
 
-const { screenshots } = parseArgs({ options: { screenshots: { type: 'string' } } }).values
+const { screenshots, links: checksOnlyLinks } = parseArgs({
+  options: { screenshots: { type: 'string' }, links: { type: 'boolean', default: false } },
+}).values
 const screens = { wide: { width: 1_440, height: 900 }, narrow: { width: 375, height: 800 } }
 const firstResults = {
   'job ran twice': '/production/troubleshooting.html',
@@ -128,6 +130,17 @@ async function checkScreen(browser: Browser, screen: keyof typeof screens): Prom
   assert.deepEqual(errors, [])
   await page.close()
   console.log(`${screen}: the sidebar and the search work, and no page scrolls sideways`)
+}
+
+if (checksOnlyLinks) {
+  await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], {
+    cwd: join(root, 'docs'),
+  })
+  // A computed path, because the types of that file need the dependencies of the site.
+  const reader = new URL('../../../docs/.vitepress/pages.ts', import.meta.url)
+  const { readPages } = (await import(reader.href)) as { readPages: () => Map<string, unknown> }
+  console.log(`the links of ${readPages().size} pages lead somewhere`)
+  process.exit(0)
 }
 
 // npm passes no signal on, so the server gets a process group.

@@ -4,10 +4,12 @@
  *   npm run model                        every setting with all rules, and then without each rule
  *   npm run model -- HOLD second-owner   only these, with their counterexamples step by step
  *   npm run model -- --deep              the pair with longer logs, in some minutes
+ *   npm run model -- --list              only names the searches
  *
  * Exits with 1 if a model breaks an invariant, or if it keeps one although a rule is left out.
  */
 import { availableParallelism } from 'node:os'
+import { printList } from '../../support/list.ts'
 import { answerHelp } from '../../support/usage.ts'
 import { checks, deepChecks, type Check } from './checks.ts'
 import { search } from './spin.ts'
@@ -30,7 +32,7 @@ async function check(
 }
 
 answerHelp(new URL(import.meta.url))
-const names = process.argv.slice(2).filter((one) => one !== '--deep')
+const names = process.argv.slice(2).filter((one) => one !== '--deep' && one !== '--list')
 const known = process.argv.includes('--deep') ? deepChecks : checks
 const unknown = names.find((name) => !known.some((one) => one.name === name))
 if (unknown !== undefined)
@@ -38,6 +40,10 @@ if (unknown !== undefined)
     `there is no check ${unknown}: choose ${known.map(({ name }) => name).join(', ')}`,
   )
 const queue = known.filter(({ name }) => names.length === 0 || names.includes(name))
+if (process.argv.includes('--list')) {
+  const nameOf = (one: Check): string => (deepChecks.includes(one) ? `deep-${one.name}` : one.name)
+  printList([...checks, ...deepChecks].map(nameOf), queue.map(nameOf))
+}
 const work = async (): Promise<void> => {
   for (let next = queue.shift(); next !== undefined; next = queue.shift())
     await check(next, names.length > 0)

@@ -1,5 +1,6 @@
-/** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [--part N/M] [names]`. */
+/** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [--part N/M] [--list] [names]`. */
 import { parseArgs } from 'node:util'
+import { printList } from '../../support/list.ts'
 import { partOf, type Part } from '../../support/part.ts'
 
 /** Ends if everything holds, and throws otherwise. */
@@ -15,6 +16,8 @@ export class Runner<Extent> {
   readonly #all: Readonly<Record<string, ProgramOf<Extent>>>
   readonly #extent: Extent
   readonly #part: Part
+  /** With `--list`: the programs that would have run. */
+  readonly #listed: string[] | undefined
   #passedCount = 0
   #failedCount = 0
 
@@ -24,6 +27,7 @@ export class Runner<Extent> {
       allowPositionals: true,
       options: {
         short: { type: 'boolean', default: false },
+        list: { type: 'boolean', default: false },
         repeat: { type: 'string' },
         lanes: { type: 'string' },
         part: { type: 'string', default: '1/1' },
@@ -36,6 +40,7 @@ export class Runner<Extent> {
     this.#repeatCount = countFlag('repeat', values.repeat)
     this.#laneCount = countFlag('lanes', values.lanes)
     this.#part = partOf(values.part)
+    this.#listed = values.list ? [] : undefined
     this.isShort = values.short
     this.named = positionals
     this.#all = all
@@ -47,6 +52,10 @@ export class Runner<Extent> {
     const laneCount = this.#laneCount ?? usualLaneCount
     const all = Object.keys(this.#all)
     const own = names.filter((name) => this.#part.has(all.indexOf(name)))
+    if (this.#listed !== undefined) {
+      this.#listed.push(...own)
+      return
+    }
     const waiting = Array.from({ length: this.#repeatCount ?? repeatCount }, () => own).flat()
     const lane = async (): Promise<void> => {
       for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
@@ -60,6 +69,7 @@ export class Runner<Extent> {
 
   /** Prints the sum, and sets the exit code. A run without any program fails. */
   finish(): void {
+    if (this.#listed !== undefined) printList(Object.keys(this.#all), this.#listed)
     console.log(`acceptance: ${this.#passedCount} passed, ${this.#failedCount} failed`)
     process.exitCode = this.#failedCount > 0 || this.#passedCount === 0 ? 1 : 0
   }

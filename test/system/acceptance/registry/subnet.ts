@@ -13,7 +13,7 @@ let subnetCount = 0
 
 /** Runs this command again without a route out, and returns only there. Its processes and namespaces end with it. */
 export function isolate(): void {
-  if (process.env[insideVariable] !== undefined) return
+  if (process.env[insideVariable] !== undefined || process.argv.includes('--list')) return
   const namespaces = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
   const setUp = 'mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && ip link set lo up'
   const again = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
