@@ -10,5 +10,5 @@ app.schedule(
   ({ plannedAt }) => {
     console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
   },
-  { durable: true }, // with a bucket, no run repeats even if all machines are lost
+  { durable: true }, // with shared storage, no run repeats even if all machines are lost
 )

@@ -39,7 +39,7 @@ groups:
         expr: max by (job) (conclave_backup_age_seconds) > 60 or max by (job) (conclave_backup_failing) == 1
         for: 5m
         annotations:
-          summary: The bucket lacks recent writes.
+          summary: The shared storage lacks recent writes.
       - alert: ConclaveDiscoveryFailing
         expr: max by (job) (conclave_discovery_failing) == 1
         for: 5m

@@ -5,7 +5,7 @@ import { httpHandler } from 'conclave/http'
 import { join } from 'conclave/recipes'
 
 const { ENSEMBLE, SECRET, BACKUP, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
-// ENSEMBLE is a URL such as s3://bucket/shop. Only its other forms, such as dns://, need BACKUP to name a bucket.
+// ENSEMBLE is the URL of shared storage: postgres:// or s3://. Only its other forms, such as dns://, need BACKUP to name it.
 const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 // It does not wait for the ensemble, so that the probes answer meanwhile. /readyz says what is missing.
 const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false })

@@ -22,8 +22,8 @@ export const promises = {
   'one of two replicas freezes, or is cut off': silenceOneOfTwo,
   'two of three voters are lost at once': loseVoters,
   'all replicas, or the only one, are killed and lose their disks': loseAll,
-  'only the leader loses the bucket': denyLeader,
-  'the bucket is down': denyAll,
+  'only the leader loses the shared storage': denyLeader,
+  'the shared storage is down': denyAll,
 }
 
 /** Tests a random row. */
