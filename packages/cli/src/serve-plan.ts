@@ -30,7 +30,7 @@ export function planOf({ options, http, source }: Configuration): string {
     `${source}: ok`,
     identity,
     `data in ${dir}`,
-    ...(backup ? [`backup at ${withoutPassword(backup).replace(/\?.*|(?<=\/\/).*@/g, '')}`] : []),
+    ...(backup ? [`uploads to ${withoutPassword(backup).replace(/\?.*|(?<=\/\/).*@/g, '')}`] : []),
     `clients at ${places.join(' and ')}`,
     ...(zookeeper?.requireAuth ? ['clients must authenticate'] : []),
     ...(http === undefined ? [] : [`HTTP at ${shown(http.host)}:${String(http.port)}`]),
@@ -62,7 +62,7 @@ function discoveryLines({
   const founders = isBucket ? 'alone' : `with ${String(voters)} empty replicas`
   return [
     `a replica that discovers the others at ${withoutPassword(String(discover))}`,
-    ...(isBucket ? ['keeps its backup there'] : []),
+    ...(isBucket ? ['uploads its data there'] : []),
     bootstrap
       ? `joins their ensemble, or bootstraps one ${founders}`
       : 'joins their ensemble, and never bootstraps one',

@@ -32,7 +32,7 @@ test('lists, exports, rewinds and resets a backup', async () => {
   expect(await exported()).toMatchObject({ znodeCount: 4 })
   expect(await exported('--at', beforeReset)).toMatchObject({ znodeCount: 6 })
   expect((await run(['backups', 'rewind', url, beforeReset])).out).toContain(
-    'The backup now ends at',
+    'The shared storage now ends at',
   )
   expect(await exported()).toMatchObject({ znodeCount: 6 })
 })

@@ -78,7 +78,7 @@ test('serve, clients and the commands take the URL', async () => {
     if (entry.isFile()) shown.push(await readFile(joinPath(entry.parentPath, entry.name), 'latin1'))
   expect(shown.join() + replica.text).not.toContain('hush')
 
-  expect((await run(['status', ensemble])).out).toContain('the backup has all its writes')
+  expect((await run(['status', ensemble])).out).toContain('the shared storage has all its writes')
   await outputOf('backups', 'export', ensemble, joinPath(dir, 'exported'))
   expect(await outputOf('backups', 'rewind', ensemble, '0s')).toContain('now ends at')
   expect(await outputOf('backups', 'reset', ensemble, '--force')).toContain('an empty tree')

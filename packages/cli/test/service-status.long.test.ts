@@ -23,7 +23,9 @@ test('status and doctor need only the URL, and recover takes it too', async () =
   const { code, out } = await run(['status', ensemble])
   expect(code).toBe(0)
   expect(out).toMatch(new RegExp(`127.0.0.1:${port} +leader +${hostname()}\n`))
-  expect(out).toContain(`owner: ensemble ${peer.status().ensembleId}\nbackup: has all writes up to`)
+  expect(out).toContain(
+    `owner: ensemble ${peer.status().ensembleId}\nshared storage: has all writes up to`,
+  )
   expect((await run(['doctor', '--ensemble', ensemble])).out).toMatch(
     new RegExp(`127.0.0.1:${port} +[\\d.]+ ms`),
   )
@@ -93,7 +95,7 @@ test('the commands take the address of a replica, a DNS name and a local socket'
   expect((await run(['ls', '/', '--to', `unix:${dir}:/shop`])).out).toBe('carts\n')
   expect((await run(['members', '--to', named])).out).toContain(address)
   expect((await run(['doctor', '--to', named])).out).toContain('write')
-  expect((await run(['status', '--to', named])).notes).toContain('needs a bucket')
+  expect((await run(['status', '--to', named])).notes).toContain('needs the URL of')
 })
 
 test('with unix:// or a chroot, a command waits for a stopped peer', async () => {

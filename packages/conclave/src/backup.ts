@@ -1,6 +1,6 @@
 /**
  * Backups: `peer.backup()` makes one while the ensemble runs, and the functions here read and restore it. Others manage
- * the bucket of the option `backup`.
+ * the shared storage.
  *
  * @module conclave/backup
  */

@@ -24,9 +24,9 @@ export interface Target {
 /** The port of `conclave serve` without flags. */
 const defaultServers = 'zk://127.0.0.1:2181'
 const serviceAdvice =
-  'to reach a service, pass its bucket or database as --to "$ENSEMBLE" and set SECRET, or pass the data directory of a peer on this machine as --dir'
+  'to reach a service, pass the URL of its shared storage as --to "$ENSEMBLE" and set SECRET, or pass the data directory of a peer on this machine as --dir'
 const peerPortAdvice =
-  'if that is the port which replicas use among themselves, SECRET must be their secret; status, sessions and doctor need their bucket or database as --to, or --dir'
+  'if that is the port which replicas use among themselves, SECRET must be their secret; status, sessions and doctor need the URL of their shared storage as --to, or --dir'
 
 /** Throws a `UsageError`. */
 export function targetOf(flags: {

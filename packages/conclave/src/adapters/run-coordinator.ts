@@ -20,7 +20,7 @@ export interface RunCoordinatorOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * Whether a fire runs only after the bucket has its claim. `timeoutMs` does not limit that wait, during which this
+   * Whether a fire runs only after the shared storage has its claim. `timeoutMs` does not limit that wait, during which this
    * process claims no later fire of the task. Default: false.
    */
   readonly durable?: boolean | undefined

@@ -30,7 +30,7 @@ export function isClient(
   if (ensemble !== 'standalone') return true
   if (backup === undefined || /^\s*$/.test(backup)) return false
   const advice =
-    "with replica: false and ensemble 'standalone', this process could restore that backup and take the service over; use the bucket as the ensemble of all processes, or connect to the running peer with join('unix:DIR', path)"
+    "with replica: false and ensemble 'standalone', this process could restore the data at that URL and take the service over; use that URL as the ensemble of all processes, or connect to the running peer with join('unix:DIR', path)"
   throw badSecretOption('backup', backup, advice)
 }
 

@@ -29,7 +29,7 @@ export class Service implements FoundService {
       given.ensemble === 'standalone' ? undefined : resolveOptions({ ...given, ...unused })
     if (!options?.discovery || options.network === null) {
       const advice =
-        "a client finds replicas by a bucket, DNS, their addresses or a function; reach other peers with 'zk://host:2181' or 'unix:DIR'"
+        "a client finds replicas by their shared storage, DNS, their addresses or a function; reach other peers with 'zk://host:2181' or 'unix:DIR'"
       throw badOption('ensemble', given.ensemble, advice)
     }
     const { discovery, network } = options

@@ -58,7 +58,7 @@ export interface EnsembleDiscovery {
    */
   readonly name?: string | undefined
   /**
-   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. With a bucket, two
+   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. With shared storage, two
    * replicas both vote unless this is 1. Default: 3, or as many as the ensemble has if that is more.
    */
   readonly voters?: number | undefined
@@ -76,7 +76,7 @@ export interface EnsembleDiscovery {
   readonly shrink?: boolean | undefined
   /**
    * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself; with
-   * a bucket, that of `listen`, or else those of its network interfaces.
+   * shared storage, that of `listen`, or else those of its network interfaces.
    */
   readonly address?: string | undefined
   /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
@@ -87,7 +87,7 @@ export interface EnsembleDiscovery {
    */
   readonly replaceAfterMs?: number | undefined
   /**
-   * What the replicas do while they cannot write to the bucket in `discover`. With `'continue'` they serve as long as
+   * What the replicas do while they cannot write to the shared storage in `discover`. With `'continue'` they serve as long as
    * they all reach each other. With `'stop'` they pause within 18 s, which rules out a second owner. Other forms of
    * `discover` refuse this setting. Default: `'continue'`.
    */
@@ -173,7 +173,7 @@ function stopsInOutage({ bucketOutage }: Bag, source: AddressSource): boolean {
   if (bucketOutage === undefined) return false
   if (source.type !== 'registry') {
     const hint =
-      "it needs a bucket as the ensemble, such as 's3://bucket/shop?bucketOutage=stop'; otherwise leave it out"
+      "it needs shared storage as the ensemble, such as 'postgres://host/shop?conclave.bucketOutage=stop' or 's3://bucket/shop?bucketOutage=stop'; otherwise leave it out"
     throw badOption('ensemble.bucketOutage', bucketOutage, hint)
   }
   if (bucketOutage === 'stop' || bucketOutage === 'continue') return bucketOutage === 'stop'
@@ -186,7 +186,7 @@ export function backupOption(given: unknown, discovery: Discovery | null): Archi
   const { location } = discovery.source
   const other = archiveOption(given, 'backup', registryKeys) ?? location
   if (isDeepStrictEqual({ ...other, label: '' }, { ...location, label: '' })) return location
-  const hint = `ensemble is ${location.label}, which also keeps the backup, and their places or settings differ; leave backup out`
+  const hint = `ensemble is ${location.label}, which also keeps the data, and the two URLs or their settings differ; leave backup out`
   throw badOption('backup', other.label, hint)
 }
 
@@ -202,7 +202,7 @@ function withRegistrySettings(given: Bag): Bag {
   for (const [key, value] of Object.entries(implied)) {
     if ((bag[key] ?? value) === value || (key === 'bootstrap' && typeof bootstrap === 'boolean'))
       continue
-    const hint = `a bucket as the ensemble means ${key}=${String(value)}; leave ${key} out, or use 'dns://name:7000' with the option backup`
+    const hint = `shared storage as the ensemble means ${key}=${String(value)}; leave ${key} out, or use 'dns://name:7000' with the option backup`
     throw badOption(`ensemble.${key}`, bag[key], hint)
   }
   return { ...bag, ...implied, ...(bootstrap === false && { bootstrap }) }

@@ -71,7 +71,7 @@ export interface OpenOptions extends Call {
   /**
    * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces. Default: the
    * address in `ensemble`; with discovery, unless `ensemble.address` is set, all interfaces and the discovered port.
-   * With a bucket as the ensemble, that is 7000, or a free port if 7000 is in use.
+   * With shared storage as the ensemble, that is 7000, or a free port if 7000 is in use.
    */
   readonly listen?:
     | {
@@ -97,10 +97,10 @@ export interface OpenOptions extends Call {
    */
   readonly onWait?: ((message: string) => void) | undefined
   /**
-   * Keeps the data in a bucket, a database or a folder, from which empty replicas restore it by themselves:
+   * Keeps the data in shared storage, from which empty replicas restore it by themselves:
    * `'s3://bucket/shop'`, `'gs://bucket/shop'`, `'az://account/container/shop'`, `'postgres://user:password@host/shop'` or
-   * `'file:///mnt/backups/shop'`. Give it to every replica. An empty string means none. Default: the bucket or database in
-   * `ensemble`, if that is one; otherwise none.
+   * `'file:///mnt/backups/shop'`. Give it to every replica. An empty string means none. Default: the shared storage in
+   * `ensemble`, if that names one; otherwise none.
    */
   readonly backup?: string | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */

@@ -31,7 +31,7 @@ interface Waiter {
   readonly settle: (failure?: { readonly error: unknown }) => void
 }
 
-const what = 'the wait for the bucket'
+const what = 'the wait for the shared storage'
 
 export class SessionSaves {
   readonly #source: SaveSource

@@ -6,7 +6,12 @@ import { CoordinationError } from '@conclave/core'
 import { systemClock, warn } from '@conclave/runtime'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerOptions } from '../options/options.ts'
-import { settingsOf, settingsPath, type ServiceSettings } from '../peer/ports/service-settings.ts'
+import {
+  registryForm,
+  settingsOf,
+  settingsPath,
+  type ServiceSettings,
+} from '../peer/ports/service-settings.ts'
 
 const maxWaitMs = 5_000
 
@@ -44,5 +49,6 @@ function conflict(own: string | null, running: string | null): boolean {
 }
 
 function describe({ form, name, bucket }: ServiceSettings): string {
-  return `${form}${bucket === null ? '' : ` (${bucket})`}${name === null ? '' : `, named ${JSON.stringify(name)}`}`
+  const shown = form === registryForm ? 'discovery by shared storage' : form
+  return `${shown}${bucket === null ? '' : ` (${bucket})`}${name === null ? '' : `, named ${JSON.stringify(name)}`}`
 }

@@ -18,7 +18,7 @@ export interface EnsembleOptions {
   /** Number of peers, from 1 to 9. Without `bucket` and `discovery`, all are voters, with the ids 1, 2 and so on. Default: 3. */
   readonly peers?: number | undefined
   /**
-   * Makes the peers identical replicas whose `ensemble` is a bucket in memory. They recover by themselves, as in
+   * Makes the peers identical replicas whose `ensemble` is shared storage in memory. They recover by themselves, as in
    * production. Implies `discovery` and `backup`. Default: false, but true with `backup` and fewer peers than voters.
    */
   readonly bucket?: boolean | undefined
@@ -27,7 +27,7 @@ export interface EnsembleOptions {
    * `add` and `replace` replicas. Default: false.
    */
   readonly discovery?: boolean | Pick<EnsembleDiscovery, 'voters' | 'replaceAfterMs'> | undefined
-  /** With `discovery`: gives the replicas the option `backup`, with a bucket in memory. See `replaceAll`. Default: false. */
+  /** With `discovery`: gives the replicas the option `backup`, with shared storage in memory. See `replaceAll`. Default: false. */
   readonly backup?: boolean | undefined
   /**
    * The source of all randomness, an integer from 0. The same test with the same seed runs the same way.

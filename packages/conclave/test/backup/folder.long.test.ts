@@ -144,7 +144,7 @@ test('an older directory gives way to the backup, and recover refuses it without
   await shop.create('/b')
 
   await expect(recover({ dir, backup: shop.backup })).rejects.toThrow('is newer')
-  expect(await shop.restored(dir)).toEqual([['a', 'b'], expect.stringContaining('newer backup')])
+  expect(await shop.restored(dir)).toEqual([['a', 'b'], expect.stringContaining('newer data')])
 })
 
 test('an older copy of a directory gives way to the backup', async () => {

@@ -56,8 +56,8 @@ test('what an older peer does not say is not known', async () => {
 })
 
 test.each([
-  { leader: 1, ageMs: 13_000, failure: undefined, text: 'backup 13 s behind' },
-  { leader: 1, ageMs: 13_000, failure: 'no answer', text: 'backup at least 13 s behind' },
+  { leader: 1, ageMs: 13_000, failure: undefined, text: 'shared storage 13 s behind' },
+  { leader: 1, ageMs: 13_000, failure: 'no answer', text: 'shared storage at least 13 s behind' },
   { leader: 2, ageMs: undefined, failure: undefined, text: 'its dashboard shows whether' },
 ])("the leader's card says: $text", async ({ leader, ageMs, failure, text }) => {
   await using group = await ensemble()

@@ -38,7 +38,7 @@ test.each([
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],
   [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, "expected 'stop' or 'continue'"],
-  [{ ensemble: 'dns://shop:7000?bucketOutage=stop' }, 'needs a bucket as the ensemble'],
+  [{ ensemble: 'dns://shop:7000?bucketOutage=stop' }, 'needs shared storage as the ensemble'],
   [{ secret: undefined }, 'option secret is missing'],
 ])('refuses %j', (options, advice) => {
   expect(() => resolve(options)).toThrow(advice)

@@ -275,7 +275,7 @@ export interface Session extends AsyncDisposable {
    */
   reached(zxid: Zxid, call?: Call): Promise<void>
   /**
-   * Waits until the bucket has everything that this session has written or seen. Without a bucket, it waits for no
+   * Waits until the shared storage has everything that this session has written or seen. Without shared storage, it waits for no
    * upload. Rejects with the outcome `unknown` if the call is cancelled, or the session ends first.
    *
    * Every session of this library has the method. A wrapper must forward it, or `durable` fails with `UNIMPLEMENTED`.

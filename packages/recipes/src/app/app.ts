@@ -505,11 +505,11 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Runs `fn`, and returns its result once the bucket has all that `fn` has written or read through this app:
-   * `await app.durable(() => invoices.add(1))`. That survives the loss of all replicas. Without a bucket, it waits for
+   * Runs `fn`, and returns its result once the shared storage has all that `fn` has written or read through this app:
+   * `await app.durable(() => invoices.add(1))`. That survives the loss of all replicas. Without shared storage, it waits for
    * no upload. `fn` must await its writes, and is never repeated. If it throws, the call rejects at once.
    *
-   * `call` limits the waits for a session and for the bucket, but not `fn`. If the wait for the bucket is cancelled, or
+   * `call` limits the waits for a session and for the shared storage, but not `fn`. If the wait for the shared storage is cancelled, or
    * the session ends, the call rejects with the outcome `unknown`, and undoes nothing.
    */
   durable<T>(fn: () => T | PromiseLike<T>, call?: Call): Promise<T> {

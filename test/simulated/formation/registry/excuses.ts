@@ -8,11 +8,11 @@ import type { Pod, Service } from '../recovery/service.ts'
 
 export const sentences = {
   overlap:
-    'If all replicas lose the bucket, and a new one reaches only the bucket, the service can run twice.',
+    'If all replicas lose the shared storage, and a new one reaches it but not them, the service can run twice.',
   isNew:
-    'A replica counts as new if it joined after the service last wrote to the bucket, or was removed while it reached neither the leader nor the bucket.',
+    'A replica counts as new if it joined after the service last wrote to the shared storage, or was removed while it reached neither the leader nor the shared storage.',
   waking:
-    'Replicas that were stopped or suspended for 30 s, or have exited 12 s ago, serve without the bucket only after they have tried it for 18 s.',
+    'After 30 s of downtime, or 12 s after an exit, replicas retry the shared storage for 18 s before they serve without it.',
 }
 
 /** An event still has effects for this long: a lease, a session and a request that hangs. */

@@ -71,7 +71,7 @@ export function restoreFile(ending: 'stop' | 'lose'): Procedure {
       // The spoilt writes must be in the bucket, which gets them every 10 s.
       if (ending === 'lose') await sleep(15_000)
       await fleet[ending](fleet.ids)
-      assert.match(await run(fleet, command), /^The backup now has the file/m)
+      assert.match(await run(fleet, command), /^The shared storage now has the file/m)
       const restoredMs = nowMs()
       fleet.mayLose = [spoiltMs, restoredMs]
       await fleet.start(replicaCount)

@@ -39,7 +39,7 @@ Until the old replicas have stopped, their writes go only to the old URL. Nothin
 
 export const backups = defineCommand({
   name: 'backups',
-  about: 'Lists, rewinds, resets, exports, restores or moves the backup in a bucket or a database',
+  about: 'Lists, rewinds, resets, exports, restores or moves the data in the shared storage',
   form: 'ACTION URL [VALUE]',
   flags: {
     at: {
@@ -61,7 +61,8 @@ export const backups = defineCommand({
       about: 'with restore-map: the ACL of the znodes that it creates; default: that of the map',
     },
   },
-  details: `URL is the bucket or database of the service: its option ensemble, or backup. list shows the times that it has kept.
+  details: `URL is the service's shared storage, a database or a bucket: its option ensemble, or backup.
+list shows the times that it has kept.
 rewind makes the data of TIME the newest, and reset an empty tree; the replicas then restore that.
 export writes a file, and restore makes a file the newest data.
 restore-map copies the keys that the map at the path MAP had at TIME into the running service. It needs SECRET, and connects to
@@ -107,12 +108,14 @@ TIME is a date and time such as 2027-01-31T14:30Z, or how long ago: 90s, 15m, 2h
       await screen.write(isJson ? jsonLine({ moved: true }) : afterMove)
     } else if (action === 'rewind') {
       const { upTo, zxid } = await library.rewindBackup(url, timeIn(value ?? '', screen), change)
-      const text = `The backup now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`
+      const text = `The shared storage now ends at ${upTo.toISOString()}, with zxid ${zxidText(zxid)}.\n${afterChange}`
       await screen.write(isJson ? jsonLine({ upTo, zxid: zxidText(zxid) }) : text)
     } else {
       await library.resetBackup(url, change)
       await screen.write(
-        isJson ? jsonLine({ reset: true }) : `The backup is now an empty tree.\n${afterChange}`,
+        isJson
+          ? jsonLine({ reset: true })
+          : `The shared storage now has an empty tree.\n${afterChange}`,
       )
     }
     return undefined
@@ -152,7 +155,7 @@ function timeIn(text: string, screen: Screen): Date {
 
 function historyText({ state, spans }: BackupHistory): string {
   const meaning = {
-    empty: 'nothing is backed up here',
+    empty: 'this URL has no data',
     open: 'an ensemble runs, or has crashed',
     closed: 'the ensemble has stopped, and all its writes are here',
     broken:

@@ -16,7 +16,7 @@ const replaced = {
   empty: 'nothing: no service has used this URL',
   open: 'all data of a service that runs, or has crashed',
   closed: 'all data of a service that has stopped',
-  broken: 'all data of a backup whose head is corrupt or deleted',
+  broken: 'all data at this URL, whose head is corrupt or deleted',
 }
 
 const tokenAdvice =
@@ -49,8 +49,8 @@ export async function restoreFile(
 
 function nextSteps({ undoAt }: RestoredService): string {
   if (undoAt === undefined)
-    return 'The backup now has the file. Start the replicas with this URL and empty directories.\n'
-  return `The backup now has the file. Running replicas stop serving within 10 s. With volumes=false, or standalone, they then restore
-it by themselves; replace all others by empty ones. Nothing is deleted: to undo this, rewind to ${undoAt.toISOString()}.
+    return 'The shared storage now has the file. Start the replicas with this URL and empty directories.\n'
+  return `The shared storage now has the file. Running replicas stop serving within 10 s. With volumes=false, or standalone, they then
+restore it by themselves; replace all others by empty ones. Nothing is deleted: to undo this, rewind to ${undoAt.toISOString()}.
 `
 }

@@ -90,7 +90,10 @@ const recoverFlags = {
   'tls-ca': serveFlags['tls-ca'],
   'tls-servername': serveFlags['tls-servername'],
   'min-token': serveFlags['min-token'],
-  backup: { value: 'URL', about: 'the backup of the service: refuse if that has newer data' },
+  backup: {
+    value: 'URL',
+    about: 'the shared storage of the service: refuse if that has newer data',
+  },
   force: { about: 'do not ask the other replicas; two ensembles may work afterwards' },
   'next-start': { about: 'change nothing now, and let the next start of the replica do it' },
 } as const

@@ -29,12 +29,11 @@ export const doctor = defineCommand({
   flags: {
     ensemble: {
       value: 'URL',
-      about:
-        'check this bucket or database, its settings, and the way to the replicas that it names',
+      about: 'check this shared storage, its settings, and the way to the replicas that it names',
     },
     backup: {
       value: 'URL',
-      about: 'check only this bucket, database or folder, and name a missing permission',
+      about: 'check only this shared storage, and name a missing permission',
     },
   },
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it

@@ -10,9 +10,9 @@ export const serviceStates: Readonly<Record<ServiceInfo['state'], string>> = {
   running: 'The service runs.',
   empty: 'No service has used this URL yet. If one should have, check the prefix.',
   starting: 'A replica has begun to start the service; its log shows how far it is.',
-  stopped: 'The service has stopped, and the backup has all its writes.',
+  stopped: 'The service has stopped, and the shared storage has all its writes.',
   silent:
-    'No replica writes to the backup: they have crashed, have lost their quorum, or cannot reach it. Their logs say which.',
+    'No replica writes to the shared storage: they have crashed, have lost their quorum, or cannot reach it. Their logs say which.',
 }
 
 export async function showService(
@@ -32,7 +32,7 @@ export async function showService(
     `${coloured(screen, ok ? 'green' : 'red', reason)}\n`,
     rows.length > 0 && `\n${tableOf(rows, ['REPLICA', 'ROLE', 'HOST'])}`,
     ensembleId !== undefined && `\nowner: ensemble ${String(ensembleId)}\n`,
-    backedUpAt && `backup: has all writes up to ${backedUpAt.toISOString()}, ${age}\n`,
+    backedUpAt && `shared storage: has all writes up to ${backedUpAt.toISOString()}, ${age}\n`,
   ]
   await screen.write(
     isJson ? jsonLine({ ok, reason, ...info, backupAgeMs }) : parts.filter(Boolean).join(''),

@@ -35,7 +35,7 @@ export const status = defineCommand({
   about: 'Shows whether the ensemble serves, and its peers',
   form: '[URL]',
   flags: { ensemble: { value: 'URL', about: 'the same as the argument' } },
-  details: `With the URL of the service's bucket or database, it reads only that, and shows the replicas, the owner and the age of the backup.
+  details: `With the URL of the service's shared storage, it reads only that, and shows the replicas, the owner and the last upload.
 Otherwise it asks the servers in --to, and those whose addresses for clients the ensemble knows. BEHIND counts txns that the
 peer has not applied, but the most recent peer has. With --dir, it shows what that peer knows: also for how long each event
 loop was blocked at most within the last minute (DELAY), and the last lost sessions.
@@ -53,7 +53,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     if (url !== undefined) return showService(url, invocation)
     if (ensemble.isService) {
       throw new UsageError(
-        'status needs a bucket, --dir or ports for ZooKeeper clients; with this --to, use health and members',
+        'status needs the URL of the shared storage, --dir or ports for ZooKeeper clients; with this --to, use health and members',
       )
     }
     const source = sourceOf(ensemble, limits)

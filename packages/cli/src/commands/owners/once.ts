@@ -19,7 +19,7 @@ export const once = defineCommand({
   form: 'PATH',
   flags: {
     keep: { value: 'SECONDS', about: 'forget after so long that it has succeeded; default: never' },
-    durable: { about: 'wait until the bucket has the claim, and later the success' },
+    durable: { about: 'wait until the shared storage has the claim, and later the success' },
     app: appFlag,
     id: idFlag,
     acl: aclFlag,

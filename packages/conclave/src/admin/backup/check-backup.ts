@@ -48,7 +48,7 @@ async function checkData(archive: Archive): Promise<void> {
   if (!head?.chain) return
   if (!(await archive.isComplete(head.chain)))
     throw new Error(
-      'objects of its newest data were deleted or archived: remove any rule that expires them, or moves them to offline storage',
+      'objects of its newest data were deleted or archived: remove any rule or job that deletes them, or moves them to offline storage',
     )
   // No list shows the archive tiers of Intelligent-Tiering, or a key of KMS that is gone.
   const chain = await archive.chain(head.chain.id)

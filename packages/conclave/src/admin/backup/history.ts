@@ -1,4 +1,4 @@
-/** Lists what the bucket or folder of the option `backup` has kept, exports it, goes back to a time, and starts afresh. */
+/** Lists what the shared storage has kept, exports it, goes back to a time, and starts afresh. */
 import { isDate } from 'node:util/types'
 import type { Call, Zxid } from '@conclave/core'
 import {
@@ -35,7 +35,7 @@ export interface BackupSpan {
   readonly from: Date
   /** When its last write was uploaded. */
   readonly to: Date
-  /** Its size in the bucket. */
+  /** Its size in the shared storage. */
   readonly bytes: number
   /** True for the span that empty replicas would restore. */
   readonly isCurrent: boolean
@@ -54,7 +54,7 @@ export interface BackupHistory {
 
 /** Options of `resetBackup` and `rewindBackup`. */
 export interface RewindOptions extends Call {
-  /** The `name` of the ensemble that may use the backup from now on. Default: the present one. */
+  /** The `name` of the ensemble that may use the shared storage from now on. Default: the present one. */
   readonly name?: string | undefined
 }
 

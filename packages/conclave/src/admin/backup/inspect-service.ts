@@ -1,4 +1,4 @@
-/** Reads from a bucket alone which replicas use it, and how recent its data is. */
+/** Reads from shared storage alone which replicas use it, and how recent its data is. */
 import type { Call } from '@conclave/core'
 import { formatAddress, profileOf, type Head, type Registration } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
@@ -19,15 +19,15 @@ export interface ServiceReplica {
 /** The result of `inspectService`. */
 export interface ServiceInfo {
   /**
-   * `running`: a leader writes to the bucket. `starting`: a replica has begun to take it over. `stopped`: the service has
-   * closed, and lost nothing. `silent`: its replicas have crashed, or cannot reach the bucket.
+   * `running`: a leader writes to the shared storage. `starting`: a replica has begun to take it over. `stopped`: the service has
+   * closed, and lost nothing. `silent`: its replicas have crashed, or cannot reach the shared storage.
    */
   readonly state: 'empty' | 'starting' | 'running' | 'stopped' | 'silent'
-  /** The ensemble that owns the bucket. */
+  /** The ensemble that owns the shared storage. */
   readonly ensembleId: number | undefined
   /** As the leader has last named them, and then those that wait. A peer without discovery names none. */
   readonly replicas: readonly ServiceReplica[]
-  /** The bucket has all writes from before this time, by the leader's clock. */
+  /** The shared storage has all writes from before this time, by the leader's clock. */
   readonly backedUpAt: Date | undefined
 }
 
@@ -37,7 +37,7 @@ const pollMs = 1_000
 
 /**
  * Describes the service whose option `ensemble` or `backup` is this URL. Needs no secret, and changes nothing. Takes 13 s
- * if the service is silent. Rejects with `STORAGE_FAILED` if the bucket is unreachable.
+ * if the service is silent. Rejects with `STORAGE_FAILED` if the shared storage is unreachable.
  */
 export function inspectService(url: string, call?: Call): Promise<ServiceInfo> {
   return usingArchive('inspectService()', url, call, async (archive) => {

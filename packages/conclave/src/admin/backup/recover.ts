@@ -68,7 +68,7 @@ const orderValidMs = 60 * 60 * 1_000
  *
  * A quorum behind a network partition goes undetected: stop those replicas first. A rejection changes no data:
  *
- * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; the backup is newer; or the
+ * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; the shared storage has newer data; or the
  *   peer runs and has a leader, even with `force`.
  * - `PEER_REFUSED`: a replica refuses the secret or the certificate, or discovery fails, so nothing is known.
  * - `DIR_LOCKED`: the peer runs without discovery, or in an older version. Stop it, or use `orderRecovery`.

@@ -85,7 +85,7 @@ function refuseMissingMap({ replica, upToMs }: LoadedChain, path: string, atMs: 
   const [time, upTo] = [atMs, upToMs].map((ms) => new Date(ms).toISOString())
   throw new CoordinationError(
     'BAD_ARGUMENT',
-    `the backup has no keys of a map at ${path} for ${time} (its last write by then is from ${upTo}): choose a time before the damage, or check the path. ${maps.size === 0 ? 'No map had keys then' : `These maps had keys then: ${named}${others}`}`,
+    `the shared storage has no keys of a map at ${path} for ${time} (its last write by then is from ${upTo}): choose a time before the damage, or check the path. ${maps.size === 0 ? 'No map had keys then' : `These maps had keys then: ${named}${others}`}`,
     { path },
   )
 }

@@ -34,7 +34,7 @@ import { usingArchive } from './using-archive.ts'
 
 /** Options of `restoreService`. */
 export interface RestoreServiceOptions extends Call {
-  /** The `name` of the ensemble that may use the backup from now on. Default: the present one, or else that in the URL. */
+  /** The `name` of the ensemble that may use the shared storage from now on. Default: the present one, or else that in the URL. */
   readonly name?: string | undefined
   /**
    * The highest fencing token that your database has stored, as a bigint, a number or decimal text. Only a new or emptied

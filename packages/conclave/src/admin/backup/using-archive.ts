@@ -23,7 +23,11 @@ export async function usingArchive<T>(
 ): Promise<T> {
   const [location, call] = [archiveOption(backup, 'backup', registryKeys), resolveCall(given)]
   if (location === null)
-    throw badOption('backup', backup, "expected a URL such as 's3://bucket/shop'")
+    throw badOption(
+      'backup',
+      backup,
+      "expected a URL such as 'postgres://host/shop' or 's3://bucket/shop'",
+    )
   refuseAborted(call, what)
   const archive = openArchive(location)
   let cancellation: Cancellation | undefined
@@ -41,11 +45,9 @@ export async function usingArchive<T>(
       })
     const code = error instanceof CoordinationError ? error.code : 'STORAGE_FAILED'
     if (code === 'BAD_OPTION') throw error
-    throw new CoordinationError(
-      code,
-      `cannot use the backup at ${location.label}: ${messageOf(error)}`,
-      { cause: error },
-    )
+    throw new CoordinationError(code, `cannot use ${location.label}: ${messageOf(error)}`, {
+      cause: error,
+    })
   } finally {
     release?.()
     archive.place.close()

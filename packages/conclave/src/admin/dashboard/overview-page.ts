@@ -326,7 +326,7 @@ export function warningsOf(status: Status): readonly string[] {
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
     diskFailure !== undefined && `This peer cannot write: ${diskFailure}`,
-    backupFailure !== undefined && `Nothing is backed up: ${backupFailure}`,
+    backupFailure !== undefined && `Nothing reaches the shared storage: ${backupFailure}`,
     votersWithout.length > 0 && `The option backup is missing on ${peers(votersWithout)}.`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,

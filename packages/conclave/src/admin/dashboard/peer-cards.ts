@@ -46,9 +46,9 @@ function placeOf({ directoryId, role, zone }: Member): string {
 
 /** Only the leader knows the age. If it has never reached the backup, it counts from its election. */
 function describeBackup({ ageMs, failure }: NonNullable<Status['backup']>, isOwn: boolean): string {
-  if (ageMs === undefined) return isOwn ? '' : 'its dashboard shows whether the backup works'
-  if (ageMs === 0) return 'backup up to date'
-  return `backup ${failure === undefined ? '' : 'at least '}${duration(ageMs)} behind`
+  if (ageMs === undefined) return isOwn ? '' : 'its dashboard shows whether its uploads work'
+  if (ageMs === 0) return 'shared storage up to date'
+  return `shared storage ${failure === undefined ? '' : 'at least '}${duration(ageMs)} behind`
 }
 
 function toneOf(report: PeerReport | undefined): string {

@@ -31,7 +31,7 @@ export class AzureObjectStore implements ObjectStore {
       )
     } catch (error) {
       if (error instanceof CoordinationError) throw error
-      const advice = `the credentials for the backup are malformed: ${credentialsAdvice}`
+      const advice = `the credentials for az:// are malformed: ${credentialsAdvice}`
       throw new CoordinationError('BAD_OPTION', failure(advice, error).message)
     }
   }
@@ -159,7 +159,7 @@ export class AzureObjectStore implements ObjectStore {
 
 /** Takes the variables of Azure's command line, unless they name another account, and otherwise the default identity. */
 function serviceOf({ account, endpoint }: Container, closed: AbortSignal): Sdk.BlobServiceClient {
-  const sdk = loadSdk('@azure/storage-blob', 'a backup at az://') as typeof Sdk
+  const sdk = loadSdk('@azure/storage-blob', 'a URL with az://') as typeof Sdk
   const { BlobServiceClient: Client } = sdk
   const variable = (name: string): string => env[`AZURE_STORAGE_${name}`]?.trim() ?? ''
   const url = endpoint ?? `https://${account}.blob.core.windows.net`
@@ -174,7 +174,7 @@ function serviceOf({ account, endpoint }: Container, closed: AbortSignal): Sdk.B
     if (key) return new Client(url, new sdk.StorageSharedKeyCredential(account, key), clientOptions)
     if (token) return new Client(`${url}?${token}`, undefined, clientOptions)
   }
-  const user = `a backup at az:// without an AZURE_STORAGE_KEY for the account ${account}`
+  const user = `a URL with az:// and no AZURE_STORAGE_KEY for the account ${account}`
   const { DefaultAzureCredential } = loadSdk('@azure/identity', user) as typeof Identity
   return new Client(url, new AzureTokens(new DefaultAzureCredential(), closed), clientOptions)
 }

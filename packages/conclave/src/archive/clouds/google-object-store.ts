@@ -39,7 +39,7 @@ const credentialsAdvice =
   'check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the service'
 
 export class GoogleObjectStore implements ObjectStore {
-  readonly #sdk = loadSdk('google-auth-library', 'a backup at gs://') as typeof Sdk
+  readonly #sdk = loadSdk('google-auth-library', 'a URL with gs://') as typeof Sdk
   readonly #bucket: Bucket
   /** Dropped when its credentials fail, so that a renewed key file is read. */
   #auth: Sdk.GoogleAuth | undefined

@@ -32,7 +32,7 @@ const firstPatienceMs = 10_000
 const maxPatienceMs = 160_000
 
 export class S3ObjectStore implements ObjectStore {
-  readonly #sdk = loadSdk('@aws-sdk/client-s3', 'a backup at s3://') as typeof Sdk
+  readonly #sdk = loadSdk('@aws-sdk/client-s3', 'a URL with s3://') as typeof Sdk
   readonly #bucket: Bucket
   #client: Sdk.S3Client
   #reloadedMs = -Infinity

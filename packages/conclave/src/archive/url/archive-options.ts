@@ -146,7 +146,7 @@ function maybeWarnOfLeftover(text: string, key: string, label: string): void {
   const hasVariable = /\$\{.*\}/.test(text)
   if (!hasVariable && !/\s#/.test(text)) return
   const flaw = hasVariable
-    ? '${…}, a variable that nothing has expanded, so several environments may share this place'
+    ? '${…}, a variable that nothing has expanded, so several environments may share this URL'
     : '" #", as before a comment, and the space counts as part of the URL'
   warnOnce(
     'CONCLAVE_BAD_OPTION',

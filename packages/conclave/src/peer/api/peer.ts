@@ -70,11 +70,11 @@ export interface Restart {
 
 /** The state of the option `backup`. Only the leader uploads, so only its status has an age or a failure. */
 export interface BackupStatus {
-  /** The bucket or folder, without its settings. */
+  /** The URL of the shared storage, without its settings and password. */
   readonly url: string
-  /** How long ago the backup last had all writes, in ms: 0 if it has them now, and usually below 11,000. */
+  /** How long ago the shared storage last had all writes, in ms: 0 if it has them now, and usually below 11,000. */
   readonly ageMs: number | undefined
-  /** Why the leader cannot use the backup. */
+  /** Why the leader cannot use the shared storage. */
   readonly failure: string | undefined
   /** With discovery: the ids of the voters that lack the option. Nothing is backed up while one of them leads. */
   readonly votersWithout: readonly number[]
@@ -228,7 +228,7 @@ export interface Status {
    * its silence still counts, until it returns or another replica gets the vote.
    */
   readonly missingVoters?: readonly number[] | undefined
-  /** Set while two replicas with a bucket as their `ensemble` both vote. If one is lost, the other takes the casting vote, and continues. */
+  /** Set while two replicas with shared storage as their `ensemble` both vote. If one is lost, the other takes the casting vote, and continues. */
   readonly pair?: PairStatus | undefined
   /** The latest status report of each member, including this peer. */
   readonly peers: readonly PeerReport[]

@@ -198,7 +198,7 @@ export class ArchiveWork {
       if (this.#isClosed) return
       warn(
         'CONCLAVE_BACKUP_FAILED',
-        `old data cannot be deleted from the backup at ${location.label}, so it grows: ${messageOf(error)}`,
+        `old data cannot be deleted from ${location.label}, so it grows: ${messageOf(error)}`,
       )
     })
   }
@@ -261,7 +261,7 @@ function lossOf(
     corruption === null
       ? ''
       : `has quarantined its corrupt store (${corruption}), keeps those files in damaged-<time> in its directory, and `
-  const restored = `this replica ${quarantined}has restored the backup at ${label}`
+  const restored = `this replica ${quarantined}has restored the data from ${label}`
   if (replica.tree.get(markerPath) === undefined)
     return `${restored}, which an operator has reset. No earlier write was kept`
   const isRewound = chain?.generation !== generation

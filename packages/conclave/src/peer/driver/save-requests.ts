@@ -78,7 +78,7 @@ export class SaveRequests {
     if (archive === null) return null
     const { savedUpTo, label, saveFailure } = archive
     const failure = saveFailure === undefined ? '' : ` (${saveFailure})`
-    const kind = isPostgresUrl(label) ? 'database' : 'bucket'
+    const kind = isPostgresUrl(label) ? 'database' : 'shared storage'
     return { savedUpTo, reason: `the ${kind} ${label} has not confirmed the writes${failure}` }
   }
 }

@@ -115,13 +115,13 @@ const ofEnsemble: readonly ReadMetric[] = [
   gauge(
     'conclave.backup.age',
     's',
-    'How long ago the backup last had all writes. Only the leader has it.',
+    'How long ago the shared storage last had all writes. Only the leader has it.',
     ({ status: { backup } }) => (backup?.ageMs === undefined ? undefined : backup.ageMs / 1_000),
   ),
   gauge(
     'conclave.backup.failing',
     '',
-    '1 while the leader cannot use the backup, or a voter lacks the option. Missing without the option.',
+    '1 while the leader cannot use the shared storage, or a voter lacks the option backup. Missing without shared storage.',
     ({ status: { backup } }) =>
       backup && Number(backup.failure !== undefined || backup.votersWithout.length > 0),
   ),
@@ -224,13 +224,13 @@ const ofTime: readonly ReadMetric[] = [
   ),
   histogram(
     'conclave.durable.wait.duration',
-    'Sampled: from a request of durable work on this peer until the bucket has its writes.',
+    'Sampled: from a request of durable work on this peer until the shared storage has its writes.',
     ({ driver }) => driver.saves.durations.read(),
   ),
   gauge(
     'conclave.durable.waiting',
     's',
-    'How long such a request has been waiting for the bucket; 0 if none is.',
+    'How long such a request has been waiting for the shared storage; 0 if none is.',
     ({ driver }) => driver.saves.waitingMs / 1_000,
   ),
   histogram(

@@ -105,7 +105,7 @@ async function refuseOutdated(
   if (!reading?.head || !isOutdated(replica, former, reading.head)) return
   throw notRecovered(
     dir,
-    `the backup at ${location.label} is newer. Start all replicas on empty directories, so that they restore it; or use force`,
+    `the data at ${location.label} is newer. Start all replicas on empty directories, so that they restore it; or use force`,
   )
 }
 

@@ -167,7 +167,7 @@ export class StoreReplacement {
           this.#setAside(reopening.successorId),
         ]
       case 'restore':
-        return ['it restores its backup', this.#restore(reopening.hasData)]
+        return ['it restores from the shared storage', this.#restore(reopening.hasData)]
       case 'take-back':
         return [
           'it takes its former data back',
@@ -211,7 +211,7 @@ export class StoreReplacement {
   #restore(hasData: boolean): Change<void> {
     const { options, warn } = this.#parts
     const { lastWriteMs, loss } = this.#prepared
-    const replaced = `this replica has replaced its data by the newer backup at ${options.archive?.label ?? ''}. The last write that it has is from ${new Date(lastWriteMs).toISOString()}`
+    const replaced = `this replica has replaced its data by the newer data at ${options.archive?.label ?? ''}. The last write that it has is from ${new Date(lastWriteMs).toISOString()}`
     const message = loss ?? (hasData ? replaced : null)
     const restart = message === null ? null : noteOf(message)
     return async (directory) => {

@@ -31,6 +31,9 @@ export function settingsOf(options: PeerOptions): ServiceSettings {
   }
 }
 
+/** Processes of other versions compare this text, so it stays. Messages say "shared storage" instead. */
+export const registryForm = 'discovery by a bucket'
+
 /** Adds the route for the settings to the handler of the socket file. */
 export function withSettings(handler: RequestListener, options: PeerOptions): RequestListener {
   return (request, response) => {
@@ -44,5 +47,5 @@ function formOf({ discovery, network }: PeerOptions): string {
   const { source } = discovery
   if (source.type === 'list') return source.addresses.map(formatAddress).sort().join()
   if ('name' in source) return `${source.type}://${source.name}`
-  return source.type === 'registry' ? 'discovery by a bucket' : 'discovery by a function'
+  return source.type === 'registry' ? registryForm : 'discovery by a function'
 }

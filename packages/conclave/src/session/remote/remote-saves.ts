@@ -10,13 +10,13 @@ import {
 import type { SaveSource } from '../session-saves.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 
-const subject = { what: 'the wait for the bucket' }
+const subject = { what: 'the wait for the shared storage' }
 /** The interval at which an older peer is asked again, in case a newer one has taken the session over. */
 const olderPeerMs = 500
 const olderPeer: SaveProgress = {
   savedUpTo: zeroZxid,
   reason:
-    "this session's peer runs Conclave 0.7.0 or older, which cannot confirm what its bucket has (upgrade that peer)",
+    "this session's peer runs Conclave 0.7.0 or older, which cannot confirm what its shared storage has (upgrade that peer)",
 }
 
 export class RemoteSaves implements SaveSource {

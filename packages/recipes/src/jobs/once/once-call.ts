@@ -37,7 +37,7 @@ export interface OnceCall extends Call, TimeLimits {
    */
   readonly keepMs?: number | undefined
   /**
-   * Whether the function starts only after the bucket has its claim, and the call returns only after the bucket has the
+   * Whether the function starts only after the shared storage has its claim, and the call returns only after the shared storage has the
    * result. If `timeoutMs` ends such a wait, the call rejects with the outcome `unknown`. Default: false.
    */
   readonly durable?: boolean | undefined

@@ -23,14 +23,14 @@ export function requireSaved(
   name: string,
 ): asserts session is Session & Required<Pick<Session, 'saved'>> {
   if (session.saved !== undefined) return
-  const message = `${name} cannot wait for the bucket: its session has no method saved(); let the wrapper of the session forward it`
+  const message = `${name} cannot wait for the shared storage: its session has no method saved(); let the wrapper of the session forward it`
   throw new CoordinationError('UNIMPLEMENTED', message)
 }
 
 export class SaveWait {
   readonly #name: string
   readonly #reporter: Reporter
-  #reason = 'the ensemble has not said whether the bucket has the writes'
+  #reason = 'the ensemble has not said whether the shared storage has the writes'
 
   /** `name` is for reports and errors, such as `once welcome`. */
   constructor(name: string, reporter: Reporter) {
