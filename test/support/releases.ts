@@ -15,6 +15,7 @@ export const releases = [
   'c1f951e4',
   '48584076',
   '12086014',
+  '55af8566',
 ] as const
 export type Release = (typeof releases)[number]
 

@@ -4,9 +4,9 @@ import { releasedProgram } from '../../../test/system/acceptance/released-progra
 import { launchOf } from '../../processes.ts'
 
 /** As in the tables. */
-export const releasedName = '0.8'
+export const releasedName = '0.9'
 
 /** Like `benchLaunch`, with the sources of the release. */
 export async function releasedLaunch(script: string): Promise<Launch> {
-  return launchOf(await releasedProgram(`bench/${script}`, '12086014'))
+  return launchOf(await releasedProgram(`bench/${script}`, '55af8566'))
 }

@@ -137,14 +137,14 @@ export const overruled: readonly Overruled[] = [
     why: 'It expects a write to overtake the clear before it, so that others read old keys beside new ones. In 0.4.0 it waited.',
   },
   {
-    releases: ['48584076', '12086014'],
+    releases: ['48584076', '12086014', '55af8566'],
     file: 'packages/conclave/test/backup/folder.long.test.ts',
     test: 'a start on an unused prefix says once that it begins empty',
     error: 'to deeply equal [ StringContaining',
     why: 'It expects "the backup at URL", which is the wrong name for a database. The warning now has only the URL.',
   },
   {
-    releases: ['c1f951e4', '48584076', '12086014'],
+    releases: ['c1f951e4', '48584076', '12086014', '55af8566'],
     file: 'packages/conclave/test/backup/folder.long.test.ts',
     test: 'an older directory gives way to the backup',
     error: "to deeply equal [ [ 'a', 'b' ],",

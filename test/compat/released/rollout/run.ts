@@ -23,6 +23,7 @@ const releases = {
   '0.6.0': 'c1f951e4',
   '0.7.0': '48584076',
   '0.8.0': '12086014',
+  '0.9.0': '55af8566',
 } as const
 
 const attempts: string[] = []
