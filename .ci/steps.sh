@@ -4,7 +4,7 @@ scratch=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
 # For a command that downloads nothing. With this variable, Node 20 parses all certificates at each start: up to 0.2 s of CPU time.
-readonly offline=(env -u NODE_EXTRA_CA_CERTS)
+offline=(env -u NODE_EXTRA_CA_CERTS)
 
 # count PASSED FAILED NAME. The counts are in a file, because some steps run in other processes.
 count() {
