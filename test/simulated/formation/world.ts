@@ -257,6 +257,11 @@ export class World {
     return this.#time.sleep(ms, signal)
   }
 
+  /** Lets time pass until the promise settles. A bare `await` never returns if nothing else happens to sleep. */
+  during<T>(promise: Promise<T>): Promise<T> {
+    return this.#time.whileAwaited(null, promise)
+  }
+
   /** Lets time pass, and checks the invariants meanwhile. Throws if one is broken. */
   async advance(ms: number): Promise<void> {
     await this.reaches(() => false, ms)

@@ -2,17 +2,39 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { sentences } from './excuses.ts'
-import { promises } from './promises.ts'
+import { promises, stated } from './promises.ts'
 
 const page = readFileSync(
   new URL('../../../../docs/production/deploying.md', import.meta.url),
   'utf8',
 )
 
-test.each(Object.keys(promises))('deploying.md has the row "%s"', (row) => {
-  expect(page).toContain(`\n| ${row} |`)
+const [, table = ''] = /^## What survives what$.*?^\|-.*?\n(.*?)\n\n/ms.exec(page) ?? []
+/** The rows by their events. */
+const rows = new Map(table.split('\n').map((row) => [row.split('|')[1]!.trim(), row]))
+
+test('every row of the table in deploying.md has a check, and every check has a row', () => {
+  expect(Object.keys(promises).sort()).toEqual([...rows.keys()].sort())
 })
 
-test.each(Object.values(sentences))('deploying.md says: %s', (sentence) => {
+test.each<[keyof typeof promises, string]>([
+  ['an uncaught exception or `process.exit()`', `about ${stated.afterExit} s after`],
+  ['one of two replicas is killed', `up to ${stated.killedOfTwo} s longer`],
+  ['one of two replicas freezes, or is cut off', `up to ${stated.silentOfTwo} s longer`],
+  ['two of three voters are lost at once', `about ${stated.takeover} s`],
+  [
+    'all replicas, or the only one, are killed and lose their disks',
+    `to ${stated.takeover} s after`,
+  ],
+  ['only the leader loses the shared storage', 'up to a minute'],
+])('the row "%s" says "%s"', (row, time) => {
+  expect(rows.get(row)).toContain(time)
+})
+
+test.each([
+  `within about ${stated.lastWrites} s`,
+  `writes stop within ${stated.writesStop} s`,
+  ...Object.values(sentences),
+])('deploying.md says: %s', (sentence) => {
   expect(page).toContain(sentence)
 })

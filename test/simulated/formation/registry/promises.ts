@@ -2,18 +2,29 @@
  * The rows of the table of failures in docs/production/deploying.md. Each causes its event in a healthy service, and throws if writes
  * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10, U12 and U15.
  */
+import type { Outage } from '../archive/bucket.ts'
 import type { Pod } from '../recovery/service.ts'
 import { viewOf } from '../oracle.ts'
 import type { Deployment } from './deployment.ts'
 
 /** The pods write once a second, and may need a new session. */
 const brieflyMs = 5_000
-/** "About 40 s". */
-const takeoverMs = 45_000
-/** "About 15 s". */
-const afterExitMs = 17_000
+/** The times that the page states, in seconds. manual.test.ts finds each of them there. */
+export const stated = {
+  afterExit: 15,
+  killedOfTwo: 2,
+  silentOfTwo: 3,
+  takeover: 40,
+  lastWrites: 10,
+  writesStop: 18,
+}
+/** The page says "about" before these three. */
+const takeoverMs = stated.takeover * 1_000 + 5_000
+const afterExitMs = stated.afterExit * 1_000 + 2_000
+const lastWritesMs = stated.lastWrites * 1_000 + 2_000
 
-export const promises = {
+/** The rows that random runs draw from. */
+const drawn = {
   'a rollout, blue/green, scaling, an eviction': rollOut,
   'all replicas stop in order, as in scaling to zero': stopInOrder,
   'an uncaught exception or `process.exit()`': exit,
@@ -26,10 +37,17 @@ export const promises = {
   'the shared storage is down': denyAll,
 }
 
+/** All rows. The last two need a certain size or ending, so promises.long.test.ts goes through their cases. */
+export const promises = {
+  ...drawn,
+  'all voters are cut off from both the shared storage and an observer': isolateVoters,
+  'the shared storage is down, and a replica is lost': denyAllAndLoseOne,
+}
+
 /** Tests a random row. */
 export async function keepPromise(deployment: Deployment): Promise<void> {
   const { world } = deployment
-  const [row, test] = world.pick(Object.entries(promises))
+  const [row, test] = world.pick(Object.entries(drawn))
   deployment.calmDown()
   await deployment.settle()
   await world.until(
@@ -134,7 +152,7 @@ async function expectToContinue(
   fail: () => void,
 ): Promise<void> {
   const { world, auditor } = deployment
-  const session = await replica.inside.started.peer.session()
+  const session = await world.during(replica.inside.started.peer.session())
   let hasWritten = false
   fail()
   auditor.require()
@@ -145,7 +163,7 @@ async function expectToContinue(
   await world.until('a write of the other replica', () => hasWritten, withinMs)
   if (await world.reaches(() => session.state !== 'connected', 4_000))
     throw new Error('U12: the other replica has not kept its session')
-  await session.close()
+  await world.during(session.close())
 }
 
 /** The pair may come from a rollout, or be what a kill has left of three. */
@@ -156,7 +174,9 @@ async function killOneOfTwo(deployment: Deployment): Promise<void> {
   if (world.pick([true, false]) && (await deployment.rollOut()))
     await world.until('a pair', () => deployment.isPair, 2 * brieflyMs + 3_000)
   const [victim, survivor] = world.shuffled(deployment.pods) as [Pod, Pod]
-  await expectToContinue(deployment, survivor, 3_000, () => service.lose(victim))
+  await expectToContinue(deployment, survivor, stated.killedOfTwo * 1_000, () =>
+    service.lose(victim),
+  )
 }
 
 async function silenceOneOfTwo(deployment: Deployment): Promise<void> {
@@ -164,7 +184,7 @@ async function silenceOneOfTwo(deployment: Deployment): Promise<void> {
   await deployment.becomePair()
   const [victim, survivor] = world.shuffled(deployment.pods) as [Pod, Pod]
   const isFrozen = world.pick([true, false])
-  await expectToContinue(deployment, survivor, 6_000, () => {
+  await expectToContinue(deployment, survivor, stated.silentOfTwo * 1_000, () => {
     if (isFrozen) return victim.replica.pause()
     deployment.cutOff([victim])
     deployment.denyBucket([victim])
@@ -186,7 +206,7 @@ async function loseVoters(deployment: Deployment): Promise<void> {
 async function loseAll(deployment: Deployment): Promise<void> {
   const { world, service, auditor, pods } = deployment
   for (const pod of pods) service.lose(pod)
-  auditor.require(({ sentMs }) => sentMs < world.nowMs - 12_000)
+  auditor.require(({ sentMs }) => sentMs < world.nowMs - lastWritesMs)
   await service.addMany(world.pick([1, 1, 3]))
   await expectTakeover(deployment)
 }
@@ -232,5 +252,40 @@ async function denyAll(deployment: Deployment): Promise<void> {
   else await world.advance(25_000)
   auditor.require()
   deployment.denyBucket([])
+  await service.timeToWrite(2 * brieflyMs)
+}
+
+/** The service must have an observer. The warden fails the run if the voters serve beside it. */
+async function isolateVoters(deployment: Deployment, outage: Outage = 'hangs'): Promise<void> {
+  const { world, bucket, pods } = deployment
+  const voters = pods.filter(({ replica }) => world.voters.includes(replica))
+  const owner = bucket.head?.lineage.at(-1)
+  deployment.cutOff(voters)
+  deployment.denyBucket(voters, outage)
+  const hasTakenOver = (): boolean =>
+    bucket.head?.lineage.at(-1) !== owner &&
+    pods.some((pod) => !voters.includes(pod) && pod.replica.isReady)
+  await world.until('the observer takes over', hasTakenOver, takeoverMs + sessionMsIn(deployment))
+  if (voters.some(({ replica }) => replica.isReady)) throw new Error('U1: a voter still serves')
+  await expectWrites(deployment, 5_000)
+}
+
+/** The service must have several voters. */
+async function denyAllAndLoseOne(
+  deployment: Deployment,
+  victim: Pod = deployment.pods[0]!,
+  returning: 'storage' | 'replica' = 'storage',
+): Promise<void> {
+  const { world, service, auditor, pods } = deployment
+  deployment.denyBucket(pods)
+  if (returning === 'storage') service.lose(victim)
+  else service.crash(victim)
+  await world.advance(stated.writesStop * 1_000)
+  const count = world.oracle.writeCount
+  await world.advance(8_000)
+  if (world.oracle.writeCount > count) throw new Error('U1: writes continue during the outage')
+  auditor.require()
+  if (returning === 'storage') deployment.denyBucket([])
+  else await service.start(victim)
   await service.timeToWrite(2 * brieflyMs)
 }
