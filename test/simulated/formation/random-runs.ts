@@ -2,6 +2,7 @@
 import { losses } from './archive/losses.ts'
 import { upheavals, type Upheaved } from './archive/upheavals.ts'
 import { disasters, interruptions, setbacks, type Healed } from './recovery/disasters.ts'
+import { ordinaryLife } from './life/life.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
 import { databaseMishaps } from './registry/database-mishaps.ts'
@@ -31,6 +32,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
  * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas. Even seeds have `bucketOutage=stop`.
  * `database`: the registry is a database, which goes back in time.
+ * `life`: ordinary events of a service on a bucket (odd seeds) or a database, and kills at any moment.
  */
 export const runKinds = [
   'faults',
@@ -42,6 +44,7 @@ export const runKinds = [
   'backup',
   'registry',
   'database',
+  'life',
 ] as const
 export type RunKind = (typeof runKinds)[number]
 
@@ -59,6 +62,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     backup: seed % 4 === 0 ? upheavals : losses,
     registry: () => mishaps(world, seed % 2 === 0 ? 'stop' : 'continue', seed % 4 < 2),
     database: () => databaseMishaps(world, seed % 2 === 0 ? 'stop' : 'continue'),
+    life: () => ordinaryLife(world, seed % 2 === 0 ? 'database' : 'bucket'),
   }
   try {
     const ending = await runs[kind](world)

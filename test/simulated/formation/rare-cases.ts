@@ -33,6 +33,7 @@ const expected: Record<RunKind, readonly string[]> = {
     'a deleted head',
   ],
   database: [...ofBucket, 'a casting vote', 'a database that goes back', 'an emptied database'],
+  life: ['a promised failover', 'a failover that was not promised', 'a casting vote'],
 }
 
 export function missedCases(

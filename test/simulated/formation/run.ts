@@ -4,7 +4,7 @@
  *   npm run sim:formation -- --seeds 2000 --first 1                     2,000 seeds from 1 on, each with every kind of run
  *   npm run sim:formation -- --seeds 1 --first 42 --kind lags --trace   one run, with all that happened
  *
- * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup, registry and database: see random-runs.ts. Exits with 1 if a run
+ * The kinds are faults, operations, lags, healing, interruptions, setbacks, backup, registry, database and life: see random-runs.ts. Exits with 1 if a run
  * fails, and prints the command that repeats it. From 500 seeds on, it also fails if a kind never reaches one of its rare cases.
  */
 import { parseArgs } from 'node:util'
@@ -33,6 +33,7 @@ function fail(why: string): void {
 async function runSeeds(kind: RunKind): Promise<void> {
   /** For each ending and rare case: how many runs have had it. */
   const runCounts = new Map<string, number>()
+  const tallies = new Map<string, number>()
   let [writeCount, healedMs] = [0, 0]
   const startMs = performance.now()
   for (let seed = first; seed < first + seeds; seed += 1) {
@@ -40,6 +41,7 @@ async function runSeeds(kind: RunKind): Promise<void> {
     const reuse = world.oracle.reusedCount > 0 ? ['a reused number'] : []
     for (const what of new Set([ending, ...reuse, ...world.covered]))
       runCounts.set(what, (runCounts.get(what) ?? 0) + 1)
+    for (const [what, count] of world.tallies) tallies.set(what, (tallies.get(what) ?? 0) + count)
     writeCount += world.oracle.writeCount
     healedMs = Math.max(healedMs, world.healedMs)
     if (values.trace) console.log(world.trace.join('\n'))
@@ -49,6 +51,7 @@ async function runSeeds(kind: RunKind): Promise<void> {
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
   console.log(`${kind}: ${seeds} seeds in ${seconds} s, ${writeCount} acknowledged writes`)
   for (const [what, count] of runCounts) console.log(`  ${what.padEnd(36)}${count} runs`)
+  for (const [what, count] of tallies) console.log(`  ${what}: ${count} times`)
   if (healedMs > 0)
     console.log(`  the longest time until a write after the last fault: ${healedMs.toFixed(0)} ms`)
   const missed = missedCases(kind, seeds, [...runCounts.keys()])

@@ -49,10 +49,14 @@ export class World {
   healedMs = 0
   /** One entry for each time that something rare has happened, so that a summary can show what its runs have covered. */
   readonly covered: string[] = []
+  /** How often each outcome has occurred, in a run that measures their shares. */
+  readonly tallies = new Map<string, number>()
   /** The replicas whose disks exist. */
   replicas: readonly Replica[] = []
   /** The option `timing` of the replicas that are added from now on. */
   timing: Partial<Timing> = fastTiming
+  /** False while the replicas make no calls. */
+  isWriting = true
   /** The time between two calls of a replica. */
   writeMs = 400
   /** The time between two checks of the invariants. */
@@ -69,7 +73,6 @@ export class World {
   readonly #names = new Map<Replica, string>()
   readonly #stalls = new Map<Replica, Stall>()
   readonly #silenced: [number, number][] = []
-  #isWriting = true
   #callCount = 0
 
   /** `maxId` is the highest number that leaders give out. */
@@ -134,6 +137,10 @@ export class World {
 
   note(text: string): void {
     this.trace.push(`${this.nowMs.toFixed(0).padStart(6)} ${text}`)
+  }
+
+  tally(outcome: string): void {
+    this.tallies.set(outcome, (this.tallies.get(outcome) ?? 0) + 1)
   }
 
   /** Starts a replica with an empty disk, by default at a port that none has had. */
@@ -307,13 +314,13 @@ export class World {
     await this.until('one ensemble of all replicas', () => this.isSettled(voterCount))
     const count = this.oracle.writeCount
     await this.until('a write', () => this.oracle.writeCount > count)
-    this.#isWriting = false
+    this.isWriting = false
     const isEqual = (service: string): boolean =>
       new Set(this.runningOf(service).map((one) => viewOf(one).lastApplied)).size <= 1
     await this.until('equal states', () => [...this.#recorders.keys()].every(isEqual))
     this.oracle.checkWrites()
     this.checkHistories()
-    this.#isWriting = true
+    this.isWriting = true
   }
 
   /** Throws unless one tree explains all results of each service. That needs no quorum, but one ensemble for each. */
@@ -354,7 +361,7 @@ export class World {
         try {
           const session = await peer.session({ sessionTimeoutMs: 3_000 })
           for (;;) {
-            if (this.#isWriting) await this.#call(replica, session)
+            if (this.isWriting) await this.#call(replica, session)
             await this.sleep(this.writeMs)
           }
         } catch {
