@@ -61,9 +61,11 @@ export {
   type Announcement,
   type DirectoryMark,
   type HealingClaims,
+  type Ownership,
   type ProbeResult,
   type Sighting,
 } from './step/announcement.ts'
+export type { CastingVote } from './ensemble/pair.ts'
 export { dataLostCause } from './formation/membership/bootstrap.ts'
 export { defaultVoterCount } from './formation/membership/policy.ts'
 export { defaultMaxSilentPeerMs } from './zab/silence-deadline.ts'

@@ -287,7 +287,10 @@ export class World {
 
   async until(what: string, condition: () => boolean, withinMs = 40_000): Promise<void> {
     if (await this.reaches(condition, withinMs)) return
-    const states = this.running.map((one) => `${this.nameOf(one)}: ${one.peer.status().reason}`)
+    const states = this.running.map((one) => {
+      const { reason, failoverFailure = '' } = one.peer.status()
+      return `${this.nameOf(one)}: ${reason} ${failoverFailure}`
+    })
     throw new Error(`not within ${withinMs} ms: ${what}\n${states.join('\n')}`)
   }
 
@@ -297,13 +300,13 @@ export class World {
       const statuses = this.runningOf(service).map(({ peer }) => peer.status())
       const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
       return statuses.every(
-        ({ id, ready, members, failuresTolerated, ensembleId, pair }) =>
+        ({ id, ready, members, failuresTolerated, ensembleId, pair, failoverFailure }) =>
           ready &&
           members.some((one) => one.id === id && !one.hasLeft) &&
           members.filter((one) => !ignoredIds.includes(one.id)).length <=
             Math.max(statuses.length, voterCount) &&
           failuresTolerated ===
-            (pair && statuses.length === 2 ? Number(!pair.failure) : tolerated) &&
+            (failoverFailure ? 0 : pair && statuses.length === 2 ? 1 : tolerated) &&
           ensembleId === statuses[0]?.ensembleId,
       )
     })

@@ -106,6 +106,8 @@ const ofPair = checksOf('pair.pml', {
     'lost-head': { EVENT: 'LOST' },
     'copied-head': { EVENT: 'COPIED', HAS_ALIAS: 1, ENTRIES: 1 },
     'head-set-back': { EVENT: 'SET_BACK', CHECKS_LOGS: 0, ENTRIES: 1 },
+    relay: { RELAYS: 1 },
+    'relay-on-a-copy': { RELAYS: 1, EVENT: 'COPIED', ENTRIES: 1 },
   },
   admitted: { 'second-vote': [{ EVENT: 'SET_BACK' }, 'U12'] },
   rules: {
@@ -121,6 +123,8 @@ const ofPair = checksOf('pair.pml', {
     ALIAS_BY_WRITE: ['copied-head', 'U12'],
     ALIAS_IN_OWN_HEAD: ['copied-head', 'U12'],
     ONE_LEADER: ['head-set-back', 'U14'],
+    RELAY_SAME_HEAD: ['relay-on-a-copy', 'U12'],
+    RELAY_IF_FREE: ['relay', 'U12'],
   },
 })
 

@@ -5,6 +5,7 @@ import { archiveMutants } from './catalogue/archive.ts'
 import { assertionMutants } from './catalogue/assertions.ts'
 import { saveMutants } from './catalogue/saves.ts'
 import { ownerMutants } from './catalogue/owners.ts'
+import { failoverMutants } from './catalogue/failovers.ts'
 import { pairMutants } from './catalogue/pairs.ts'
 import { databaseMutants } from './catalogue/databases.ts'
 import { registryMutants } from './catalogue/registry.ts'
@@ -62,6 +63,7 @@ export const allMutants: readonly Mutant[] = [
   ...databaseMutants,
   ...ownerMutants,
   ...pairMutants,
+  ...failoverMutants,
   ...saveMutants,
   ...assertionMutants,
   ...jobMutants,

@@ -9,3 +9,7 @@ export function missingVotersText(ids: readonly number[]): string {
 export function castingVoteText(failure: string): string {
   return `the casting vote is not available, so writes stop if either voter fails: ${failure}`
 }
+
+export function noFailoverText(failure: string): string {
+  return `writes stop if a replica fails: ${failure}`
+}

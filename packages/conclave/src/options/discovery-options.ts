@@ -82,8 +82,8 @@ export interface EnsembleDiscovery {
   /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
   readonly zone?: string | undefined
   /**
-   * Time until a silent replica is removed and its vote goes to an observer, in ms; at least 1,000.
-   * Default: 15,000.
+   * Time until a silent replica is removed and its vote goes to an observer, in ms; at least 1,000. With shared storage as the
+   * `ensemble`, the vote moves after at most 2 s. Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
   /**

@@ -112,7 +112,11 @@ export class ArchiveLink {
   }
 
   onProbed(answer: Announcement, askedMs: number): void {
-    this.#archiver.lease?.onProbed(answer, askedMs)
+    this.#archiver.onProbed(answer, askedMs)
+  }
+
+  onHeard(other: Announcement): void {
+    this.#archiver.onHeard(other)
   }
 
   onRegistryConsulted(own: Registration, listing: Listing | null): void {

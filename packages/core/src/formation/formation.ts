@@ -52,6 +52,7 @@ import { defaultVoterCount } from './membership/policy.ts'
 import { joiningObstacle, leaderObstacle } from './membership/readiness.ts'
 import { Reconciler } from './membership/reconciler.ts'
 import { Search } from './membership/search.ts'
+import { VoteTimes } from './membership/vote-times.ts'
 import { probeTargetsOf } from './probe-targets.ts'
 import { AutoRecovery } from './recovery/automatic.ts'
 import {
@@ -108,6 +109,7 @@ export class Formation {
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
   readonly #pairBackoff = new PairBackoff()
+  readonly #voteTimes = new VoteTimes()
   #isInOvertime = false
   #bootstrappedAtMs = 0
 
@@ -202,6 +204,7 @@ export class Formation {
       mayNeedOvertime:
         this.#isInOvertime || (this.#phase.type === 'leaving' && this.#options.shrink),
       votersWithoutArchive: this.#reconciler?.votersWithoutArchive ?? [],
+      withheldVote: this.#reconciler?.withheldVote,
       bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },
     }
@@ -287,6 +290,7 @@ export class Formation {
       hearsLeader: this.#chosen.hasLeader,
       needsEntries: this.#reconciler?.needsEntries === true,
     })
+    if (this.#synced.is) this.#voteTimes.note(configurations.committed, nowMs)
     this.#stepReconciler()
     this.#obstacle ??= this.#synced.is ? this.#join(leaderMember) : this.#leaderObstacle()
     if (this.#autoRecovery !== null) this.#obstacle = this.#autoRecovery.amend(this.#obstacle)
@@ -347,6 +351,7 @@ export class Formation {
     const isSameEnsemble = ensembleId !== 0 && other.ensembleId === ensembleId
     if (isSameEnsemble || !hasOtherName(this.#options.name, other)) {
       this.#discovered.hear(other, reachedAt, nowMs)
+      this.#archive?.onHeard(other)
     }
     const heard = this.#discovered.heardOf(other.directoryId)
     if (heard && this.#address instanceof RegisteredAddress) this.#address.onHeard(heard)
@@ -460,6 +465,7 @@ export class Formation {
         neighbours: this.#neighbours,
         archiver: this.#archive?.owner,
         pairBackoff: this.#pairBackoff,
+        voteTimes: this.#voteTimes,
       })
     }
     this.#reconciler.step(this.announcement, learners)

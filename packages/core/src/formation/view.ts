@@ -23,6 +23,8 @@ export interface FormationView {
   readonly mayNeedOvertime: boolean
   /** From a leader with the option `backup`: the voters that lack it. */
   readonly votersWithoutArchive: readonly PeerId[]
+  /** On the only voter, with a registry: why a second replica does not vote. */
+  readonly withheldVote: string | undefined
   /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
   readonly bootstrappedAtMs: number
   /** The pending automatic recovery: its kind, and the time until it starts. */

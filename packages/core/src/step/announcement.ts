@@ -4,6 +4,7 @@
  * quorum, so it works for new peers and for peers whose address has changed.
  */
 import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
+import type { CastingVote } from '../ensemble/pair.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
 
@@ -94,6 +95,14 @@ export interface Ownership {
   readonly isByHead?: boolean
   /** True if the sender's last request for the head has failed. Peers of 0.8.0 do not say. */
   readonly isHeadFailing?: boolean
+  /** From a voter of a pair that cannot use the archive: the vote that another replica should fetch (U19). Peers of 0.9.0 do neither. */
+  readonly wantedVote?: CastingVote | undefined
+  readonly relayed?: RelayedVote | undefined
+}
+
+/** A casting vote that the sender has seen in the head, with the head's epoch and the end of its chain. */
+export interface RelayedVote extends LogPosition {
+  readonly vote: CastingVote
 }
 
 /** Returns a positive number if the log of `a` is newer than that of `b`, as in an election. */
@@ -101,7 +110,7 @@ export function compareLogs(a: LogPosition, b: LogPosition): number {
   return a.epoch - b.epoch || a.last - b.last
 }
 
-type LogPosition = Pick<Announcement, 'epoch' | 'last'>
+export type LogPosition = Pick<Announcement, 'epoch' | 'last'>
 
 /**
  * Returns the voters that the sender needs for a quorum in addition to those that are `present`. That is none, unless a

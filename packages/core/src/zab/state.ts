@@ -85,6 +85,7 @@ export class ZabState {
 
   #nowMs = 0
   #checksSilence = true
+  #stalledMs = -Infinity
   /** Bytes applied in this step. */
   #appliedBytes = 0
   #acceptedEpoch: number
@@ -142,6 +143,11 @@ export class ZabState {
     return this.#checksSilence
   }
 
+  /** When this process has last woken from a stall that its peers may have taken for its end. */
+  get stalledMs(): number {
+    return this.#stalledMs
+  }
+
   /** Returns the time at which the next ping or pong is overdue, from a peer last heard at `heardMs`. */
   overdueAtMs(heardMs: number): number {
     return heardMs + 1.5 * this.options.timing.heartbeatMs
@@ -155,6 +161,7 @@ export class ZabState {
     const lateMs = nowMs - Math.max(this.#nowMs, dueMs)
     // The first step is not late.
     if (this.#nowMs > 0) this.silence.tick(nowMs, lateMs)
+    if (this.#nowMs > 0 && lateMs > this.options.timing.silentPeerMs / 2) this.#stalledMs = nowMs
     const paused = lateMs > this.options.timing.heartbeatMs
     if (paused) this.#diskSilentSinceMs += lateMs
     this.#checksSilence = !(paused && this.#checksSilence)

@@ -12,7 +12,9 @@ import {
   maxSightings,
   maxZoneLength,
   type Announcement,
+  type CastingVote,
   type HealingClaims,
+  type Ownership,
   type Sighting,
 } from '@conclave/core/internal'
 import {
@@ -62,20 +64,23 @@ function laterFields({
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
   const logState = [isDiskHung, isDamaged, jointVoters]
-  const owned = ownership
-    ? [
-        [
-          ownership.leaseMs,
-          ownership.sessionMs,
-          ownership.hasLostClaim,
-          ownership.isByHead === true,
-          ...(ownership.isHeadFailing === true ? [true] : []),
-        ],
-      ]
-    : []
+  const owned = ownership ? [ownershipFields(ownership)] : []
   if (hasArchive) return [...fields, recovery, ...logState, true, ...owned]
   if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
   return recovery === null ? fields : [...fields, recovery]
+}
+
+function ownershipFields(one: Ownership): unknown[] {
+  const { isHeadFailing = false, wantedVote, relayed } = one
+  const fields = [one.leaseMs, one.sessionMs, one.hasLostClaim, one.isByHead === true]
+  if (wantedVote === undefined && relayed === undefined)
+    return isHeadFailing ? [...fields, true] : fields
+  const ofRelay = relayed ? [voteFields(relayed.vote), relayed.epoch, relayed.last] : null
+  return [...fields, isHeadFailing, wantedVote ? voteFields(wantedVote) : null, ofRelay]
+}
+
+function voteFields({ headId, from, upTo, directoryId }: CastingVote): unknown[] {
+  return [headId, from, upTo, directoryId]
 }
 
 /** Returns the fields with which peers agree on the automatic recovery ("healing") of a lost ensemble. */
@@ -125,6 +130,28 @@ function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
     hasLostClaim: tuple.boolean('hasLostClaim'),
     ...(tuple.more && tuple.boolean('isByHead') && { isByHead: true }),
     ...(tuple.more && tuple.boolean('isHeadFailing') && { isHeadFailing: true }),
+    ...(tuple.more && readRelayFields(tuple)),
+  }
+}
+
+function readRelayFields(tuple: Tuple): Pick<Ownership, 'wantedVote' | 'relayed'> {
+  const wanted = tuple.tupleOrNull('wantedVote')
+  const wantedVote = wanted && readVote(wanted)
+  const given = tuple.tupleOrNull('relayed')
+  const relayed = given && {
+    vote: readVote(given.tuple('vote')),
+    epoch: given.epoch('epoch'),
+    last: given.zxid('last'),
+  }
+  return { ...(wantedVote && { wantedVote }), ...(relayed && { relayed }) }
+}
+
+function readVote(tuple: Tuple): CastingVote {
+  return {
+    headId: tuple.string('headId', maxNameLength),
+    from: tuple.count('from'),
+    upTo: tuple.count('upTo'),
+    directoryId: tuple.directoryId('directoryId'),
   }
 }
 

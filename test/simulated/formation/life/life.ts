@@ -64,7 +64,9 @@ export class Life {
     )
   }
 
+  /** Kills the process, or loses its machine. */
   crash(pod: Pod): void {
+    if (this.world.pick([true, false, false])) this.world.vanish(pod.replica)
     this.service.lose(pod)
     this.judge.onCrashed()
   }
@@ -130,7 +132,10 @@ export async function ordinaryLife(
       isAimed && life.suspect ? [life.suspect, life.suspect, ...running] : running,
     )
     const hasPaused = await life.judge.kill(victim, () => steps.return())
-    if (!isAimed && hasPaused !== undefined) world.tally(hasPaused ? `LONG ${name}` : 'short')
+    if (!isAimed && hasPaused !== undefined)
+      world.tally(
+        `a random kill beside healthy replicas pauses them for ${hasPaused ? `over 3 s, after ${name}` : 'at most 3 s'}`,
+      )
     await life.restore()
   }
   return 'restored'

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { viewOf } from '../oracle.ts'
 import { newWorld, waitsIn } from '../steps.ts'
-import type { Policy } from '../world.ts'
+import type { Policy, World } from '../world.ts'
 import { Service, type Pod } from './service.ts'
 
 export async function deployed(count = 3, policy?: Policy): Promise<Service> {
@@ -36,4 +36,14 @@ export async function loseMajority(service: Service, policy?: Policy): Promise<P
   for (const pod of others) service.lose(pod)
   await service.addMany(others.length, policy)
   return survivor!
+}
+
+/** Returns true if the pod can write within this time. */
+export function writes(world: World, pod: Pod, withinMs: number): Promise<boolean> {
+  let hasWritten = false
+  create(pod, `/at-${pod.port}-${world.nowMs}`).then(
+    () => (hasWritten = true),
+    () => undefined,
+  )
+  return world.reaches(() => hasWritten, withinMs)
 }

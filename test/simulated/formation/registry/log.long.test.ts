@@ -54,7 +54,7 @@ describe('a lost voter', () => {
   test.each([
     { count: 2, lost: 'leader', writes: String.raw`Writes paused for [12]\.\d s, and continue` },
     { count: 2, lost: 'follower', writes: 'Writes .*continue' },
-    { count: 3, lost: 'follower', writes: 'Writes continue, but another failure would stop' },
+    { count: 3, lost: 'follower', writes: String.raw`Writes continue\. ` },
   ])('gets one line on each survivor: the $lost of $count', async ({ count, lost, writes }) => {
     const deployment = await deployed(count)
     const { world, service } = deployment

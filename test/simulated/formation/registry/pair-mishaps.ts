@@ -110,6 +110,8 @@ async function setHeadBack(deployment: Deployment): Promise<void> {
   const { world, bucket } = deployment
   await deployment.becomePair()
   const [earlier, loser] = [bucket.head!, world.pick(deployment.pods)]
+  // An upload of the winner would prevent the second vote.
+  bucket.uploadMs = world.pick([0, 8_000, 8_000])
   deployment.cutOff([loser])
   deployment.denyBucket([loser], 'refuses')
   await world.advance(world.pick([1_500, 3_000, 4_000]))
@@ -117,6 +119,7 @@ async function setHeadBack(deployment: Deployment): Promise<void> {
   deployment.denyBucket([])
   if (world.pick([true, false])) await deployment.restart(loser)
   await world.advance(world.pick([...briefMs, 15_000]))
+  bucket.uploadMs = 0
   deployment.calmDown()
   await deployment.settleAfterFork()
 }

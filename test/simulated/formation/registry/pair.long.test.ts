@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { viewOf } from '../oracle.ts'
 import type { Pod } from '../recovery/service.ts'
-import { create, epochIn, has, reopeningsIn } from '../recovery/steps.ts'
+import { create, epochIn, has, reopeningsIn, writes } from '../recovery/steps.ts'
 import { newWorld, statusOf } from '../steps.ts'
 import { Deployment } from './deployment.ts'
 import { promises } from './promises.ts'
@@ -23,16 +23,6 @@ async function untilPair(deployment: Deployment, withinMs: number): Promise<Pair
   await deployment.world.until('a pair', () => deployment.isPair, withinMs)
   const [leader, other] = deployment.pods as [Pod, Pod]
   return Object.assign(deployment, { leader, other })
-}
-
-/** Returns true if the pod can write within this time. */
-async function writes({ world }: Deployment, pod: Pod, withinMs: number): Promise<boolean> {
-  let hasWritten = false
-  create(pod, `/at-${pod.port}-${world.nowMs}`).then(
-    () => (hasWritten = true),
-    () => undefined,
-  )
-  return world.reaches(() => hasWritten, withinMs)
 }
 
 /** Freezes the follower until the leader has continued alone. No upload shows that the follower is behind. */
@@ -57,7 +47,7 @@ describe('U12: one of two continues', () => {
       await create(pair[who], '/last')
       service.lose(pair[who])
 
-      expect(await writes(pair, survivor, who === 'leader' ? 1_750 : 750)).toBe(true)
+      expect(await writes(pair.world, survivor, who === 'leader' ? 1_750 : 750)).toBe(true)
       await pair.world.advance(12_000)
       expect([has(survivor, '/last'), session.state]).toEqual([true, 'connected'])
       expect(reopeningsIn(service)).toEqual([])
@@ -71,17 +61,17 @@ describe('U12: one of two continues', () => {
     pair.bucket.uploadMs = 50_000
     pair.cutOff([other])
 
-    expect(await writes(pair, other, 8_000)).toBe(false)
+    expect(await writes(pair.world, other, 8_000)).toBe(false)
     expect([world.leader, epochIn(service)]).toEqual([leader.replica, epoch])
     world.heal()
     await untilPair(pair, 5_000)
     // The first vote does not count in the new pair.
     pair.cutOff([leader])
     pair.denyBucket([leader])
-    expect([await writes(pair, other, 4_000), await writes(pair, leader, 2_000)]).toEqual([
-      true,
-      false,
-    ])
+    expect([
+      await writes(pair.world, other, 4_000),
+      await writes(pair.world, leader, 2_000),
+    ]).toEqual([true, false])
   })
 
   test('although both ask, and the first request arrives last', async () => {
@@ -90,10 +80,10 @@ describe('U12: one of two continues', () => {
     bucket.delayMsOf = (pod) => (pod === leader ? 3_000 : 0)
     pair.cutOff([other])
 
-    expect([await writes(pair, other, 4_000), await writes(pair, leader, 4_000)]).toEqual([
-      true,
-      false,
-    ])
+    expect([
+      await writes(pair.world, other, 4_000),
+      await writes(pair.world, leader, 4_000),
+    ]).toEqual([true, false])
   })
 
   test.each(['leader', 'other'] as const)('while the disk of the %s hangs', async (who) => {
@@ -101,7 +91,7 @@ describe('U12: one of two continues', () => {
     pair.world.stall(pair[who].replica, Infinity)
     await pair.world.advance(100)
 
-    expect(await writes(pair, who === 'leader' ? pair.other : pair.leader, 6_000)).toBe(true)
+    expect(await writes(pair.world, who === 'leader' ? pair.other : pair.leader, 6_000)).toBe(true)
   })
 
   test('while the admission of a third is uncommitted', async () => {
@@ -113,7 +103,7 @@ describe('U12: one of two continues', () => {
     await world.until('a change', () => viewOf(leader.replica).configurationBefore !== null)
     service.lose(other)
 
-    expect(await writes(pair, leader, 750)).toBe(true)
+    expect(await writes(pair.world, leader, 750)).toBe(true)
     expect(world.covered).toContain('a casting vote for two versions')
   })
 
@@ -123,7 +113,7 @@ describe('U12: one of two continues', () => {
     service.lose(leader)
     await pair.restart(other)
 
-    expect(await writes(pair, other, 3_000)).toBe(true)
+    expect(await writes(pair.world, other, 3_000)).toBe(true)
   })
 
   test('although the head has missed their last election', async () => {
@@ -135,7 +125,7 @@ describe('U12: one of two continues', () => {
     service.lose(pair.pods[0]!)
     pair.denyBucket([])
 
-    expect(await writes(pair, leader, 3_000)).toBe(true)
+    expect(await writes(pair.world, leader, 3_000)).toBe(true)
   })
 
   test.each([1, 2])('although request %i for the vote gets no answer', async (number) => {
@@ -146,7 +136,7 @@ describe('U12: one of two continues', () => {
       pod === pair.other && key === 'head' && (count += 1) === number ? 'hangs' : undefined
     pair.service.lose(pair.leader)
 
-    expect(await writes(pair, pair.other, 5_000)).toBe(true)
+    expect(await writes(pair.world, pair.other, 5_000)).toBe(true)
   })
 
   test('at once after a rollout', async () => {
@@ -155,20 +145,22 @@ describe('U12: one of two continues', () => {
     const { leader, other } = await untilPair(pair, 500)
     pair.service.lose(leader)
 
-    expect(await writes(pair, other, 2_000)).toBe(true)
+    expect(await writes(pair.world, other, 2_000)).toBe(true)
   })
 
   test('after the second loss of three, and both count as missing until they are replaced', async () => {
     const deployment = await deployed(3)
     const { world, service, pods } = deployment
     const [first, second, third] = pods as [Pod, Pod, Pod]
+    // Until then, a voter may be a script.
+    await world.advance(60_000)
     const ids = [third.replica.id, first.replica.id]
     service.lose(third)
     await untilPair(deployment, 5_000)
     await world.until('its removal', () => statusOf(second.replica).members.length === 2)
     service.lose(first)
 
-    expect(await writes(deployment, second, 2_000)).toBe(true)
+    expect(await writes(deployment.world, second, 2_000)).toBe(true)
     expect(statusOf(second.replica).missingVoters).toEqual(ids)
     await service.add()
     await untilPair(deployment, 3_000)
@@ -198,7 +190,7 @@ describe('U12: a replica that has missed writes does not continue', () => {
     service.crash(leader)
     other.replica.resume()
 
-    expect(await writes(pair, other, 6_000)).toBe(false)
+    expect(await writes(pair.world, other, 6_000)).toBe(false)
   })
 
   test('after the vote of a later pair has replaced the record', async () => {
@@ -209,11 +201,11 @@ describe('U12: a replica that has missed writes does not continue', () => {
     pair.cutOff([other])
     await world.until('a vote', () => statusOf(leader.replica).pair !== undefined)
     service.lose(third)
-    expect(await writes(pair, leader, 2_000)).toBe(true)
+    expect(await writes(pair.world, leader, 2_000)).toBe(true)
     service.crash(leader)
     other.replica.resume()
 
-    expect(await writes(pair, other, 6_000)).toBe(false)
+    expect(await writes(pair.world, other, 6_000)).toBe(false)
   })
 
   test('but restores the bucket without a hold once the winner has stopped in order', async () => {
@@ -234,7 +226,7 @@ describe('U12: a replica that has missed writes does not continue', () => {
     deployment.cutOff([third])
     deployment.denyBucket(deployment.pods.slice(0, 2))
 
-    expect(await writes(deployment, third, 6_000)).toBe(false)
+    expect(await writes(deployment.world, third, 6_000)).toBe(false)
   })
 })
 
@@ -289,7 +281,7 @@ describe('the votes of two replicas', () => {
     expect(statusOf(other.replica).changes[0]?.cause).toBe('the pair needs a new casting vote')
     service.lose(leader)
 
-    expect(await writes(pair, other, 3_000)).toBe(true)
+    expect(await writes(pair.world, other, 3_000)).toBe(true)
   })
 
   test.each(['leader', 'other'] as const)('release the %s quickly when it leaves', async (who) => {
@@ -340,7 +332,7 @@ describe('U13: a pair belongs to one head', () => {
     const pair = await paired(({ port }) => `proxy${port}`)
     pair.service.lose(pair.leader)
 
-    expect(await writes(pair, pair.other, 2_000)).toBe(true)
+    expect(await writes(pair.world, pair.other, 2_000)).toBe(true)
   })
 
   test('so a replica that restarts on a copy gets no vote there', async () => {
@@ -351,7 +343,7 @@ describe('U13: a pair belongs to one head', () => {
     leader.replica.pause()
     await pair.restart(other)
 
-    expect(await writes(pair, other, 6_000)).toBe(false)
+    expect(await writes(pair.world, other, 6_000)).toBe(false)
     leader.replica.resume()
     await world.advance(8_000)
     expect(statusOf(other.replica).pair?.failure).toContain('not known to share')
@@ -383,7 +375,7 @@ describe('U13: a pair belongs to one head', () => {
     expect(statusOf(other.replica).configurationVersion).toBe(configurationVersion + 1)
     service.lose(leader)
 
-    expect(await writes(pair, other, 2_000)).toBe(true)
+    expect(await writes(pair.world, other, 2_000)).toBe(true)
   })
 })
 
@@ -403,7 +395,7 @@ describe('U14: a head that is set back', () => {
     service.crash(leader)
     other.replica.resume()
 
-    expect(await writes(pair, other, 6_000)).toBe(false)
+    expect(await writes(pair.world, other, 6_000)).toBe(false)
   })
 
   test.each(['the same epoch', 'an earlier epoch'])(
@@ -412,15 +404,18 @@ describe('U14: a head that is set back', () => {
       const pair = await paired()
       const { world, bucket, service, leader, other } = pair
       const earlier = bucket.head!
+      // An upload of the winner would prevent the second vote.
+      bucket.uploadMs = 8_000
       pair.cutOff([leader])
       if (which === 'the same epoch') service.crash(leader)
       else leader.replica.pause()
-      expect(await writes(pair, other, 4_000)).toBe(true)
+      expect(await writes(pair.world, other, 4_000)).toBe(true)
       await world.advance(1_000)
       pair.setHeadBack(earlier)
       if (which === 'the same epoch') await service.start(leader)
       else leader.replica.resume()
       await world.until('a second vote', () => world.oracle.isForked, 5_000)
+      bucket.uploadMs = 0
       await world.advance(12_000)
       expect(world.statuses.filter(({ ready }) => ready)).toHaveLength(1)
       world.heal()

@@ -76,11 +76,7 @@ const rows: readonly Row[] = [
       [pair, '.length === 2', '.length >= 2'],
       [pair, 'weight: 2', 'weight: 3'],
       [policy, 'this.#voters.length !== 2) return []', 'this.#voters.length < 2) return []'],
-      [
-        'conclave/src/peer/monitoring/voter-health',
-        '=== undefined ? 1 : 0',
-        '=== undefined ? 0 : 0',
-      ],
+      ['conclave/src/peer/monitoring/voter-health', ' + Number(isPair)', ''],
     ],
   ],
   [
@@ -123,7 +119,7 @@ const rows: readonly Row[] = [
     'U13',
     'a peer asks a head that its pair does not name',
     'restarts on a copy',
-    [[votes, ' || !this.#isUseful(vote)', '']],
+    [[votes, 'this.#isUseful(vote) ? vote : undefined', 'vote']],
     'U13: the pair names this head',
   ],
   [
@@ -142,7 +138,7 @@ const rows: readonly Row[] = [
     'U14',
     'a peer asks although the chain is ahead of its log',
     'the winner has uploaded again',
-    [[votes, ' || (head.chain?.end.last ?? 0) > history.end.last', '']],
+    [[votes, ' || head.last > voter.last', '']],
   ],
   [
     'U13',
@@ -185,7 +181,7 @@ const rows: readonly Row[] = [
     'F12',
     'two replicas vote despite voters=1',
     'with voters=1',
-    [[policy, ' || voterCount < 2', '']],
+    [[policy, 'length === 0 || voterCount < 2', 'length === 0']],
   ],
   [
     'F10',
@@ -197,7 +193,7 @@ const rows: readonly Row[] = [
     'U12',
     'a head of an earlier epoch gives no vote',
     'has missed their last election',
-    [[votes, 'head.epoch > currentEpoch', 'head.epoch !== currentEpoch']],
+    [[votes, 'head.epoch > voter.epoch', 'head.epoch !== voter.epoch']],
   ],
   [
     'U12',

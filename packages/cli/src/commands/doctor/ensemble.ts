@@ -9,7 +9,7 @@ import { exposureText } from '../../configuration/serve-options.ts'
 import { nowMs, wallMs } from '../../frame/clock.ts'
 import type { Limits } from '../../frame/command.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { castingVoteText, missingVotersText } from '../../text/voter-text.ts'
+import { castingVoteText, missingVotersText, noFailoverText } from '../../text/voter-text.ts'
 import {
   splitBrainText,
   usesDiscovery,
@@ -40,10 +40,10 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
   ]
 }
 
-/** Warns of missing voters, and of a pair without its casting vote. These are no failures, because writes may continue. */
+/** Warns of missing voters, and of a lost failover. These are no failures, because writes may continue. */
 export function voterFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
   if (!usesDiscovery(facts)) return []
-  const { missingVoters: missing, pair: { failure } = {} } = facts
+  const { missingVoters: missing, pair: { failure } = {}, failoverFailure } = facts
   return [
     ...(missing === undefined
       ? []
@@ -51,6 +51,9 @@ export function voterFindings(facts: EnsembleFacts | undefined): readonly Findin
     ...(failure === undefined
       ? []
       : [warning('failing casting vote', 1, castingVoteText(failure))]),
+    ...(failure !== undefined || failoverFailure === undefined
+      ? []
+      : [warning('lost failover', 1, noFailoverText(failoverFailure))]),
   ]
 }
 

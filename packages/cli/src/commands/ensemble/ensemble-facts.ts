@@ -6,7 +6,7 @@ import type { Status } from 'conclave'
 import type { Screen } from '../../frame/screen.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
 import { onOneLine, tableOf } from '../../text/printable.ts'
-import { castingVoteText, missingVotersText } from '../../text/voter-text.ts'
+import { castingVoteText, missingVotersText, noFailoverText } from '../../text/voter-text.ts'
 
 /** A part of the status of a peer. Only a peer with discovery has a `directoryId`. */
 export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
@@ -19,6 +19,7 @@ export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
       | 'failuresTolerated'
       | 'missingVoters'
       | 'pair'
+      | 'failoverFailure'
       | 'waitsFor'
       | 'directoryId'
       | 'discoveryFailure'
@@ -75,6 +76,7 @@ export function factsJson(facts: EnsembleFacts | undefined): object {
         discoveryFailure,
         missingVoters: facts.missingVoters,
         pair: facts.pair,
+        failoverFailure: facts.failoverFailure,
       }
     : {}
   return {
@@ -109,13 +111,16 @@ export function factsText(facts: EnsembleFacts | undefined): string {
 /** Only with discovery, where a missing voter may no longer be in the table of peers. */
 function voterRows(facts: EnsembleFacts): readonly string[][] {
   if (!usesDiscovery(facts)) return []
-  const { pair, missingVoters } = facts
+  const { pair, failoverFailure, missingVoters } = facts
   const vote =
     pair?.failure === undefined
       ? ['casting vote', 'available']
       : ['warning', castingVoteText(pair.failure)]
   return [
     ...(pair === undefined ? [] : [vote]),
+    ...(pair !== undefined || failoverFailure === undefined
+      ? []
+      : [['warning', noFailoverText(failoverFailure)]]),
     ...(missingVoters === undefined ? [] : [['warning', missingVotersText(missingVoters)]]),
   ]
 }

@@ -306,7 +306,7 @@ export function warningsOf(status: Status): readonly string[] {
   const { damaged, purgeFailure, exceededQuotas, membership, refusals, ready, silentVoters } =
     status
   const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
-  const { missingVoters = [], pair } = status
+  const { missingVoters = [], pair, failoverFailure } = status
   const { failure: backupFailure, votersWithout = [] } = backup ?? {}
   return [
     ...otherEnsembles
@@ -322,6 +322,9 @@ export function warningsOf(status: Status): readonly string[] {
       `Start ${peers(missingVoters)} again, or start new replicas.`,
     pair?.failure !== undefined &&
       `The casting vote is not available, so writes stop if either voter fails: ${pair.failure}`,
+    pair === undefined &&
+      failoverFailure !== undefined &&
+      `Writes stop if a replica fails: ${failoverFailure}`,
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,

@@ -156,6 +156,11 @@ export interface Status {
   readonly ensembleId: number
   /** How many more voters may fail now without stopping writes, as far as this peer sees; 0 without a leader. */
   readonly failuresTolerated: number
+  /**
+   * With shared storage as the `ensemble`: why `failuresTolerated` is 0 although no voter is missing. For example, this replica
+   * cannot use the storage, or the second of two has no vote.
+   */
+  readonly failoverFailure?: string | undefined
   /** A human-readable description of what the peer waits for; `undefined` if it is ready. */
   readonly waitsFor: string | undefined
   /** With discovery: the identity of this peer's directory. Otherwise `undefined`. */

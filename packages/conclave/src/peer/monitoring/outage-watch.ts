@@ -1,5 +1,5 @@
 /**
- * Decides when a peer warns of a pause, of its end, and of a missing voter. outage-warnings.ts has the texts. A *pause*
+ * Decides when a peer warns of a pause, of its end, of a missing voter, and of a lost failover. outage-warnings.ts has the texts. A *pause*
  * is a time in which a peer that has served is not ready, or applies none of the writes in its log.
  *
  * Each event gets one warning, and a short failover only that of its missing voter. The watch has no timer: it samples
@@ -11,6 +11,7 @@ import type { Status } from '../api/peer.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import {
   missingVotersText,
+  noFailoverText,
   pausedText,
   resumedText,
   voterName,
@@ -44,6 +45,9 @@ const noticeablePauseMs = 1_000
  */
 const graceMs = { discovered: 3_000, listed: 60_000 }
 
+/** How long the failover may be gone. That outlasts a restart of a database, and the first backoffs of a replica that stalls. */
+const noFailoverMs = 10_000
+
 /** A condition that lasts. `sinceMs` is on the wall clock. */
 interface Lasting {
   readonly sinceMs: number
@@ -58,6 +62,7 @@ export class OutageWatch {
   #hasServed = false
   #pause: Lasting | undefined
   #cause: { readonly key: string; readonly sinceMs: number } | undefined
+  #noFailover: Lasting | undefined
   #lastPause: EndedPause | undefined
   /** Bounded by the number of members. */
   readonly #absences = new Map<number, Lasting & Absence>()
@@ -80,9 +85,11 @@ export class OutageWatch {
     if (!isUrgent && nowMs - this.#sampledMs < sampleMs) return
     const passedMs = Math.min(nowMs - this.#sampledMs, maxGapMs)
     this.#sampledMs = nowMs
-    for (const one of [this.#pause, ...this.#absences.values()]) if (one) one.observedMs += passedMs
+    for (const one of [this.#pause, this.#noFailover, ...this.#absences.values()])
+      if (one) one.observedMs += passedMs
     const [status, wallMs] = [statusOf(), clock.wallMs()]
     this.#noteAbsences(status, wallMs)
+    this.#noteFailover(status, wallMs)
     const stalledSinceMs = this.#stalledSinceMs(status)
     if (status.ready && stalledSinceMs === undefined) this.#onServing(status, wallMs)
     else if (this.#hasServed) this.#onPaused(status, stalledSinceMs ?? wallMs, wallMs)
@@ -98,6 +105,16 @@ export class OutageWatch {
       const name = voterName(id, status)
       this.#absences.set(id, { name, sinceMs: wallMs, observedMs: 0, isReported: false })
     }
+  }
+
+  /** A pause has its own warning, and does not end this condition. */
+  #noteFailover({ ready, failoverFailure }: Status, wallMs: number): void {
+    if (!ready) return
+    if (failoverFailure === undefined) return void (this.#noFailover = undefined)
+    const lasting = (this.#noFailover ??= { sinceMs: wallMs, observedMs: 0, isReported: false })
+    if (lasting.isReported || lasting.observedMs < noFailoverMs) return
+    lasting.isReported = true
+    this.#parts.warn('CONCLAVE_NO_FAILOVER', noFailoverText(failoverFailure))
   }
 
   /** Returns the time of the last sample, if the writes that were in flight then have not advanced. */

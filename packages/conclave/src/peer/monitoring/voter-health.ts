@@ -3,7 +3,10 @@ import { causeOf, failuresTolerated, type CoreView, type Member } from '@conclav
 import type { Status } from '../api/peer.ts'
 import type { OtherPeers } from './other-peers.ts'
 
-type VoterHealth = Pick<Status, 'failuresTolerated' | 'silentVoters' | 'missingVoters' | 'pair'>
+type VoterHealth = Pick<
+  Status,
+  'failuresTolerated' | 'silentVoters' | 'missingVoters' | 'pair' | 'failoverFailure'
+>
 
 /** `members` are those in force, and `isServing` is false for a peer that has stopped, or has no leader. */
 export function voterHealthOf(
@@ -21,13 +24,14 @@ export function voterHealthOf(
     ...silent.filter(({ hasLeft }) => hasLeft !== true).map(({ id }) => id),
   ]
   const alive = new Set(members.map(({ id }) => id).filter(isAlive))
-  const pair = view.archive?.pair
-  const castingVoteCount = pair !== undefined && pair.failure === undefined ? 1 : 0
-  const tolerated = failuresTolerated(members, alive) + castingVoteCount
+  const { isPair = false, failure } = view.archive?.failover ?? {}
+  const tolerated = failure === undefined ? failuresTolerated(members, alive) + Number(isPair) : 0
+  const failoverFailure = failure ?? view.formation?.withheldVote
   return {
     failuresTolerated: isServing ? Math.max(0, tolerated) : 0,
     silentVoters: silent.map(({ id }) => id),
     ...(missingVoters.length > 0 && { missingVoters }),
-    ...(pair && { pair }),
+    ...(isPair && { pair: { failure } }),
+    ...(isServing && failoverFailure !== undefined && { failoverFailure }),
   }
 }

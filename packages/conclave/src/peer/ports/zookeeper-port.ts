@@ -174,6 +174,7 @@ function ensembleText(status: Status): string {
     otherEnsembles,
     missingVoters: status.missingVoters,
     pair: status.pair,
+    failoverFailure: status.failoverFailure,
     zookeeper: status.zookeeper,
   }
   return `${JSON.stringify({ ...known, ...more })}\n`

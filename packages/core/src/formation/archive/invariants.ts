@@ -50,15 +50,15 @@ export function assertMayEcho({ unchangedMs }: WatchRecord): void {
   assert(unchangedMs === 0, 'U9: a peer echoes a ping only without a hold')
 }
 
-/** For a swap that would replace the record in `head` by `vote`. */
-export function assertMayTakeVote(
-  { pairing }: Head,
-  vote: CastingVote,
-  { before, inForce }: Configurations,
-): void {
+/** For a swap that would replace the record in the head by `vote`. */
+export function assertOneHolder({ pairing }: Head, vote: CastingVote): void {
   const { upTo = 0, directoryId } = pairing?.vote ?? {}
   const hasOneHolder = upTo < vote.from || (directoryId === vote.directoryId && upTo <= vote.upTo)
   assert(hasOneHolder, 'U12: a version has one holder of the casting vote')
+}
+
+/** For a vote that this peer asks for. */
+export function assertNamesHead(vote: CastingVote, { before, inForce }: Configurations): void {
   assert(countsIn(vote, before) || countsIn(vote, inForce), 'U13: the pair names this head')
 }
 

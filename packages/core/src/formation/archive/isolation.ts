@@ -19,7 +19,8 @@ export class Isolation {
   readonly #parts: IsolationParts
   readonly #lease: Lease
   #sinceMs = Infinity
-  #hasActed = false
+  #hasWarned = false
+  #hasHandedOver = false
 
   constructor(parts: IsolationParts, lease: Lease) {
     this.#parts = parts
@@ -46,15 +47,16 @@ export class Isolation {
       return zab.endEpoch()
     const { id, nowMs, voters, outbox } = state
     const { blocker } = this
-    if (this.#lease.isHeld) this.#hasActed = false
+    if (this.#lease.isHeld) this.#hasWarned = this.#hasHandedOver = false
     const isOwn = blocker?.type === 'isolated' || blocker?.type === 'stopped'
     this.#sinceMs = isOwn ? Math.min(this.#sinceMs, nowMs) : Infinity
-    if (blocker === null || this.#hasActed || nowMs < this.#sinceMs + pollMs) return
-    this.#hasActed = true
+    if (blocker === null || this.#hasHandedOver || nowMs < this.#sinceMs + pollMs) return
     const message = `this replica ${describeBlocker(blocker, options.label)}`
-    outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    if (!this.#hasWarned) outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+    this.#hasWarned = true
     const synced = voters.filter((one) => zab.syncedLearners.includes(one))
     const next = synced.find((one) => one > id) ?? synced[0]
+    this.#hasHandedOver = next !== undefined
     if (next !== undefined) zab.handOver(next)
   }
 }

@@ -64,8 +64,6 @@ export class Lease {
   sessionMs = usualSessionMs
   /** True if a write of the head has renewed the lease. */
   isByHead = false
-  /** On a follower: true if its leader has last said that its requests for the head fail. */
-  isLeaderFailing = false
   readonly #parts: LeaseParts
   #untilMs = -Infinity
   /** When the lease was last renewed, even before a restart or a sleep. */
@@ -147,10 +145,7 @@ export class Lease {
   /** Adopts the lease of another peer. It counts from the start of the probe, because the answer may have waited long. */
   onProbed({ ensembleId, id, leader, ownership }: Announcement, askedMs: number): void {
     if (ensembleId !== this.#parts.state.ensembleId) return
-    if (leader !== 0 && leader === id) {
-      this.#hasLeaderNone = ownership?.leaseMs === 0
-      this.isLeaderFailing = ownership?.isHeadFailing === true
-    }
+    if (leader !== 0 && leader === id) this.#hasLeaderNone = ownership?.leaseMs === 0
     if (ownership === undefined || ownership.leaseMs === 0) return
     this.#extend(askedMs, ownership.leaseMs, ownership.sessionMs, ownership.isByHead === true)
   }

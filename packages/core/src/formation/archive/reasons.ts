@@ -87,21 +87,34 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
   }
 }
 
-/** What decides whether a voter of a pair could get the casting vote. */
-interface PairFacts {
+/** What decides whether a voter could continue after the loss of another. */
+interface FailoverFacts {
   readonly failure: string | undefined
-  readonly isLeaderFailing: boolean
-  readonly isNamed: boolean
-  readonly isSpent: boolean
+  /** Another voter whose requests fail. */
+  readonly failing: string | undefined
+  /** Only in a pair. */
+  readonly vote?: {
+    readonly isNamed: boolean
+    readonly hasOtherHead: boolean
+    readonly isSpent: boolean
+    readonly isLate: boolean
+  }
 }
 
 /** Returns why it could not, or `undefined` if it could. */
-export function describePairFailure(facts: PairFacts, label: string): string | undefined {
-  if (facts.failure !== undefined) return `this replica cannot use ${label}: ${facts.failure}`
-  if (facts.isLeaderFailing) return `the leader cannot use ${label}; its status has the failure`
-  if (!facts.isNamed)
+export function describeFailoverFailure(
+  { failure, failing, vote }: FailoverFacts,
+  label: string,
+): string | undefined {
+  if (failure !== undefined) return `this replica cannot use ${label}: ${failure}`
+  if (failing !== undefined) return `${failing} cannot use ${label}; its status has the failure`
+  if (vote === undefined) return undefined
+  if (!vote.isNamed)
     return `the two voters are not known to share ${label}. If that lasts, give both the same URL and version`
-  return facts.isSpent
-    ? 'one voter has taken it, and the leader is about to change the voters'
+  if (vote.hasOtherHead)
+    return `${label} has been restarted, restored or copied, and the leader has not renewed the pair there. If that lasts, give both voters the same URL`
+  if (vote.isSpent) return 'one voter has taken it, and the leader is about to change the voters'
+  return vote.isLate
+    ? 'this replica has just stalled, so it lets the other go first. If that recurs, give it more CPU or memory'
     : undefined
 }

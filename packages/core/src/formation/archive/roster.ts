@@ -2,7 +2,7 @@
  * The members that a leader with discovery names in the head, so that replicas with a registry find them.
  *
  * Invariant U2: a silent member stays in the configuration until a written head omits it. So every later leader misses
- * it too, even after a restart.
+ * it too, even after a restart. U10: the head marks the members that nobody reaches.
  */
 import { memberWith, type Member } from '../../ensemble/configuration.ts'
 import type { DirectoryId } from '../../ids.ts'

@@ -73,6 +73,10 @@ export const awaitedMs = 2_000
  * one machine share usually restarts in another process sooner.
  */
 export const deadMs = 1_000
+/** With a registry: a silent voter of three loses its vote after this time, so that the others survive a further loss. */
+export const absentMs = 2_000
+/** A lost voter that has voted for less than this may have been a script. It counts as missing only until it is removed. */
+export const briefVoteMs = 60_000
 /** With a registry: a member that has lost its leader has published its entry after this time. */
 export const registeredMs = leaderlessMs + 5 * lookupMs.searching
 /** An observer that follows for this long without answering a probe is behind a firewall. */

@@ -1,0 +1,117 @@
+/**
+ * Finds out whether the voters of an ensemble with a registry can use the archive, before a failover depends on that. A
+ * follower would otherwise make no request. On a database, the checks also keep its connection open, which outlasts a new password.
+ *
+ * Invariant U17: a voter that could not continue after the loss of another says so.
+ */
+import { causeOf } from '../../ensemble/cause.ts'
+import { isPair } from '../../ensemble/pair.ts'
+import type { PeerId } from '../../ids.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { ArchiveOptions } from '../../step/archive.ts'
+import type { ZabState } from '../../zab/state.ts'
+import type { Zab } from '../../zab/zab.ts'
+import { rememberMs } from '../support/timing.ts'
+import type { HeadAccess } from './head-access.ts'
+import { headIdOf, ownPairingIn } from './head-identity.ts'
+import { paceOf } from './timing.ts'
+
+interface CheckParts {
+  readonly state: ZabState
+  readonly zab: Zab
+  readonly options: ArchiveOptions
+  readonly access: HeadAccess
+}
+
+export class AccessCheck {
+  readonly #parts: CheckParts
+  readonly #answered = { onAnswer: () => this.#onChecked() }
+  /** The last check, with the version of the configuration then. `headId` is `null` if the head has no casting vote. */
+  #last: {
+    readonly atMs: number
+    readonly version: number | undefined
+    readonly failure: string | undefined
+    readonly headId: string | null | undefined
+  } | null = null
+  /** When each member has said that its requests fail, unless it has taken that back. */
+  readonly #failingMs = new Map<PeerId, number>()
+
+  constructor(parts: CheckParts) {
+    this.#parts = parts
+  }
+
+  /** Why this peer cannot use the head. */
+  get failure(): string | undefined {
+    return this.#parts.access.failure ?? this.#last?.failure
+  }
+
+  /** Another voter that cannot. A follower hears only from its leader. */
+  get failingVoter(): PeerId | undefined {
+    const { state, zab } = this.#parts
+    const heard = zab.isFollowing ? [zab.followed] : state.voters
+    return heard.find(
+      (id) => id !== state.id && state.nowMs - (this.#failingMs.get(id) ?? -Infinity) < rememberMs,
+    )
+  }
+
+  /** True if the head that this peer has last seen is not the one that its pair names, as after a restart of a database. */
+  get hasOtherHead(): boolean {
+    const { state, zab } = this.#parts
+    const headId = zab.isFollowing ? this.#last?.headId : this.#headId
+    if (headId === undefined) return false
+    return headId === null || !causeOf(state.configurations.committed).headIds.includes(headId)
+  }
+
+  onProbed({ ensembleId, id, ownership }: Announcement): void {
+    const { state } = this.#parts
+    if (ensembleId !== state.ensembleId) return
+    if (ownership?.isHeadFailing === true) this.#failingMs.set(id, state.nowMs)
+    else this.#failingMs.delete(id)
+  }
+
+  /** `isOwning` is true on a leader that serves, and whose requests succeed. */
+  step(isOwning: boolean): void {
+    const { state, zab, options, access } = this.#parts
+    const { committed } = state.configurations
+    const { checkMs, retryMs } = paceOf(options)
+    const isPaired = state.voters.length === 2
+    if (!zab.isFollowing) {
+      if (access.reading !== undefined) this.#last = null
+      // The leader's renewals are checks too, but a pair has no vote from a restart of its database until the next one.
+      if (isOwning && isPaired && options.isDatabase) access.read('read', checkMs.pair)
+      return
+    }
+    // One of two that has stalled is an observer for a while, and must not lose its connection meanwhile.
+    if (!state.isVoter && !(options.isDatabase && state.voters.length < 3)) {
+      this.#last = null
+      return
+    }
+    const last = this.#last
+    // Only a probe shows that writes work.
+    if (last === null || last.failure !== undefined) {
+      if (state.nowMs >= (last?.atMs ?? -Infinity) + retryMs)
+        access.read('probe', 0, this.#answered)
+      return
+    }
+    const isOutdated = last.version !== committed?.version && isPair(committed) && this.hasOtherHead
+    if (isOutdated || state.nowMs >= last.atMs + checkMs[isPaired ? 'pair' : 'larger'])
+      access.read('read', 0, this.#answered)
+  }
+
+  get #headId(): string | null | undefined {
+    const { state, options, access } = this.#parts
+    if (access.reading === undefined) return undefined
+    const { head } = access.reading
+    const pairing = head && ownPairingIn(head, state.ensembleId)
+    return pairing ? headIdOf(pairing, options.origin) : null
+  }
+
+  #onChecked(): void {
+    const { state, access } = this.#parts
+    const { failure, reading } = access
+    // The request was forgotten.
+    if (failure === undefined && reading === undefined) return
+    const version = state.configurations.committed?.version
+    this.#last = { atMs: state.nowMs, version, failure, headId: this.#headId }
+  }
+}

@@ -1,0 +1,248 @@
+/** U17 to U19: the failover outlasts the events of ordinary life, and the status says when it does not. */
+import { defaultTiming } from '@conclave/core/internal'
+import { describe, expect, test } from 'vitest'
+import type { Pod } from '../recovery/service.ts'
+import { reopeningsIn, writes } from '../recovery/steps.ts'
+import { newWorld, statusOf } from '../steps.ts'
+import { Life } from './life.ts'
+
+type Running = Life & { readonly leader: Pod; readonly other: Pod }
+
+/** An idle service in which any replica may fail. */
+async function running(
+  storage: 'bucket' | 'database',
+  count = 2,
+  world = newWorld(),
+): Promise<Running> {
+  const life = new Life(world, storage, count)
+  await life.restore()
+  life.world.isWriting = false
+  await life.world.advance(12_000)
+  const [leader, other] = life.deployment.pods as [Pod, Pod]
+  return Object.assign(life, { leader, other })
+}
+
+async function stall({ world }: Life, { replica }: Pod, forMs: number): Promise<void> {
+  replica.pause()
+  await world.advance(forMs)
+  replica.resume()
+}
+
+const toleratedBy = ({ world }: Life): number[] =>
+  world.statuses.map(({ failuresTolerated }) => failuresTolerated)
+
+describe('U18: the failover is kept', () => {
+  test('if the leader stalls, wakes for a moment, and is killed', async () => {
+    const life = await running('bucket')
+    const { world, service, deployment, leader, other } = life
+    await stall(life, leader, 1_300)
+    // It is too slow to connect again, but would reach the bucket.
+    deployment.cutOff([leader])
+    await world.advance(600)
+    service.lose(leader)
+
+    expect(await writes(world, other, 3_000)).toBe(true)
+  })
+
+  test('by a follower that has not caused the stall of its leader', async () => {
+    const life = await running('bucket')
+    const { world, deployment, leader, other } = life
+    deployment.denyBucket([other], 'refuses')
+    deployment.cutOff([other])
+    await stall(life, leader, 1_300)
+    await world.until('a lone voter', () => world.voters.length === 1)
+    deployment.calmDown()
+
+    expect(await world.reaches(() => world.voters.length === 2, 1_500)).toBe(true)
+  })
+
+  test('although the survivor never stops stalling', async () => {
+    const life = await running('bucket')
+    const { world, service, leader, other } = life
+    service.lose(leader)
+    for (let count = 0; count < 4; count += 1) {
+      await stall(life, other, 900)
+      await world.advance(300)
+    }
+
+    expect(statusOf(other.replica).role).toBe('leader')
+  })
+
+  test.each([3, 4])('4 s after the machine of one of %i is lost', async (count) => {
+    const life = await running('bucket', count)
+    const { world, service, leader } = life
+    const [lost, survivor] = service.running.filter(
+      (pod) => pod !== leader && world.voters.includes(pod.replica),
+    ) as [Pod, Pod]
+    world.vanish(lost.replica)
+    await world.advance(4_000)
+    service.lose(leader)
+
+    expect(await writes(world, survivor, 3_000)).toBe(true)
+  })
+
+  test.each([2, 3])('by %i replicas after a new password of the database', async (count) => {
+    const { world, service, logins, leader, other } = await running('database', count)
+    logins.changePassword()
+    await world.advance(30_000)
+    service.lose(leader)
+
+    expect(await writes(world, other, 3_000)).toBe(true)
+    await world.advance(25_000)
+    expect(await writes(world, other, 500)).toBe(true)
+  })
+
+  test('3 s after a restart of the database', async () => {
+    const { world, service, deployment, logins, leader, other } = await running('database')
+    const { counter } = deployment.bucket.head!
+    await world.until('a renewal', () => deployment.bucket.head!.counter > counter)
+    logins.outage = 'refuses'
+    await world.advance(1_500)
+    deployment.goBack()
+    logins.outage = undefined
+    await world.advance(3_000)
+    service.lose(leader)
+
+    expect(await writes(world, other, 3_000)).toBe(true)
+  })
+})
+
+describe('U17: the status says that the failover is gone', () => {
+  test('while a voter of a pair would ask late', async () => {
+    const life = await running('bucket', 2, Object.assign(newWorld(), { timing: defaultTiming }))
+    await stall(life, life.other, 750)
+    await life.world.advance(1_000)
+
+    expect(statusOf(life.other.replica)).toMatchObject({
+      failuresTolerated: 0,
+      failoverFailure: expect.stringContaining('has just stalled'),
+    })
+    await life.world.advance(2_000)
+    expect(toleratedBy(life)).toEqual([1, 1])
+  })
+
+  test('on both of a pair, and in the log, if the follower loses the bucket', async () => {
+    const life = await running('bucket')
+    const { world, logins, leader, other } = life
+    logins.blocked.add(other)
+    await world.advance(52_000)
+
+    expect(toleratedBy(life)).toEqual([0, 0])
+    expect(statusOf(other.replica).pair?.failure).toContain('this replica cannot use')
+    expect(statusOf(leader.replica).pair?.failure).toContain(`voter ${other.replica.id} cannot use`)
+    expect(world.warnings.get(other.replica)).toEqual(['CONCLAVE_NO_FAILOVER'])
+    logins.blocked.clear()
+    await world.until('the failover', () => life.deployment.isPair, 16_000)
+  })
+
+  test('on three replicas whose storage is down, since their lease would end', async () => {
+    const life = await running('bucket', 3)
+    life.logins.outage = 'refuses'
+    await life.world.advance(16_000)
+
+    expect(toleratedBy(life)).toEqual([0, 0, 0])
+    expect(statusOf(life.leader.replica).failoverFailure).toContain('cannot use')
+  })
+
+  test('on a follower that sees a restarted database before its leader does', async () => {
+    const { world, deployment, leader, other } = await running('database')
+    deployment.bucket.delayMsOf = (pod) => (pod === leader ? 4_000 : 0)
+    deployment.goBack()
+    await world.advance(1_500)
+
+    expect(statusOf(other.replica).failoverFailure).toContain('has been restarted')
+  })
+
+  test('while the second replica waits for its vote', async () => {
+    const life = await running('bucket')
+    await stall(life, life.other, 2_000)
+    await life.world.advance(500)
+
+    expect(statusOf(life.leader.replica).failoverFailure).toContain('waits for its vote')
+  })
+})
+
+describe('U19: a survivor that cannot log in', () => {
+  test.each(['leader', 'other'] as const)(
+    'gets the vote through the replacement of the %s, and hands over to it',
+    async (who) => {
+      const life = await running('database')
+      life.logins.changePassword()
+      life.logins.breakConnections()
+      const { world, service, deployment, leader, other } = life
+      const survivor = who === 'leader' ? other : leader
+      const session = await survivor.replica.peer.session()
+      const path = await world.oracle.record(survivor.replica, session)
+      service.lose(life[who])
+      const next = await service.add()
+
+      expect(await writes(world, survivor, 4_000)).toBe(true)
+      await world.until('an upload', () =>
+        deployment.auditor.saved.some((one) => one.path === path),
+      )
+      expect([world.leader, session.state]).toEqual([next.replica, 'connected'])
+      expect(reopeningsIn(service)).toEqual([])
+    },
+  )
+
+  test('gets no vote from a copy', async () => {
+    const { world, service, deployment, logins, leader, other } = await running('bucket')
+    logins.blocked.add(other)
+    deployment.bucket.makeCopy()
+    deployment.bucket.originOf = () => 'copy'
+    service.lose(leader)
+    await service.add()
+
+    expect(await writes(world, other, 8_000)).toBe(false)
+  })
+
+  test('gets no vote that the other has taken', async () => {
+    const { world, service, deployment, logins, leader, other } = await running('bucket')
+    logins.blocked.add(other)
+    deployment.bucket.uploadMs = 50_000
+    deployment.cutOff([other])
+    expect(await writes(world, leader, 3_000)).toBe(true)
+    service.lose(leader)
+    await service.add()
+
+    expect(await writes(world, other, 10_000)).toBe(false)
+  })
+})
+
+describe('the loss of one of a pair', () => {
+  test('makes the survivor upload each write within 2 s', async () => {
+    const { world, service, deployment, leader, other } = await running('bucket')
+    service.lose(other)
+    for (let count = 0; count < 3; count += 1) {
+      expect(await writes(world, leader, 3_000)).toBe(true)
+      await world.advance(2_000)
+      expect(deployment.bucket.head?.chain?.end.last).toBe(statusOf(leader.replica).lastApplied)
+    }
+  })
+
+  test.each([
+    [10_000, undefined],
+    [65_000, [2]],
+  ])('after it has voted for %i ms leaves the missing voters %j', async (votedMs, missing) => {
+    const { world, service, deployment } = new Life(newWorld(), 'bucket', 1)
+    const { replica } = await service.add()
+    await deployment.settle()
+    world.isWriting = false
+    const second = await service.add()
+    await world.advance(votedMs)
+    service.lose(second)
+    await world.advance(3_000)
+    expect(statusOf(replica).missingVoters).toEqual([2])
+    await world.until('its removal', () => statusOf(replica).members.length === 1, 70_000)
+
+    expect(statusOf(replica).missingVoters).toEqual(missing)
+  })
+})
+
+test('an idle pair makes at most nine requests a minute to a bucket', async () => {
+  const { world, deployment } = await running('bucket')
+  const { requestCount } = deployment.bucket
+  await world.advance(240_000)
+
+  expect(deployment.bucket.requestCount - requestCount).toBeLessThanOrEqual(36)
+})

@@ -1,0 +1,172 @@
+/** Mutants of the rules that keep the failover, and its status. Those that leave out a rule of test/simulated/model/pair.pml begin with its name. */
+import { failing, type Mutant } from '../mutant.ts'
+
+type Row = readonly [
+  invariant: string,
+  bug: string,
+  test: string,
+  file: string,
+  from: string,
+  to: string,
+]
+
+const archive = 'core/src/formation/archive'
+const membership = 'core/src/formation/membership'
+
+const rows: readonly Row[] = [
+  [
+    'U18',
+    'a leader that has stalled asks first',
+    'wakes for a moment',
+    `${archive}/casting-vote`,
+    '(isLate ? afterStallMs : 0)',
+    '0',
+  ],
+  [
+    'U18',
+    'each further stall postpones the request',
+    'never stops stalling',
+    `${archive}/casting-vote`,
+    'lack.askMs + (isLate ? afterStallMs : 0)',
+    'Math.max(lack.askMs, state.stalledMs + afterStallMs)',
+  ],
+  [
+    'U18',
+    'a leader that has stalled blames the other',
+    'has not caused the stall',
+    `${membership}/reconciler`,
+    ' || archiver.pair.votes.wasLate',
+    '',
+  ],
+  [
+    'U18',
+    'a dead third keeps its vote',
+    'after the machine of one of',
+    `${membership}/policy`,
+    'Math.min(replaceAfterMs, absentMs)',
+    '15_000',
+  ],
+  [
+    'U18',
+    "a follower's connection to a database closes",
+    'after a new password',
+    `${archive}/timing`,
+    '{ pair: 1_000, larger: renewMs }',
+    '{ pair: 20_000, larger: 20_000 }',
+  ],
+  [
+    'U18',
+    'a leader notices a restart only at its renewal',
+    'after a restart of the database',
+    `${archive}/access-check`,
+    'isOwning && isPaired',
+    'false && isPaired',
+  ],
+  [
+    'U17',
+    'a voter that would ask late tolerates a failure',
+    'would ask late',
+    `${archive}/archiver`,
+    'isLate: votes.isLate',
+    'isLate: false',
+  ],
+  [
+    'U17',
+    'a follower forgets its failed check',
+    'if the follower loses the bucket',
+    `${archive}/access-check`,
+    ' ?? this.#last?.failure',
+    '',
+  ],
+  [
+    'U17',
+    'a leader ignores the failure of its follower',
+    'if the follower loses the bucket',
+    `${archive}/access-check`,
+    ': state.voters\n',
+    ': []\n',
+  ],
+  [
+    'U17',
+    'three voters tolerate a failure without their storage',
+    'on three replicas whose storage is down',
+    `${archive}/archiver`,
+    'state.voters.length < 2',
+    'state.voters.length !== 2',
+  ],
+  [
+    'U17',
+    'a follower trusts a head that its pair does not name',
+    'sees a restarted database',
+    `${archive}/archiver`,
+    'check.hasOtherHead',
+    'false',
+  ],
+  [
+    'U19',
+    'RELAY_SAME_HEAD: a relay takes the vote from any head',
+    'gets no vote from a copy',
+    `${archive}/vote-relay`,
+    ' || headIdOf(pairing, options.origin) !== vote.headId',
+    '',
+  ],
+  [
+    'U19',
+    'RELAY_IF_FREE: a relay replaces the record',
+    'that the other has taken',
+    `${archive}/vote-relay`,
+    ' || !isFree(pairing.vote, vote)',
+    '',
+  ],
+  [
+    'U19',
+    'nobody fetches the vote',
+    'gets the vote through the replacement',
+    `${archive}/archiver`,
+    'this.pair?.relay.step()',
+    '',
+  ],
+  [
+    'U19',
+    'the only voter stays isolated beside a replica that can log in',
+    'gets the vote through the replacement',
+    `${membership}/policy`,
+    '  plan.rescueLeader()\n',
+    '',
+  ],
+  [
+    'U18',
+    'the survivor of a pair uploads every 10 s',
+    'upload each write',
+    `${archive}/tenure`,
+    ' || this.#hasLostPartner',
+    '',
+  ],
+  [
+    'U18',
+    'a script is missing for ever',
+    'leaves the missing voters',
+    `${membership}/policy`,
+    '!isForgotten(id)',
+    'true',
+  ],
+  [
+    'U18',
+    'every lost voter is forgotten',
+    'leaves the missing voters',
+    `${membership}/vote-times`,
+    '< briefVoteMs',
+    '< Infinity',
+  ],
+]
+
+export const failoverMutants = rows.map(
+  ([invariant, bug, test, file, from, to], index): Mutant => ({
+    id: `X${2700 + index}`,
+    bug,
+    origin: '',
+    expects: [invariant],
+    edits: [{ file: `packages/${file}.ts`, from, to }],
+    found: failing('test/simulated/formation/life/failover.long.test.ts', test),
+  }),
+)
