@@ -21,6 +21,13 @@ export interface MemoryBudget {
   readonly reserveBytes: number
 }
 
+/** How much memory a peer has. Both are `Infinity` without a limit. */
+export interface MemorySize {
+  readonly limitBytes: number
+  /** The footprint of the largest tree that fits. */
+  readonly capacityBytes: number
+}
+
 export const unlimitedMemory: MemoryBudget = {
   maxZnodes: Infinity,
   evictingBytes: Infinity,

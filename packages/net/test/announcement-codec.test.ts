@@ -72,3 +72,14 @@ test.each([full.healing, undefined])(
     expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
   },
 )
+
+test.each([2 ** 28, Infinity])('a memory size of %d follows all that 0.9.0 reads', (bytes) => {
+  const ownership = { leaseMs: 17_500, sessionMs: 10_000, hasLostClaim: false }
+  const older = { ...full, hasArchive: true, ownership }
+  const memorySize = { limitBytes: bytes, capacityBytes: bytes / 4 }
+  const [encoded, olderFields] = [{ ...older, memorySize }, older].map(encodeAnnouncement)
+
+  expect(encoded!.subarray(3, olderFields!.length)).toEqual(olderFields!.subarray(3))
+  expect(decodeAnnouncement(encoded!).memorySize).toEqual(memorySize)
+  expect(decodeAnnouncement(olderFields!).memorySize).toBeUndefined()
+})

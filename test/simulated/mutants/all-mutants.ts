@@ -32,6 +32,7 @@ import { capacityMutants } from './catalogue/capacity.ts'
 import { setbackMutants } from './catalogue/setbacks.ts'
 import { sharedDataMutants } from './catalogue/shared-data.ts'
 import { shortcutMutants } from './catalogue/shortcuts.ts'
+import { smallReplicaMutants } from './catalogue/small-replicas.ts'
 import { stateMutants } from './catalogue/state.ts'
 import { tableMutants } from './catalogue/tables.ts'
 import { toldMutants } from './catalogue/told.ts'
@@ -79,6 +80,7 @@ export const allMutants: readonly Mutant[] = [
   ...mutantsFoundBySeeds,
   ...checkerMutants,
   ...memoryMutants,
+  ...smallReplicaMutants,
   ...channelAndKeyMutants,
 ]
 

@@ -203,11 +203,11 @@ export class LocalBackend implements PeerBackend, DriverListener {
     }
   }
 
-  /** Returns the footprint of the largest tree that a majority of the voters has memory for. */
-  treeCapacityOfMajority(ownBytes: number): number {
+  /** Returns the footprint of the largest tree that this peer and a majority of the voters have memory for, without an undersized voter. */
+  treeCapacity(ownBytes: number): number {
     const members = this.#parts?.core.replica.configuration?.members ?? []
     const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id)
-    return this.#others.capacityOfMajority(voters, this.id, ownBytes)
+    return this.#others.treeCapacity(voters, this.id, ownBytes, this.#parts?.core.undersizedVoter)
   }
 
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>

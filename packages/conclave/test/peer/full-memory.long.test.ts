@@ -181,7 +181,7 @@ test('jobs outlast small values, even if the followers report far less capacity 
   await using session = await peer.session()
   for (let at = 0; at < 16; at += 1) await session.create(`/${at}`, new Uint8Array(1e6))
   await app.once('earlier', () => 1)
-  vi.spyOn(backend, 'treeCapacityOfMajority').mockReturnValue(4 * mib)
+  vi.spyOn(backend, 'treeCapacity').mockReturnValue(4 * mib)
   const use = async (usedMib: number): Promise<void> => {
     memory.usedBytes = usedMib * mib
     await session.set('/0', new Uint8Array(1e6))
@@ -296,6 +296,18 @@ test('the capacity is that of a majority of the voters', () => {
   }
 
   expect([report(2, 100), report(3, 200), report(3, 5, 'looking')]).toEqual([900, 200, 900])
+})
+
+test('an undersized voter limits the data neither as the follower nor as the leader', () => {
+  const others = new OtherPeers(new ManualClock())
+  const report = { type: 'report', role: 'follower', behind: 0, loopDelayMs: 0 } as const
+  others.onLink(2, true)
+  others.onReport(2, { ...report, capacityBytes: 500 })
+  const capacityOf = (ownBytes: number, undersized?: number): number =>
+    others.treeCapacity([1, 2], 1, ownBytes, undersized)
+
+  expect([capacityOf(900), capacityOf(900, 2)]).toEqual([500, 900])
+  expect([capacityOf(100), capacityOf(100, 1)]).toEqual([100, 500])
 })
 
 describe('on a small disk', () => {

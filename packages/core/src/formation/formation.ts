@@ -47,6 +47,7 @@ import { OwnAddress } from './discovery/own-address.ts'
 import { RegisteredAddress } from './discovery/registered-address.ts'
 import { bootstrapCause, hasOtherName, dataLostCause } from './membership/bootstrap.ts'
 import { Departure, departureResultOf } from './membership/departure.ts'
+import { MemoryRoom } from './membership/memory-room.ts'
 import { PairBackoff } from './membership/pair-backoff.ts'
 import { defaultVoterCount } from './membership/policy.ts'
 import { joiningObstacle, leaderObstacle } from './membership/readiness.ts'
@@ -81,6 +82,7 @@ type Phase =
   | { readonly type: 'left' | 'stopped'; readonly hasJoined: boolean }
 
 export class Formation {
+  readonly memoryRoom: MemoryRoom
   readonly #options: FormationOptions
   readonly #parts: FormationParts
   readonly #state: ZabState
@@ -125,6 +127,7 @@ export class Formation {
     this.#state = state
     this.#discovered = discovered
     this.#neighbours = neighbours
+    this.memoryRoom = new MemoryRoom(state, discovered)
     this.#chosen = new ChosenEnsemble(state, parts.zab, discovered, options.directoryId)
     this.#boot = random.identifier()
     this.#address = hasRegistry
@@ -190,6 +193,7 @@ export class Formation {
       isDamaged: this.#state.damaged !== null,
       jointVoters: before && inForce ? [votersOf(before.members), votersOf(inForce.members)] : [],
       ...this.#archive?.announced,
+      ...(this.#discovered.hasRegistry && { memorySize: this.#state.memorySize }),
     }
   }
 
@@ -463,6 +467,7 @@ export class Formation {
         ...this.#options,
         discovered: this.#discovered,
         neighbours: this.#neighbours,
+        memoryRoom: this.memoryRoom,
         archiver: this.#archive?.owner,
         pairBackoff: this.#pairBackoff,
         voteTimes: this.#voteTimes,

@@ -152,6 +152,11 @@ export class PeerCore {
     return this.#router.wireWatches
   }
 
+  /** The voter whose memory must not limit the data, because it is far smaller than that of the others. */
+  get undersizedVoter(): PeerId | undefined {
+    return this.#formation?.memoryRoom.undersizedVoter
+  }
+
   /** Returns true if a hosted session may have one more watch after the `queued` events. */
   hasWatchCapacity(session: SessionId, queued: readonly Event[]): boolean {
     return this.#router.hasWatchCapacity(session, queued)
@@ -278,6 +283,7 @@ export class PeerCore {
         return this.#zab.onStoreProgress()
       case 'memory-measured':
         this.#router.memory = event.budget
+        this.#state.memorySize = event.size
         this.#checkpoints.maxBacklogBytes = event.maxBacklogBytes
         this.#checkpoints.hasSpareMemory = event.hasSpareMemory
         return

@@ -3,6 +3,7 @@
  * the shared secret and send one announcement, which describes the sender. A probe needs neither a server id nor a
  * quorum, so it works for new peers and for peers whose address has changed.
  */
+import type { MemorySize } from '../budgets.ts'
 import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
 import type { CastingVote } from '../ensemble/pair.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
@@ -81,6 +82,8 @@ export interface Announcement {
   readonly hasArchive?: boolean | undefined
   /** Only from a peer with a registry. */
   readonly ownership?: Ownership | undefined
+  /** Only from a peer with a registry that has measured its memory. Peers of 0.9.0 do not say. */
+  readonly memorySize?: MemorySize | undefined
 }
 
 /** Whether the sender's ensemble may serve as the owner of the archive's head. */

@@ -8,7 +8,7 @@ import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
 import type { DirectoryId, PeerId, RequestId, SessionId } from '../ids.ts'
-import type { LogRetention, MemoryBudget } from '../budgets.ts'
+import type { LogRetention, MemoryBudget, MemorySize } from '../budgets.ts'
 import type { Replica } from '../state/replica.ts'
 import type { WriteRequest } from '../state/request.ts'
 import type { WatchDepth } from '../session/watch-table.ts'
@@ -96,6 +96,7 @@ export type Event =
       readonly maxBacklogBytes: number
       /** True if a large checkpoint would fit easily. */
       readonly hasSpareMemory: boolean
+      readonly size?: MemorySize
     }
   /** The driver has measured the free space of the disk. `retention` takes the place of the same `limits`. */
   | { readonly type: 'disk-measured'; readonly retention: LogRetention }

@@ -10,7 +10,7 @@
  * committed ≤ logged.
  */
 import { assert } from '../assert.ts'
-import type { LogRetention } from '../budgets.ts'
+import type { LogRetention, MemorySize } from '../budgets.ts'
 import {
   isBound,
   isBoundToOther,
@@ -76,6 +76,8 @@ export class ZabState {
   /** While true, a leader proposes only a few pages a second, so that its checkpoints can catch up. */
   isThrottled = false
   retention: LogRetention
+  /** `undefined` until the driver has measured it. */
+  memorySize: MemorySize | undefined
   /** The highest epoch that another ensemble may have used. This peer only chooses higher ones (F18). */
   knownEpoch = 0
   /** The same for the ensemble that has used the archive before (B4). */

@@ -58,13 +58,14 @@ function laterFields({
   jointVoters = [],
   hasArchive = false,
   ownership,
+  memorySize,
 }: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
   const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
   const logState = [isDiskHung, isDamaged, jointVoters]
-  const owned = ownership ? [ownershipFields(ownership)] : []
+  const owned = ownership ? [ownershipFields(ownership), ...memoryFields(memorySize)] : []
   if (hasArchive) return [...fields, recovery, ...logState, true, ...owned]
   if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
   return recovery === null ? fields : [...fields, recovery]
@@ -77,6 +78,14 @@ function ownershipFields(one: Ownership): unknown[] {
     return isHeadFailing ? [...fields, true] : fields
   const ofRelay = relayed ? [voteFields(relayed.vote), relayed.epoch, relayed.last] : null
   return [...fields, isHeadFailing, wantedVote ? voteFields(wantedVote) : null, ofRelay]
+}
+
+/** Writes `null` for a size without a limit. */
+function memoryFields(size: Announcement['memorySize']): unknown[] {
+  if (size === undefined) return []
+  return [size.limitBytes, size.capacityBytes].map((bytes) =>
+    bytes > Number.MAX_SAFE_INTEGER ? null : Math.floor(bytes),
+  )
 }
 
 function voteFields({ headId, from, upTo, directoryId }: CastingVote): unknown[] {
@@ -119,6 +128,14 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     ...(tuple.more ? readLogState(tuple) : {}),
     ...(tuple.more ? { hasArchive: tuple.boolean('hasArchive') } : {}),
     ...(tuple.more ? { ownership: readOwnership(tuple.tupleOrNull('ownership')) } : {}),
+    ...(tuple.more ? { memorySize: readMemorySize(tuple) } : {}),
+  }
+}
+
+function readMemorySize(tuple: Tuple): Announcement['memorySize'] {
+  return {
+    limitBytes: tuple.countOrNull('limitBytes') ?? Infinity,
+    capacityBytes: tuple.countOrNull('capacityBytes') ?? Infinity,
   }
 }
 

@@ -87,6 +87,18 @@ export class OtherPeers {
     return [own, ...others.map(({ id }) => this.#reportOf(id))].sort((a, b) => a.id - b.id)
   }
 
+  /** Returns the largest tree that this peer may let grow as the leader. An undersized voter limits nothing: it loses its vote instead. */
+  treeCapacity(
+    voters: readonly number[],
+    ownId: number,
+    ownBytes: number,
+    undersized?: number,
+  ): number {
+    const counted = voters.filter((id) => id !== undersized)
+    const ofMajority = this.capacityOfMajority(counted, ownId, ownBytes)
+    return undersized === ownId ? ofMajority : Math.min(ownBytes, ofMajority)
+  }
+
   /**
    * Returns the largest tree that a majority of the voters has memory for. A new leader that has just started measures
    * more room than its followers have. A voter that has not reported, or has no leader, limits nothing.

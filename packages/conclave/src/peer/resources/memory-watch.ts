@@ -42,6 +42,7 @@ export class MemoryWatch {
   readonly #lowWarning: RepeatedWarning
   readonly #fullWarning: RepeatedWarning
   #budget = unlimitedMemory
+  #size = { limitBytes: Infinity, capacityBytes: Infinity }
   #maxBacklogBytes = Infinity
   #hasSpareMemory = false
   #polledMs = -Infinity
@@ -104,6 +105,7 @@ export class MemoryWatch {
       budget: this.#budget,
       maxBacklogBytes: this.#maxBacklogBytes,
       hasSpareMemory: this.#hasSpareMemory,
+      size: this.#size,
     }
     peer.driver.events.add({ type: 'memory-measured', ...measured }, 'world')
   }
@@ -129,7 +131,8 @@ export class MemoryWatch {
   ): void {
     const { limitBytes, usedBytes } = memory
     const ownBytes = this.#options.limitsTree ? this.#memory.measure(memory, treeBytes) : Infinity
-    const maxBytes = Math.min(ownBytes, backend.treeCapacityOfMajority(ownBytes))
+    const maxBytes = backend.treeCapacity(ownBytes)
+    this.#size = { limitBytes, capacityBytes: ownBytes }
     const isFull = treeBytes >= maxBytes
     this.#budget = { ...this.#budget, ...this.#reserves.budgetOf(memory, treeBytes, maxBytes) }
     // LevelDB holds a checkpoint about three times, beside the one before it.
