@@ -1,4 +1,4 @@
-/** Counts the requests that an idle service sends to its bucket. */
+/** Counts the requests that an idle service sends to its bucket, and the WAL that it causes in a database. */
 import { sleep } from '../test/support/processes/waiting.ts'
 import { Fleet } from '../test/system/acceptance/registry/fleet.ts'
 
@@ -20,4 +20,23 @@ export function idleRequests(replicaCount: number, countedMs = 120_000): Promise
     const writes = requests.filter((one) => one.startsWith('PUT '))
     return `${perMinute(requests)} requests a minute, of which ${perMinute(writes)} are writes`
   })
+}
+
+/** Returns a summary. The WAL includes what PostgreSQL writes by itself, and the full pages after each checkpoint. */
+export function idleWal(replicaCount: number, countedMs: number): Promise<string> {
+  const work = async (fleet: Fleet): Promise<string> => {
+    const walBytes = async (): Promise<number> => {
+      const query = "SELECT pg_current_wal_lsn() - '0/0' AS wal"
+      return Number((await fleet.server.postgres.query<{ wal: string }>(query))[0]?.wal)
+    }
+    fleet.pauseMs = Infinity
+    await fleet.start(replicaCount)
+    await fleet.settled()
+    await sleep(settleMs)
+    const beforeBytes = await walBytes()
+    await sleep(countedMs)
+    const megabytes = ((await walBytes()) - beforeBytes) / 1e6
+    return `${((megabytes * 86_400_000) / countedMs).toFixed(1)} MB of WAL a day`
+  }
+  return Fleet.run('ipv4', work, 'postgres')
 }

@@ -1,7 +1,6 @@
 /**
- * `npm run bench:pair -- [--kills 30] [--silences 4] [--turns 10] [--seconds 120] [kills] [frozen] [cut] [latency] [idle]`: two
- * replicas on MinIO, each in a network namespace. `--silences` is the number of faults of `frozen` and of `cut`, `--turns` belongs
- * to `latency`, and `--seconds` to `idle`. Needs a build, root, iproute2 and `minio`.
+ * `npm run bench:pair -- [flags] [parts]`: two replicas on MinIO or PostgreSQL, each in a network namespace. README.md lists the
+ * parts and their flags. Needs a build, root, iproute2, `minio` and PostgreSQL.
  */
 import { parseArgs } from 'node:util'
 import { bundled } from '../test/support/processes/one-file.ts'
@@ -10,7 +9,8 @@ import { Fleet, replicaBeforePairs } from '../test/system/acceptance/registry/fl
 import { seconds } from '../test/system/acceptance/registry/history.ts'
 import { runParts } from './fleet-parts.ts'
 import { median } from './harness.ts'
-import { idleRequests } from './idle-requests.ts'
+import { idleRequests, idleWal } from './idle-requests.ts'
+import { pairEvents, pausesAfter, type PairEvent } from './pair-events.ts'
 import { Load, type Order } from './pair-load.ts'
 import type { Request } from './pair-replica.ts'
 
@@ -21,6 +21,8 @@ const { values, positionals } = parseArgs({
     silences: { type: 'string', default: '4' },
     turns: { type: 'string', default: '10' },
     seconds: { type: 'string', default: '120' },
+    trials: { type: 'string', default: '5' },
+    lanes: { type: 'string', default: '2' },
   },
 })
 const script = 'bench/pair-replica.ts'
@@ -172,6 +174,12 @@ async function latency(): Promise<void> {
   )
 }
 
+async function afterEvent(event: PairEvent): Promise<void> {
+  for (const row of await pausesAfter(event, Number(values.trials), Number(values.lanes)))
+    printRow(...row)
+}
+
+const countedMs = 1_000 * Number(values.seconds)
 const [killCount, silenceCount] = [Number(values.kills), Number(values.silences)]
 await runParts(
   {
@@ -180,9 +188,14 @@ await runParts(
       underFaults('one of two is frozen', silenceCount, (fleet, id) => fleet.freeze(id)),
     cut: () =>
       underFaults('one of two is cut off', silenceCount, ({ subnet }, id) => subnet.cutOff(id)),
+    stalls: () => afterEvent(pairEvents.stalls),
+    third: () => afterEvent(pairEvents.third),
+    'database-restart': () => afterEvent(pairEvents.restart),
+    'database-failover': () => afterEvent(pairEvents.failover),
     latency,
-    idle: async () =>
-      printRow('an idle pair', await idleRequests(2, 1_000 * Number(values.seconds))),
+    idle: async () => printRow('an idle pair', await idleRequests(2, countedMs)),
+    'database-idle': async () =>
+      printRow('an idle pair on PostgreSQL', await idleWal(2, countedMs)),
   },
   positionals,
   values,
