@@ -55,6 +55,10 @@ export const replicaBeforeDurable = (): Promise<string> => withRelease(script, '
 export const replicaBeforePairs = (entry = script): Promise<string> =>
   withRelease(entry, '12086014')
 
+/** Returns the path of replica.ts with 0.9.0, the first release that forms pairs. */
+export const replicaWithPairs = async (): Promise<string> =>
+  fileURLToPath(await releasedProgram(script, '55af8566'))
+
 const currentReplica = withBuiltPackage(script)
 
 export class Fleet {
