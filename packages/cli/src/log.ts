@@ -1,9 +1,10 @@
 /** The log of `conclave serve`: one line per event on stderr, with the time. */
+import { withoutPasswordsOf } from './configuration/place-url.ts'
 
 export type Severity = 'info' | 'warning' | 'error'
 
 export function log(severity: Severity, text: string): void {
-  const line = text.replace(/[\r\n]+/g, ' ')
+  const line = withoutPasswordsOf(process.argv, text).replace(/[\r\n]+/g, ' ')
   process.stderr.write(`${new Date().toISOString()} ${severity} ${line}\n`)
 }
 

@@ -4,6 +4,7 @@ import { surviveClosedOutput } from './log.ts'
 import { exitCodes } from './frame/exit-codes.ts'
 import { nodeFault } from './frame/node-version.ts'
 import { listenForTermination } from './signals.ts'
+import { withoutPasswordsOf } from './configuration/place-url.ts'
 import { UsageError } from './configuration/usage.ts'
 
 async function run(args: readonly string[]): Promise<number> {
@@ -23,7 +24,7 @@ run(process.argv.slice(2)).then(
   (code) => process.exit(code),
   (error: unknown) => {
     const text = error instanceof Error ? error.message : String(error)
-    process.stderr.write(`conclave: ${text}\n`)
+    process.stderr.write(`conclave: ${withoutPasswordsOf(process.argv, text)}\n`)
     process.exit(error instanceof UsageError ? exitCodes.misused : exitCodes.refused)
   },
 )

@@ -13,6 +13,7 @@ import { HttpPort } from './http-port.ts'
 import { log } from './log.ts'
 import { withOwnAddress } from './own-address.ts'
 import { readFlags } from './configuration/serve-flags.ts'
+import { withoutPasswordsOf } from './configuration/place-url.ts'
 import { clientAddressesOf, planOf } from './serve-plan.ts'
 import { MissingVoters } from './missing-voters.ts'
 import type { Termination } from './signals.ts'
@@ -46,7 +47,7 @@ async function serveUntil(signalled: Promise<string>, args: readonly string[]): 
     await validateOptions(configuration)
     // Let Node.js print the option warnings first, which it emits asynchronously.
     await setImmediate()
-    process.stdout.write(planOf(configuration))
+    process.stdout.write(withoutPasswordsOf(args, planOf(configuration)))
     return 0
   }
   const http = configuration.http && new HttpPort(configuration.http)

@@ -1,7 +1,7 @@
 /** No command prints the password in a database's URL. */
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
-import { withoutPassword } from '../src/configuration/place-url.ts'
+import { withoutPassword, withoutPasswordsOf } from '../src/configuration/place-url.ts'
 import { run } from './captured-screen.ts'
 
 test.each([
@@ -16,15 +16,31 @@ test.each([
   expect(withoutPassword(text)).toBe(shown)
 })
 
+test.each([
+  ['postgres://ada:hush@db/shop', 'no /srv/postgres:/ada:hush@db', 'no /srv/postgres:/db'],
+  ['--dir=postgres://ada:a b//c@db', 'no postgres:/ada:a b/c@db', 'no postgres:/db'],
+  ['postgres://db/a?password=hush&b=1', 'postgres:/db/a?password=hush&b=1', 'postgres:/db/a…&b=1'],
+  ['postgres://a:b@db', 'postgres://db?conclave.prefix=b', 'postgres://db?conclave.prefix=b'],
+])('after the argument %s, the message %s is shown as %s', (arg, text, shown) => {
+  expect(withoutPasswordsOf([arg], text)).toBe(shown)
+})
+
 const url = `postgres://ada:hush=@127.0.0.1:${String(await freePorts(1))}/shop`
 
-test.each(['jobs URL', 'serve URL', 'backups URL list', 'status URL#', 'shell --to URL'])(
-  'conclave %s fails without the password',
-  async (line) => {
-    const args = line.replace('URL', url).split(' ')
-    const { code, out, notes } = await run(args, { input: 'ls / --dir other\n' })
+test.each([
+  'jobs URL',
+  'serve URL',
+  'backups URL list',
+  'status URL#',
+  'shell --to URL',
+  'backups restore monday.backup URL',
+  'backups export monday.backup URL',
+  'inspect URL',
+  'status --dir URL',
+])('conclave %s fails without the password', async (line) => {
+  const args = line.replace('URL', url).split(' ')
+  const { code, out, notes } = await run(args, { input: 'ls / --dir other\n' })
 
-    expect(code).not.toBe(0)
-    expect(out + notes).not.toContain('hush')
-  },
-)
+  expect(code).not.toBe(0)
+  expect(out + notes).not.toContain('hush')
+})

@@ -22,3 +22,18 @@ export function withoutPassword(text: string): string {
     return scheme + (hasAtInSetting || hasTextAsPort ? '…' : place)
   })
 }
+
+/**
+ * Removes from a message the passwords of the database URLs among `args`. It looks for their text, and not for URLs, because
+ * one that was taken for a file appears as a path, or in part.
+ */
+export function withoutPasswordsOf(args: readonly string[], text: string): string {
+  const secrets = args.flatMap((arg) => {
+    const [, rest = ''] = /postgres(?:ql)?:\/\/(.*)/is.exec(arg) ?? []
+    return [/^[^:]*:.*@/s, /[?&](?:ssl)?password=[^&]+/gi].flatMap((one) => rest.match(one) ?? [])
+  })
+  return secrets
+    .flatMap((one) => [one, one.replace(/\/+/g, '/'), JSON.stringify(one).slice(1, -1)])
+    .sort((a, b) => b.length - a.length)
+    .reduce((rest, one) => rest.replaceAll(one, one.endsWith('@') ? '' : '…'), text)
+}

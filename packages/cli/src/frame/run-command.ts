@@ -1,4 +1,5 @@
 /** Runs one command: parses its arguments, opens and closes the session, and turns errors into exit codes. */
+import { withoutPasswordsOf } from '../configuration/place-url.ts'
 import { secondsFlag, UsageError } from '../configuration/usage.ts'
 import { onLines } from '../text/printable.ts'
 import { parseArguments } from './arguments.ts'
@@ -28,8 +29,9 @@ const lastAttemptMs = 250
 export async function runCommand(
   command: Command,
   args: readonly string[],
-  { screen, signals, ensemble, timeoutMs: shellTimeoutMs }: Dependencies,
+  { screen: plainScreen, signals, ensemble, timeoutMs: shellTimeoutMs }: Dependencies,
 ): Promise<number> {
+  const screen = hidingPasswordsOf(args, plainScreen)
   let connection: Connection | undefined
   let closingMs = defaultTimeoutMs
   const withAdvice = (code: number): number => {
@@ -92,4 +94,14 @@ export async function runCommand(
 function interruptedCode({ ending }: Signals): number | undefined {
   const reason: unknown = ending.aborted ? ending.reason : undefined
   return reason instanceof Interruption ? reason.exitCode : undefined
+}
+
+/** Stdout has the user's data, which may be such a URL on purpose. Only the value of `--dir` gets there by mistake. */
+function hidingPasswordsOf(args: readonly string[], screen: Screen): Screen {
+  const dirs = args.filter((one, at) => one.startsWith('--dir=') || args[at - 1] === '--dir')
+  return {
+    ...screen,
+    note: (text) => screen.note(withoutPasswordsOf(args, text)),
+    write: (data) => screen.write(typeof data === 'string' ? withoutPasswordsOf(dirs, data) : data),
+  }
 }
