@@ -74,5 +74,19 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
     return "the server's certificate is not trusted: name the file of its authority in sslrootcert, and use a host that the certificate has"
   if ((error as Partial<NodeJS.ErrnoException>).syscall === 'open')
     return 'a file for TLS cannot be read: check sslrootcert, sslcert and sslkey'
+  return adviceOnOther(error)
+}
+
+/** Only an error that the server has sent has a severity. */
+function adviceOnOther(error: unknown): string {
+  const [code, { severity }] = [codeOf(error), error as { readonly severity?: string }]
+  if (
+    (severity === 'FATAL' && /^(22|42|55)/.test(code)) ||
+    /startup parameter/.test(messageOf(error))
+  )
+    return 'the server refuses a parameter of the connection: check the setting options in the URL, and PGOPTIONS'
+  // The classes 08 and 57 report a lost connection, and a server that starts or stops.
+  if (severity !== undefined && !/^(08|57)/.test(code))
+    return `the server has answered with SQLSTATE ${code}: its log has the details`
   return 'the request has failed: check the host, the port, the network, and that the server runs'
 }

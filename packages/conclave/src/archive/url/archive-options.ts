@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
 import { warnOnce } from '../../platform/warning.ts'
+import { nearMissesIn } from './postgres-near-misses.ts'
 import {
   labelOfTable,
   postgresTableOf,
@@ -125,11 +126,10 @@ function tableLocationOf(
     )
   const keepMs = keepMsOf(own.get('keepDays') ?? tableKeepDays, refuse)
   const place = postgresTableOf(url, refuse)
-  // `port` is also the database's.
-  for (const bare of known.filter((one) => one !== 'port' && url.settings.has(one))) {
+  for (const meant of nearMissesIn(url, known)) {
     warnOnce(
       'CONCLAVE_BAD_OPTION',
-      `option ${key} ignores its setting ${bare}, because the URL of a database needs conclave.${bare}`,
+      `option ${key} ignores a setting, because the URL of a database needs ${meant} in exactly this spelling, and directly after ? or &. The data is at ${labelOfTable(place)}`,
     )
   }
   return { label: labelOfTable(place), place, keepMs }

@@ -37,7 +37,7 @@ export function splitPostgresUrl(text: string): PostgresUrl | undefined {
   if (whole === undefined || hosts.includes(null) || /&.*=/.test(path) || !pairs.every(isSetting))
     return undefined
   const [user, password] = splitAt(':', login)
-  const settings = pairs.map((pair) => splitAt('=', pair))
+  const settings = pairs.map((pair) => splitAt('=', withSpaces(pair)))
   return {
     user,
     password,
@@ -48,6 +48,15 @@ export function splitPostgresUrl(text: string): PostgresUrl | undefined {
       .filter(([key]) => key.startsWith(ownStart))
       .map(([key, value]) => [key.slice(ownStart.length), value]),
   }
+}
+
+/**
+ * `URLSearchParams` writes a space as `+`, and `pg` reads it so. For libpq it is a plus, as in `TimeZone=Etc/GMT+1`. So it is a
+ * space only where `options` needs one: after `-c` or a backslash, and before the next option.
+ */
+function withSpaces(pair: string): string {
+  if (!pair.startsWith('options=')) return pair
+  return pair.replace(/(?<=(?:^options=|\+|%20| )-c|%5C|\\)\++|\++(?=-)/gi, ' ')
 }
 
 function splitAt(separator: string, text: string): readonly [string, string] {

@@ -45,6 +45,7 @@ test.each([
   ["Neon's settings", `${shop}?sslmode=require&channel_binding=require`],
   ["Prisma's settings", `${shop}?schema=a&sslcert=${pem('authority')}&sslaccept=strict`],
   ['a verified certificate', `${shop}?sslmode=verify-full&sslrootcert=${pem('authority')}`],
+  ['+ for the space in options', `${shop}?options=-c+statement_timeout%3D30s`],
   ['a socket', `postgres://${owner}:hush@/?host=${server.folder}&port=${server.port}`],
 ])('a URL with %s works', async (_, url) => {
   await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
@@ -77,6 +78,7 @@ test.each([
   ['TLS that is off', `${shop}?sslmode=disable`, 'sslmode'],
   ['a missing database', urlOf(server, owner, 'shpo'), 'shpo does not exist: create it'],
   ['a forbidden role', `${shop}?options=-c%20role%3Dpostgres`, 'check the setting options'],
+  ['an unknown parameter', `${shop}?options=-c%20speed%3D1`, 'check the setting options'],
   ['an unknown authority', `${shop}?sslmode=verify-full`, 'sslrootcert'],
   ['another authority', `${shop}?sslmode=require&sslrootcert=${pem('stranger')}`, 'not trusted'],
   ['a missing file', `${shop}?sslrootcert=${pem('missing')}`, 'cannot be read'],
@@ -106,6 +108,16 @@ test('the errors for an exhausted limit and a foreign table have a remedy', asyn
   )
   await server.query(`ALTER ROLE ${name} CONNECTION LIMIT 0`)
   expect(await refusalAt(urlOf(server, name))).toContain('no free connection')
+})
+
+test('an error of SQL is not blamed on the network', async () => {
+  const name = await newOwner(server)
+  await objectStoreAt(urlOf(server, name)).put('b', bytes)
+  await server.query("ALTER TABLE conclave.objects ADD CHECK (key <> 'a')", name)
+
+  expect(await refusalAt(urlOf(server, name))).toMatch(
+    /^the server has answered with SQLSTATE 23514/,
+  )
 })
 
 describe('a missing right', () => {

@@ -7,6 +7,8 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import { backupOption, discoveryOption } from '../../../src/options/discovery-options.ts'
+import { nearMissesIn } from '../../../src/archive/url/postgres-near-misses.ts'
+import { splitPostgresUrl } from '../../../src/archive/url/postgres-url.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
 
 const shop = 'postgres://ada:hush@db/shop'
@@ -103,6 +105,35 @@ test.each([
   ['copy/shop', 'db/shop', false],
 ])('postgres://%s with conclave.movedTo=%s is the target of a move: %s', (rest, to, expected) => {
   expect(tableOf(`postgres://${rest}?conclave.movedTo=${to}`).isMoveTarget).toBe(expected)
+})
+
+test.each([
+  ['-c%20TimeZone%3DEtc/GMT+1', '-c TimeZone=Etc/GMT+1'],
+  ['-cTimeZone=Etc/GMT+1', '-cTimeZone=Etc/GMT+1'],
+  ['-c+TimeZone%3DEtc%2FGMT%2B1', '-c TimeZone=Etc/GMT+1'],
+  ['-c+a%3D1+-c+b%3Dx%5C+y+--d%3D2', '-c a=1 -c b=x\\ y --d=2'],
+])('options=%s means %s, and a + in a password stays', (given, options) => {
+  const { login } = tableOf(`${shop}?options=${given}&password=a+-b`)
+  expect(login).toMatchObject({ options, password: 'a+-b' })
+})
+
+test.each([
+  ['Conclave.prefix=a', ['conclave.prefix']],
+  ['conclave_prefix=a&CONCLAVE_PORT=1', ['conclave.prefix', 'conclave.port']],
+  ['concalve.prefix=a', ['conclave.prefix']],
+  ['"conclave.prefix=a"', ['conclave.prefix']],
+  ['schema=a&amp;conclave.prefix=a', ['conclave.prefix']],
+  ['schema=a;conclave.prefix=a', ['conclave.prefix']],
+  ['schema=a& conclave.prefix=a', ['conclave.prefix']],
+  ['sslMode=require&channelBinding=require', ['sslmode', 'channel_binding']],
+  ['schema=a;sslmode=require', ['sslmode']],
+  ['port=1&sslmode=require&schema=conclave&connection_limit=1&conclave.prefix=a', []],
+  ['password=a;sslmode=b', []],
+])('?%s has the near misses %j, which stay without effect', (query, meant) => {
+  const url = `${shop}?${query}`
+  expect(nearMissesIn(splitPostgresUrl(url)!, ['prefix', 'port'])).toEqual(meant)
+  if (meant.length > 0)
+    expect(tableOf(url)).toMatchObject({ prefix: '', login: { tls: { isRequired: false } } })
 })
 
 describe('as the ensemble', () => {
