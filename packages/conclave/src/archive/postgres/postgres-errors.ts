@@ -12,6 +12,10 @@ export function isMissingTable(error: unknown): boolean {
   return ['42P01', '3F000'].includes(codeOf(error))
 }
 
+export function isReadOnly(error: unknown): boolean {
+  return codeOf(error) === '25006'
+}
+
 /** Returns true if another replica has created the schema or the table at the same time. */
 export function isLostCreation(error: unknown): boolean {
   return ['23505', '42P06', '42P07', '42710'].includes(codeOf(error))

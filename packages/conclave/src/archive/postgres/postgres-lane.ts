@@ -10,7 +10,8 @@ import {
   type PostgresServer,
   type PostgresTls,
 } from '../url/postgres-options.ts'
-import { codeOf, isMissingTable } from './postgres-errors.ts'
+import { codeOf, isMissingTable, isReadOnly } from './postgres-errors.ts'
+import type { PostgresHosts } from './postgres-hosts.ts'
 import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
 
 /** Longer than the time between renewals of the head, so the leader stays connected. */
@@ -21,18 +22,17 @@ const hostMs = 2_000
 export class PostgresLane {
   readonly #driver: Driver
   readonly #login: PostgresLogin
-  /** The first has answered last, or is the next to try. */
-  readonly #servers: PostgresServer[]
+  readonly #hosts: PostgresHosts
   #session: PostgresSession | undefined
   /** The callers bound its length: each waits for its statement, and `signal` drops one that has timed out. */
   #queue: Promise<unknown> = Promise.resolve()
   #cancelIdle: CancelTimer | undefined
   #isClosed = false
 
-  constructor(driver: Driver, login: PostgresLogin) {
+  constructor(driver: Driver, login: PostgresLogin, hosts: PostgresHosts) {
     this.#driver = driver
     this.#login = login
-    this.#servers = [...login.servers]
+    this.#hosts = hosts
   }
 
   /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
@@ -57,8 +57,7 @@ export class PostgresLane {
     this.#cancelIdle?.()
     signal?.addEventListener('abort', this.#disconnect)
     try {
-      const session = this.#session?.isUsable ? this.#session : await this.#connect(signal)
-      return await session.query(text, values)
+      return await this.#runOnAnyHost(text, values, signal)
     } catch (error) {
       if (!isMissingTable(error)) this.#disconnect()
       throw error
@@ -68,14 +67,43 @@ export class PostgresLane {
     }
   }
 
+  /** A host that refuses a write has changed nothing, so the statement can run on the next. */
+  async #runOnAnyHost(
+    text: string,
+    values: readonly unknown[],
+    signal?: AbortSignal,
+  ): Promise<Row[]> {
+    for (let hostsLeft = this.#hosts.order.length - 1; ; hostsLeft -= 1) {
+      const open = this.#session
+      const isCurrent = open?.isUsable === true && open.server === this.#hosts.order[0]
+      const session = isCurrent ? open : await this.#connect(signal)
+      try {
+        return await session.query(text, values)
+      } catch (error) {
+        if (!isReadOnly(error) || hostsLeft === 0) throw error
+        this.#hosts.demote(session.server)
+      }
+    }
+  }
+
   async #connect(signal: AbortSignal | undefined): Promise<PostgresSession> {
     const failures: unknown[] = []
-    for (const server of this.#servers.slice()) {
+    const { order } = this.#hosts
+    const seeksWritable = this.#login.prefersWritable && order.length > 1
+    // A read-only host gets a second turn after all others, because a client's role may be read-only everywhere.
+    const turns = [...order]
+    for (const [turn, server] of turns.entries()) {
       try {
-        return await this.#connectTo(server, signal)
+        const session = await this.#connectTo(server, signal)
+        if (seeksWritable && session.isReadOnly && turn < order.length) {
+          turns.push(server)
+          continue
+        }
+        this.#hosts.prefer(server)
+        return session
       } catch (error) {
         failures.push(error)
-        this.#servers.push(...this.#servers.splice(0, 1))
+        this.#hosts.demote(server)
         signal?.throwIfAborted()
       }
     }
@@ -106,7 +134,7 @@ export class PostgresLane {
     const session = new PostgresSession(this.#driver, this.#login, server, tls)
     this.#session = session
     const cancelTimer =
-      this.#servers.length > 1 ? systemClock.after(hostMs, this.#disconnect) : undefined
+      this.#hosts.order.length > 1 ? systemClock.after(hostMs, this.#disconnect) : undefined
     await session.open().finally(cancelTimer)
     return session
   }

@@ -12,6 +12,7 @@ import {
   isSerializationFailure,
   postgresFailure,
 } from './postgres-errors.ts'
+import { PostgresHosts } from './postgres-hosts.ts'
 import { PostgresLane } from './postgres-lane.ts'
 import type { Driver, Row } from './postgres-session.ts'
 import { statementsFor, type Statements } from './postgres-statements.ts'
@@ -35,9 +36,10 @@ export class PostgresObjectStore implements ObjectStore {
     this.#table = table
     this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
+    const hosts = new PostgresHosts(table.login.servers)
     this.#lanes = {
-      brief: new PostgresLane(driver, table.login),
-      bulk: new PostgresLane(driver, table.login),
+      brief: new PostgresLane(driver, table.login, hosts),
+      bulk: new PostgresLane(driver, table.login, hosts),
     }
   }
 

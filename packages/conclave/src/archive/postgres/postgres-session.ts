@@ -31,12 +31,13 @@ const partingMs = 1_000
 const asText = { getTypeParser: () => (text: string) => text } as Sdk.CustomTypesConfig
 
 export class PostgresSession {
+  readonly server: PostgresServer
   readonly #driver: Driver
-  readonly #server: PostgresServer
   readonly #client: Sdk.Client
   readonly #needsChannelBinding: boolean
   #isBusy = false
   #isBroken = false
+  #isReadOnly = false
   #ending: Promise<void> | undefined
 
   constructor(
@@ -46,7 +47,7 @@ export class PostgresSession {
     tls: PostgresTls | null,
   ) {
     this.#driver = driver
-    this.#server = server
+    this.server = server
     this.#needsChannelBinding = tls?.needsChannelBinding ?? false
     this.#client = new driver.Client({
       ...server,
@@ -68,6 +69,11 @@ export class PostgresSession {
     return !this.#isBroken && this.#ending === undefined
   }
 
+  /** True if the server refused writes when the session was opened. */
+  get isReadOnly(): boolean {
+    return this.#isReadOnly
+  }
+
   /** Connects and logs in. Rejects if the server is a standby, whose rows may be old. */
   async open(): Promise<void> {
     await new Promise((resolve, reject) => {
@@ -76,7 +82,10 @@ export class PostgresSession {
       if (this.#needsChannelBinding) this.#demandChannelBinding(reject)
       this.#client.connect().then(resolve, reject)
     })
-    const [row] = await this.query('SELECT pg_is_in_recovery() AS standby')
+    const [row] = await this.query(
+      "SELECT pg_is_in_recovery() AS standby, current_setting('transaction_read_only') AS read_only",
+    )
+    this.#isReadOnly = row?.['read_only'] === 'on'
     if (row?.['standby'] === 't')
       throw Object.assign(new Error('it is a standby'), { code: '25006' })
   }
@@ -110,7 +119,7 @@ export class PostgresSession {
 
   #cancel(): Promise<void> {
     const { processID, secretKey } = this.#client as unknown as Cancellable
-    const { host, port } = this.#server
+    const { host, port } = this.server
     const canceller = new this.#driver.Connection() as Canceller
     canceller.on('error', () => undefined)
     canceller.once('connect', () => canceller.cancel(processID, secretKey))

@@ -24,6 +24,8 @@ export interface PostgresTls {
 export interface PostgresLogin {
   /** The first that is a primary is used. */
   readonly servers: readonly PostgresServer[]
+  /** True if even a reader looks for a host that accepts writes. */
+  readonly prefersWritable: boolean
   readonly database: string
   readonly user: string
   readonly password: string | undefined
@@ -96,6 +98,7 @@ function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
   const user = lookUp('user') ?? (url.user || env['PGUSER'] || env['USER'] || 'postgres')
   return {
     servers: serversOf(url, refuse),
+    prefersWritable: lookUp('target_session_attrs', 'PGTARGETSESSIONATTRS') === 'read-write',
     database: lookUp('dbname') ?? (url.database || env['PGDATABASE'] || user),
     user,
     password: lookUp('password') ?? (url.password || undefined),

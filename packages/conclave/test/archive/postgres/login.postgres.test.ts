@@ -61,6 +61,41 @@ test('of several hosts, the primary is used', async () => {
   await expect.poll(() => place.put('a', bytes)).toBeUndefined()
 })
 
+describe('of several hosts, one that is read-only', () => {
+  const readOnly = (name: string): string =>
+    `ALTER ROLE ${name} SET default_transaction_read_only = on`
+
+  test('is left after a refused write, also by the connection that only reads', async () => {
+    const next = await startPostgres()
+    onTestFinished(() => next.close())
+    const name = await newOwner(server)
+    await next.query(`CREATE ROLE ${name} LOGIN`)
+    await next.query(`CREATE DATABASE ${name} OWNER ${name}`)
+    await server.query(readOnly(name))
+    const url = `postgres://${name}:hush@127.0.0.1:${server.port},127.0.0.1:${next.port}/${name}`
+    const place = objectStoreAt(url)
+    await expect.poll(() => place.get('a')).toBeNull()
+
+    await expect.poll(() => place.put('a', bytes)).toBeUndefined()
+    await expect.poll(() => place.get('a')).toEqual(bytes)
+    const reader = objectStoreAt(`${url}?target_session_attrs=read-write`)
+    await expect.poll(() => reader.get('a')).toEqual(bytes)
+  })
+
+  test('serves a reader if no other accepts writes', async () => {
+    const name = await newOwner(server)
+    await objectStoreAt(urlOf(server, name)).put('a', bytes)
+    await server.query(readOnly(name))
+    const hosts = `127.0.0.1:${server.port},127.0.0.1:${standby.port}`
+    const place = objectStoreAt(
+      `postgres://${name}:hush@${hosts}/${name}?target_session_attrs=read-write`,
+    )
+
+    await expect.poll(() => place.get('a')).toEqual(bytes)
+    await expect.poll(() => place.put('a', bytes).catch(String)).toContain('read-only')
+  })
+})
+
 test('a connection that the server has ended is replaced', async () => {
   const name = await newOwner(server)
   const place = objectStoreAt(urlOf(server, name))
