@@ -16,6 +16,7 @@ export type {
 export { withDefaultAcl } from './session/default-acl.ts'
 export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'
+export type { DatabaseLogin } from './archive/url/database-password.ts'
 export type { EnsembleDiscovery } from './options/discovery-options.ts'
 export type { EnsembleMember } from './options/member-options.ts'
 export type { LinkTlsOptions, RenewedCertificates, TlsCredentials } from './options/tls-options.ts'

@@ -24,7 +24,8 @@ ${parts.join('')}
 Flags of all commands but serve
 ${flagLines(commonFlags)}
 With --to s3://bucket/shop, postgres://user@host/shop, dns://name:7000 or the address of a replica, set the variable SECRET to the
-secret of the replicas. A database's password can be in the URL, or in PGPASSWORD.
+secret of the replicas. A database's password can be in the URL, in PGPASSWORD, or in the file that the URL's
+conclave.passwordFile names.
 Exit codes: 0 done, 1 refused or not healthy, 2 wrong usage, 3 nobody answered in time, 4 outcome unknown.
 conclave help COMMAND shows its flags, and examples.
 `

@@ -5,7 +5,7 @@ import type { Service } from './service.ts'
 
 /**
  * The options of a service's replicas, for a process that only connects to them. It uses `ensemble`, `secret`, `tls`,
- * `limits.maxDataBytes`, `onWait`, `signal` and `timeoutMs`, and ignores the others.
+ * `databasePassword`, `limits.maxDataBytes`, `onWait`, `signal` and `timeoutMs`, and ignores the others.
  */
 export interface ServiceOptions extends Omit<ReplicaOptions, 'dir'> {
   /** Only needed with `'standalone'`, where `join` shares the peer in this directory. Default: none. */

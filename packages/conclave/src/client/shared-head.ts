@@ -26,7 +26,11 @@ export class SharedHead {
 
   /** End with `release`. */
   static use(location: ArchiveLocation): SharedHead {
-    const key = JSON.stringify(location.place)
+    // Functions for the password of one role count as equal, because each client may have its own closure.
+    const key = JSON.stringify(
+      location.place,
+      (_, value: unknown) => typeof value === 'function' || value,
+    )
     const head = inUse.get(key) ?? new SharedHead(key, openArchive(location))
     inUse.set(key, head)
     head.#userCount += 1

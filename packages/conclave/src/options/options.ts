@@ -12,6 +12,7 @@ import {
 import type { Bytes, Call } from '@conclave/core'
 import {
   badOption,
+  badSecretOption,
   checkCall,
   checkCallOptions,
   integerOption,
@@ -21,6 +22,7 @@ import {
   type Bag,
 } from '@conclave/runtime'
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'
+import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   backupOption,
@@ -103,6 +105,12 @@ export interface OpenOptions extends Call {
    * `ensemble`, if that names one; otherwise none.
    */
   readonly backup?: string | undefined
+  /**
+   * Returns the current password for a `postgres://` URL in `ensemble` or `backup`, such as an IAM token. It is called for each new
+   * connection, and ignored without such a URL. If it fails or takes more than 1 s, its previous result is tried.
+   * Default: the file in the URL's `conclave.passwordFile`, or else the URL's password, or else `PGPASSWORD`.
+   */
+  readonly databasePassword?: ((login: DatabaseLogin) => string | PromiseLike<string>) | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
   readonly zookeeper?: ZooKeeperOptions | undefined
   /**
@@ -181,6 +189,7 @@ const openKeys = [
   'onAppStall',
   'onWait',
   'backup',
+  'databasePassword',
   'zookeeper',
   'minToken',
   'maxMemoryBytes',
@@ -228,7 +237,32 @@ export function resolveOptions(given: unknown): PeerOptions {
   // A single-member ensemble replicates nothing, so the size limit of links does not apply.
   const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)
   const archive = backupOption(options.backup, membership.discovery)
-  return { ...rest, ...membership, archive, limits: sendable }
+  return withPassword(
+    { ...rest, ...membership, archive, limits: sendable },
+    options.databasePassword,
+  )
+}
+
+/** Checks the option `databasePassword`, and adds it to the login of the database, if there is one. */
+function withPassword(options: PeerOptions, given: unknown): PeerOptions {
+  if (given === undefined) return options
+  if (typeof given !== 'function') {
+    const hint =
+      'expected a function that returns the password; put a fixed one into the URL, or into PGPASSWORD'
+    throw badSecretOption('databasePassword', given, hint)
+  }
+  const { archive: plain, discovery } = options
+  if (plain?.place.type !== 'postgres') return options
+  const login = { ...plain.place.login, askPassword: given as AskPassword }
+  const archive = { ...plain, place: { ...plain.place, login } }
+  if (discovery?.source.type !== 'registry') return { ...options, archive }
+  const source = { ...discovery.source, location: archive }
+  return { ...options, archive, discovery: { ...discovery, source } }
+}
+
+/** Returns the option `databasePassword`, if a database uses it. */
+export function askPasswordOf({ archive }: PeerOptions): AskPassword | undefined {
+  return archive?.place.type === 'postgres' ? archive.place.login.askPassword : undefined
 }
 
 /** Checks `id` and `ensemble`, and the options of the network that they need. */

@@ -3,6 +3,9 @@ import { messageOf } from '@conclave/core/internal'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
 
+/** The source of the password has failed. The message has its own advice. */
+export class NoPassword extends Error {}
+
 /** Returns the SQLSTATE, or the code of Node's error, or an empty string. */
 export function codeOf(error: unknown): string {
   return (error as Partial<NodeJS.ErrnoException> | undefined)?.code ?? ''
@@ -10,6 +13,10 @@ export function codeOf(error: unknown): string {
 
 export function isMissingTable(error: unknown): boolean {
   return ['42P01', '3F000'].includes(codeOf(error))
+}
+
+export function isRefusedLogin(error: unknown): boolean {
+  return codeOf(error).startsWith('28') || /password|authentication failed/.test(messageOf(error))
 }
 
 export function isReadOnly(error: unknown): boolean {
@@ -28,6 +35,7 @@ export function isSerializationFailure(error: unknown): boolean {
 
 /** Returns the error to report. `isCreating` if the statement was the one that creates the table. */
 export function postgresFailure(error: unknown, place: PostgresTable, isCreating: boolean): Error {
+  if (error instanceof NoPassword) return error
   const advice = adviceOnStatement(error, place, isCreating) ?? adviceOnConnection(error, place)
   return failure(advice, error)
 }
@@ -68,7 +76,7 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
     return `the database ${login.database} does not exist: create it, or correct its name`
   if (code === '53300' || /no more connections/.test(message))
     return 'the server has no free connection: raise its limit, or use a pooler. Each replica needs up to two'
-  if (code.startsWith('28') || /password|authentication failed/.test(message))
+  if (isRefusedLogin(error))
     return "the login is refused: check the user, the password, sslmode and the server's pg_hba.conf"
   if (code === 'UNBOUND')
     return 'channel_binding=require needs a server with SCRAM over TLS, and a current pg: update it, or use sslmode=verify-full instead'

@@ -10,8 +10,15 @@ import {
   type PostgresServer,
   type PostgresTls,
 } from '../url/postgres-options.ts'
-import { codeOf, isMissingTable, isReadOnly } from './postgres-errors.ts'
+import {
+  codeOf,
+  isMissingTable,
+  isReadOnly,
+  isRefusedLogin,
+  NoPassword,
+} from './postgres-errors.ts'
 import type { PostgresHosts } from './postgres-hosts.ts'
+import type { PostgresPasswords } from './postgres-passwords.ts'
 import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
 
 /** Longer than the time between renewals of the head, so the leader stays connected. */
@@ -23,16 +30,23 @@ export class PostgresLane {
   readonly #driver: Driver
   readonly #login: PostgresLogin
   readonly #hosts: PostgresHosts
+  readonly #passwords: PostgresPasswords
   #session: PostgresSession | undefined
   /** The callers bound its length: each waits for its statement, and `signal` drops one that has timed out. */
   #queue: Promise<unknown> = Promise.resolve()
   #cancelIdle: CancelTimer | undefined
   #isClosed = false
 
-  constructor(driver: Driver, login: PostgresLogin, hosts: PostgresHosts) {
+  constructor(
+    driver: Driver,
+    login: PostgresLogin,
+    hosts: PostgresHosts,
+    passwords: PostgresPasswords,
+  ) {
     this.#driver = driver
     this.#login = login
     this.#hosts = hosts
+    this.#passwords = passwords
   }
 
   /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
@@ -104,6 +118,8 @@ export class PostgresLane {
       } catch (error) {
         failures.push(error)
         this.#hosts.demote(server)
+        // A wait for each host would outlast the request. The next request begins with the next host.
+        if (error instanceof NoPassword) throw error
         signal?.throwIfAborted()
       }
     }
@@ -112,26 +128,41 @@ export class PostgresLane {
   }
 
   async #connectTo(server: PostgresServer, signal?: AbortSignal): Promise<PostgresSession> {
-    const tls = isSocket(server.host) ? null : this.#login.tls
+    if (this.#isClosed) throw new Error('the peer has closed')
+    const { password, failure } = await this.#passwords.find(server)
     try {
-      return await this.#open(server, tls, signal)
+      return await this.#logIn(server, { ...this.#login, password }, signal)
+    } catch (error) {
+      throw failure !== undefined && isRefusedLogin(error) ? failure : error
+    }
+  }
+
+  async #logIn(
+    server: PostgresServer,
+    login: PostgresLogin,
+    signal?: AbortSignal,
+  ): Promise<PostgresSession> {
+    const tls = isSocket(server.host) ? null : login.tls
+    try {
+      return await this.#open(server, login, tls, signal)
     } catch (error) {
       // 28000: pg_hba.conf may admit this user only without TLS.
       const refusesTls = codeOf(error) === '28000' || /not support SSL/.test(messageOf(error))
       if (tls === null || tls.isRequired || !refusesTls) throw error
-      return this.#open(server, null, signal)
+      return this.#open(server, login, null, signal)
     }
   }
 
   async #open(
     server: PostgresServer,
+    login: PostgresLogin,
     tls: PostgresTls | null,
     signal: AbortSignal | undefined,
   ): Promise<PostgresSession> {
     await this.#session?.end()
     signal?.throwIfAborted()
     if (this.#isClosed) throw new Error('the peer has closed')
-    const session = new PostgresSession(this.#driver, this.#login, server, tls)
+    const session = new PostgresSession(this.#driver, login, server, tls)
     this.#session = session
     const cancelTimer =
       this.#hosts.order.length > 1 ? systemClock.after(hostMs, this.#disconnect) : undefined

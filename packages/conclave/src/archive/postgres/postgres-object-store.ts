@@ -14,6 +14,7 @@ import {
 } from './postgres-errors.ts'
 import { PostgresHosts } from './postgres-hosts.ts'
 import { PostgresLane } from './postgres-lane.ts'
+import { PostgresPasswords } from './postgres-passwords.ts'
 import type { Driver, Row } from './postgres-session.ts'
 import { statementsFor, type Statements } from './postgres-statements.ts'
 
@@ -27,6 +28,7 @@ export class PostgresObjectStore implements ObjectStore {
   readonly #table: PostgresTable
   readonly #briefBytes: number
   readonly #statements: Statements
+  readonly #passwords: PostgresPasswords
   readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
 
   /** An object of up to `briefBytes` is written with a short time limit. */
@@ -36,10 +38,11 @@ export class PostgresObjectStore implements ObjectStore {
     this.#table = table
     this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
+    this.#passwords = new PostgresPasswords(table.login)
     const hosts = new PostgresHosts(table.login.servers)
     this.#lanes = {
-      brief: new PostgresLane(driver, table.login, hosts),
-      bulk: new PostgresLane(driver, table.login, hosts),
+      brief: new PostgresLane(driver, table.login, hosts, this.#passwords),
+      bulk: new PostgresLane(driver, table.login, hosts, this.#passwords),
     }
   }
 
@@ -96,6 +99,7 @@ export class PostgresObjectStore implements ObjectStore {
 
   close(): void {
     for (const lane of Object.values(this.#lanes)) lane.close()
+    this.#passwords.close()
   }
 
   async #run(

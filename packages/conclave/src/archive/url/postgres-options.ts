@@ -2,7 +2,9 @@
  * Checks a `postgres://` URL: how to connect, as libpq and Prisma understand it, and where the objects are. Settings of other
  * drivers are ignored. No message shows the password.
  */
+import { resolve } from 'node:path'
 import { env } from 'node:process'
+import type { AskPassword } from './database-password.ts'
 import type { PostgresUrl } from './postgres-url.ts'
 
 export interface PostgresServer {
@@ -29,6 +31,10 @@ export interface PostgresLogin {
   readonly database: string
   readonly user: string
   readonly password: string | undefined
+  /** An absolute path. The file replaces `password`. */
+  readonly passwordFile: string | undefined
+  /** The option `databasePassword`, which replaces both. */
+  readonly askPassword?: AskPassword
   /** The server's command-line options. Some platforms route by them. */
   readonly options: string | undefined
   readonly tls: PostgresTls | null
@@ -49,7 +55,7 @@ type Refuse = (advice: string) => never
 type Lookup = (key: string, variable?: string) => string | undefined
 
 /** The settings of the place, which follow `conclave.`. */
-export const tableSettings = ['prefix', 'table', 'movedTo']
+export const tableSettings = ['prefix', 'table', 'movedTo', 'passwordFile']
 
 /** Migration tools own the schema `public`, and Supabase publishes it. */
 const defaultTable = 'conclave.objects'
@@ -96,12 +102,16 @@ function loginOf(url: PostgresUrl, refuse: Refuse): PostgresLogin {
   const lookUp: Lookup = (key, variable = '') =>
     url.settings.get(key) ?? (env[variable] || undefined)
   const user = lookUp('user') ?? (url.user || env['PGUSER'] || env['USER'] || 'postgres')
+  const file = new Map(url.ownSettings).get('passwordFile')
+  if (file === '' || file?.includes('\0'))
+    refuse("conclave.passwordFile must be the path of a file, such as '/run/secrets/db-password'")
   return {
     servers: serversOf(url, refuse),
     prefersWritable: lookUp('target_session_attrs', 'PGTARGETSESSIONATTRS') === 'read-write',
     database: lookUp('dbname') ?? (url.database || env['PGDATABASE'] || user),
     user,
     password: lookUp('password') ?? (url.password || undefined),
+    passwordFile: file && resolve(file),
     options: lookUp('options'),
     tls: tlsOf(lookUp, refuse),
   }

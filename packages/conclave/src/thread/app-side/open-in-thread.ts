@@ -5,7 +5,12 @@ import { loadLevel } from '@conclave/storage'
 import { realClock, warn } from '@conclave/runtime'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
-import type { OpenOptions, ReplicaOptions, PeerOptions } from '../../options/options.ts'
+import {
+  askPasswordOf,
+  type OpenOptions,
+  type ReplicaOptions,
+  type PeerOptions,
+} from '../../options/options.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { unpackError } from '../messages/packed-errors.ts'
@@ -13,6 +18,7 @@ import { WorkerChannel } from './worker-channel.ts'
 import { plainOptions } from './plain-copy.ts'
 import type { ProgramData } from '../worker-side/program.ts'
 import { answerDiscovery } from './discovery-relay.ts'
+import { answerPassword } from './password-relay.ts'
 import { ThreadBackend } from './thread-backend.ts'
 
 /**
@@ -37,8 +43,15 @@ export async function openInThread(
     urgentPort: urgent.port2,
     memory: sharedState.memory,
     // `open()` handles the timeout in this thread, and `ApplicationPeer` reports the waits.
-    options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
+    options: {
+      ...plainOptions(given),
+      dir: options.dir,
+      timeoutMs: undefined,
+      onWait: undefined,
+      databasePassword: undefined,
+    },
     hasFunction: options.discovery?.source.type === 'function',
+    asksPassword: askPasswordOf(options) !== undefined,
     pausedSinceMs: options.pausedSinceMs,
     channels: wantedChannels(),
     wallAheadMs: realClock.wallMs() - realClock.nowMs(),
@@ -61,6 +74,8 @@ export async function openInThread(
         publishRelayed(message.channel, message.message)
       } else if (message.type === 'discover') {
         answerDiscovery(thread, options)
+      } else if (message.type === 'ask-password') {
+        answerPassword(thread, options, message)
       } else if (message.type === 'warning') {
         warn(message.code, message.message)
       } else if (message.type === 'opened') {

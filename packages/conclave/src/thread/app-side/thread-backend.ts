@@ -22,6 +22,7 @@ import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-e
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { plainCopy, plainOptions } from './plain-copy.ts'
 import { answerDiscovery } from './discovery-relay.ts'
+import { answerPassword } from './password-relay.ts'
 import { saveAtExit } from './process-exit.ts'
 import { ThreadHost } from './thread-host.ts'
 
@@ -211,6 +212,8 @@ export class ThreadBackend implements PeerBackend {
         return publishRelayed(message.channel, message.message)
       case 'discover':
         return answerDiscovery(this.#thread, this.#options)
+      case 'ask-password':
+        return answerPassword(this.#thread, this.#options, message)
       case 'warning':
         return warn(message.code, message.message)
       case 'sessions-gone':

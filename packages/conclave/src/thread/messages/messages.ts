@@ -15,6 +15,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
+import type { DatabaseLogin } from '../../archive/url/database-password.ts'
 import type { StateRead } from '../../session/local/applied-state.ts'
 import type { Query } from '../../peer/monitoring/inspection.ts'
 import type { PeerEvents, Status } from '../../peer/api/peer.ts'
@@ -88,6 +89,10 @@ export type ToPeer =
   | { readonly type: 'await-applied'; readonly zxid: Zxid }
   /** Answers `discover`: the addresses of the replicas, or why the lookup has failed. */
   | { readonly type: 'discovered'; readonly found: readonly MemberAddress[] | string }
+  /** Answers `ask-password`. */
+  | { readonly type: 'password'; readonly number: number; readonly reply: PasswordReply }
+
+export type PasswordReply = { readonly password: string } | { readonly failure: string }
 
 /** A znode of a scan that the session may read, as it was at the scan's zxid. */
 export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>
@@ -128,6 +133,8 @@ export type ToApplication =
   | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
   /** Asks the application's thread to look up the replicas' addresses. Only one lookup runs at a time. */
   | { readonly type: 'discover' }
+  /** Asks the application's thread to call the option `databasePassword`. */
+  | { readonly type: 'ask-password'; readonly number: number; readonly login: DatabaseLogin }
   /** A warning for the process. */
   | { readonly type: 'warning'; readonly code: string; readonly message: string }
   /** The deadline of a session has passed. */

@@ -36,6 +36,7 @@ import { packError } from '../messages/packed-errors.ts'
 import { packMail } from '../messages/packed-mail.ts'
 import { unpackRequests } from '../messages/packed-requests.ts'
 import type { Packet } from '../messages/packet.ts'
+import { PasswordRequests } from './password-requests.ts'
 import { SeriesTable } from './series.ts'
 
 /** The first message to a worker that is to run a peer. */
@@ -46,6 +47,8 @@ export interface ProgramData {
   readonly options: Omit<OpenOptions | ReplicaOptions, 'signal'>
   /** True if `options.ensemble.discover` is a function, which stays in the application's thread. */
   readonly hasFunction: boolean
+  /** True if a database needs the function `databasePassword`, which stays there too. */
+  readonly asksPassword: boolean
   readonly pausedSinceMs: PeerOptions['pausedSinceMs']
   /** The diagnostics channels to relay. */
   readonly channels: readonly string[]
@@ -89,7 +92,7 @@ class PeerService {
   }
 
   /** Dispatches a message. Watches must learn of missed changes (`tellAllGaps`) before a read can show those. */
-  onMessage(message: Exclude<ToPeer, { readonly type: 'discovered' }>): void {
+  onMessage(message: Exclude<ToPeer, { readonly type: 'discovered' | 'password' }>): void {
     switch (message.type) {
       case 'submit':
         return this.#sessions.submit(message.event)
@@ -261,10 +264,15 @@ class LookupRelay {
 }
 
 /** Resolves the options in this thread. A `discover` callback cannot cross threads, so a placeholder replaces it. */
-function optionsOf({ options, hasFunction, pausedSinceMs }: ProgramData): PeerOptions {
+function optionsOf(
+  { options, hasFunction, asksPassword, pausedSinceMs }: ProgramData,
+  passwords: PasswordRequests,
+): PeerOptions {
   const { ensemble } = options
   const discovery = hasFunction ? { ...(ensemble as object), discover: () => [] } : ensemble
-  return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null, pausedSinceMs }
+  const databasePassword = asksPassword ? passwords.ask : undefined
+  const resolved = resolveOptions({ ...options, ensemble: discovery, databasePassword })
+  return { ...resolved, onWait: null, pausedSinceMs }
 }
 
 /** A thread that uses more memory than this is not reused, because only its end frees that at once. */
@@ -293,9 +301,10 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const keepsStalled = options.onAppStall === 'keep'
   const guests = new ApplicationSessions(sharedState, outbox, { keepsStalled })
   const lookups = new LookupRelay(send)
+  const passwords = new PasswordRequests(send)
   let started: StartedPeer
   try {
-    started = await openHere(optionsOf(data), adminHandler, {
+    started = await openHere(optionsOf(data, passwords), adminHandler, {
       guests,
       lookUp: lookups.lookUp,
       warn: (code, message) => send({ type: 'warning', code, message }),
@@ -312,6 +321,7 @@ async function serve(data: ProgramData, isFirst = true): Promise<void> {
   const service = new PeerService(started, guests, { sharedState, urgentPort, outbox, diagnostics })
   const onMessage = (message: ToPeer): void => {
     if (message.type === 'discovered') lookups.onDiscovered(message.found)
+    else if (message.type === 'password') passwords.onReply(message.number, message.reply)
     else service.onMessage(message)
   }
   port.on('message', (packet: Packet) => unpackRequests(packet, onMessage))
