@@ -1,22 +1,34 @@
 /** Opens the archive that the option `backup` names. */
-import { systemClock } from '@conclave/runtime'
+import { systemClock, warn } from '@conclave/runtime'
 import { Archive, FolderObjectStore, type ObjectStore } from '@conclave/storage'
 import type { ArchiveLocation, ArchivePlace } from './url/archive-options.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { AzureObjectStore } from './clouds/azure-object-store.ts'
 import { GoogleObjectStore } from './clouds/google-object-store.ts'
 import { S3ObjectStore } from './clouds/s3-object-store.ts'
-import { PostgresObjectStore } from './postgres/postgres-object-store.ts'
+import { PostgresObjectStore, type OnPublishing } from './postgres/postgres-object-store.ts'
 import { briefBytes, TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
-export function openArchive({ place }: ArchiveLocation): Archive {
-  return new Archive(new TimedObjectStore(openObjectStore(place), systemClock), () =>
+export function openArchive(
+  { place }: ArchiveLocation,
+  onPublishing = publishingWarner(warn),
+): Archive {
+  return new Archive(new TimedObjectStore(openObjectStore(place, onPublishing), systemClock), () =>
     systemEntropy.seed(),
   )
 }
 
-function openObjectStore(place: ArchivePlace): ObjectStore {
+/** Warns only once, because a replica that may not create the table keeps trying. */
+export function publishingWarner(emit: typeof warn): OnPublishing {
+  let hasWarned = false
+  return (advice) => {
+    if (!hasWarned) emit('CONCLAVE_TABLE_PUBLISHED', advice)
+    hasWarned = true
+  }
+}
+
+function openObjectStore(place: ArchivePlace, onPublishing: OnPublishing): ObjectStore {
   switch (place.type) {
     case 'file':
       return new FolderObjectStore(place.path)
@@ -27,6 +39,6 @@ function openObjectStore(place: ArchivePlace): ObjectStore {
     case 'az':
       return new AzureObjectStore(place)
     case 'postgres':
-      return new PostgresObjectStore(place, briefBytes)
+      return new PostgresObjectStore(place, briefBytes, onPublishing)
   }
 }

@@ -2,6 +2,7 @@
 import type { Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import type { Archive } from '@conclave/storage'
+import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { skipsVerification } from '../../archive/url/postgres-options.ts'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import { usingArchive } from './using-archive.ts'
@@ -12,16 +13,29 @@ export interface BackupCheck {
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
-  /** What works, but is unsafe: with `read`, that a database's certificate is not verified. */
+  /**
+   * What works, but is unsafe. With `read`: that a database's certificate is not verified. With `write`: that creating the table
+   * could stop a logical replication, so no write was tried.
+   */
   readonly warning?: string
 }
+
+/** Ends a check that would harm the database. */
+class NotTried extends Error {}
 
 const unverified =
   "the database's certificate is not verified, so whoever can redirect the connection can read and change the data: add sslmode=verify-full to the URL, and sslrootcert=FILE for a private authority"
 
 /** Tries each kind of request that a peer makes to `backup`, a URL as for `open`. Changes no data. */
 export function checkBackup(backup: string, call?: Call): Promise<readonly BackupCheck[]> {
-  return usingArchive('checkBackup()', backup, call, async (archive, { place }) => {
+  return usingArchive('checkBackup()', backup, call, work, (advice) => {
+    throw new NotTried(`no write was tried: ${advice}`)
+  })
+
+  async function work(
+    archive: Archive,
+    { place }: ArchiveLocation,
+  ): Promise<readonly BackupCheck[]> {
     const attempts: [BackupCheck['access'], () => Promise<unknown>][] = [
       ['list', () => archive.hasChains()],
       ['read', () => checkData(archive)],
@@ -31,16 +45,21 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
     const isUnverified = place.type === 'postgres' && skipsVerification(place.login)
     const checks: BackupCheck[] = []
     for (const [access, attempt] of attempts) {
-      const failure = await attempt().then(() => undefined, messageOf)
       checks.push({
         access,
-        failure,
+        ...(await attempt().then(() => ({ failure: undefined }), outcomeOf)),
         ...(access === 'read' && isUnverified && { warning: unverified }),
       })
     }
     refuseAborted(call, 'checkBackup()')
     return checks
-  })
+  }
+}
+
+function outcomeOf(error: unknown): Omit<BackupCheck, 'access'> {
+  return error instanceof NotTried
+    ? { failure: undefined, warning: error.message }
+    : { failure: messageOf(error) }
 }
 
 async function checkData(archive: Archive): Promise<void> {

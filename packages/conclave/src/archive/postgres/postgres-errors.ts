@@ -2,6 +2,7 @@
 import { messageOf } from '@conclave/core/internal'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
+import { columns } from './postgres-statements.ts'
 
 /** The source of the password has failed. The message has its own advice. */
 export class NoPassword extends Error {}
@@ -38,6 +39,15 @@ export function postgresFailure(error: unknown, place: PostgresTable, isCreating
   if (error instanceof NoPassword) return error
   const advice = adviceOnStatement(error, place, isCreating) ?? adviceOnConnection(error, place)
   return failure(advice, error)
+}
+
+/** Says what the subscribers of these publications need for the new table. */
+export function adviceOnPublications(
+  names: readonly string[],
+  { schema, table }: PostgresTable,
+): string {
+  const statements = `CREATE SCHEMA IF NOT EXISTS "${schema}"; CREATE TABLE "${schema}"."${table}" (${columns})`
+  return `the new table ${schema}.${table} stops the logical replication to each subscriber that lacks it, because the publication ${names.join(', ')} includes new tables. Run this on every subscriber: \`${statements}\``
 }
 
 function adviceOnStatement(

@@ -7,6 +7,7 @@ import { entriesFolder, type ObjectStore, type StoredObject } from '@conclave/st
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import {
+  adviceOnPublications,
   isLostCreation,
   isMissingTable,
   isSerializationFailure,
@@ -21,6 +22,9 @@ import { statementsFor, type Statements } from './postgres-statements.ts'
 /** The requests with a short time limit have their own connection, so a renewal of the head never waits behind a snapshot. */
 type LaneName = 'brief' | 'bulk'
 
+/** Called before the table is created, if that would publish it. If it throws, the write fails and creates nothing. */
+export type OnPublishing = (advice: string) => void
+
 const maxAttempts = 4
 
 export class PostgresObjectStore implements ObjectStore {
@@ -28,16 +32,18 @@ export class PostgresObjectStore implements ObjectStore {
   readonly #table: PostgresTable
   readonly #briefBytes: number
   readonly #statements: Statements
+  readonly #onPublishing: OnPublishing | undefined
   readonly #passwords: PostgresPasswords
   readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
 
   /** An object of up to `briefBytes` is written with a short time limit. */
-  constructor(table: PostgresTable, briefBytes: number) {
+  constructor(table: PostgresTable, briefBytes: number, onPublishing?: OnPublishing) {
     const driver = loadSdk('pg', 'a URL with postgres://') as Driver
     this.database = { isMoveTarget: table.isMoveTarget }
     this.#table = table
     this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
+    this.#onPublishing = onPublishing
     this.#passwords = new PostgresPasswords(table.login)
     const hosts = new PostgresHosts(table.login.servers)
     this.#lanes = {
@@ -123,6 +129,10 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async #createTable(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
+    // A role that may not read the catalog can still create the table.
+    const found = await lane.query(this.#statements.publications, [], signal).catch(() => [])
+    const names = found.map((row) => row['pubname'] ?? '')
+    if (names.length > 0) this.#onPublishing?.(adviceOnPublications(names, this.#table))
     try {
       await lane.query(this.#statements.createTable, [], signal)
     } catch (error) {

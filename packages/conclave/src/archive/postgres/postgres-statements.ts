@@ -1,5 +1,5 @@
 /**
- * The SQL of an object store in PostgreSQL. In every statement `$1` is the prefix, and `$2` a key or a folder.
+ * The SQL of an object store in PostgreSQL. In every statement on rows, `$1` is the prefix, and `$2` a key or a folder.
  *
  * A row records its *origin*: the run of the server, the database, and the file of the table. A restart, a failover, a restore
  * and a copy each change one of them. A version is the row's random id and the *current* origin, so none outlasts such an event.
@@ -9,6 +9,7 @@ import type { PostgresTable } from '../url/postgres-options.ts'
 export type Statements = Readonly<
   Record<
     | 'createTable'
+    | 'publications'
     | 'get'
     | 'put'
     | 'insert'
@@ -21,6 +22,8 @@ export type Statements = Readonly<
   >
 >
 
+export const columns =
+  'prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (prefix, key)'
 const atKey = 'prefix = $1 AND key = $2'
 /** Keys are ASCII. Unlike LIKE, a range uses the index for any parameter. */
 const beforeEnd = 'key < $2 || chr(127)'
@@ -45,11 +48,16 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
       IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
-      CREATE TABLE ${name} (
-        prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL,
-        PRIMARY KEY (prefix, key));
+      CREATE TABLE ${name} (${columns});
       ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
     END $$`,
+    // Those that would include the table once it is created. From version 15, one can also have all tables of a schema.
+    publications: `SELECT pubname FROM pg_publication p WHERE puballtables OR EXISTS (
+      SELECT FROM pg_depend d JOIN pg_depend n USING (classid, objid)
+      WHERE classid = to_regclass('pg_catalog.pg_publication_namespace')
+        AND d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid
+        AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"'))
+      ORDER BY pubname`,
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     insert: `${insert} NOTHING ${written}`,

@@ -10,7 +10,7 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
-import { openArchive } from '../../archive/open-archive.ts'
+import { openArchive, publishingWarner } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
 import { snapshotWarning } from '../driver/snapshot-repair.ts'
@@ -70,7 +70,7 @@ export async function openHere(
   const memory = new MemoryWatch({ container, shared, limitsTree, warn: emitWarning })
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
-  const archive = options.archive && openArchive(options.archive)
+  const archive = options.archive && openArchive(options.archive, publishingWarner(emitWarning))
   const clients = new PeerPortClients()
   const started = await startPeer(options, {
     onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
