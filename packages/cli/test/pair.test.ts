@@ -28,6 +28,7 @@ test.each([
     more: { pair: { failure: 'no answer' } },
     text: /casting vote is not available, .*: no answer/,
   },
+  { more: { failoverFailure: 'no answer' }, text: /writes stop if a replica fails: no answer/ },
   { more: { missingVoters: [2] }, text: /voter 2 is missing: start it again/ },
   { more: { missingVoters: [2, 3] }, text: /voters 2, 3 are missing: start them again/ },
 ])('status and doctor warn of $more, and do not fail', ({ more, text }) => {

@@ -83,3 +83,15 @@ test.each([2 ** 28, Infinity])('a memory size of %d follows all that 0.9.0 reads
   expect(decodeAnnouncement(encoded!).memorySize).toEqual(memorySize)
   expect(decodeAnnouncement(olderFields!).memorySize).toBeUndefined()
 })
+
+const vote = { headId: '1f3a@9c2e', from: 3, upTo: 4, directoryId: full.directoryId }
+
+test.each([
+  { isHeadFailing: true, wantedVote: vote },
+  { relayed: { vote, epoch: 7, last: full.last } },
+])('a vote that a relay fetches survives the round trip: %j', (fields) => {
+  const ownership = { leaseMs: 0, sessionMs: 10_000, hasLostClaim: false, ...fields }
+  const one = { ...full, hasArchive: true, ownership }
+
+  expect(decodeAnnouncement(encodeAnnouncement(one)).ownership).toEqual(ownership)
+})

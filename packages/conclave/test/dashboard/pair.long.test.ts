@@ -37,6 +37,18 @@ test('a pair is healthy while it can get its casting vote', async () => {
   expect(await pageOf(peer)).toContain('until it is back, or this replica gets the casting vote')
 })
 
+test('three replicas tolerate no failure while their storage is down, and say why', async () => {
+  await using group = await ensemble({ peers: 3, bucket: true })
+  const peer = group.peer(1)
+  const fail = (): Promise<never> => Promise.reject(new Error('out of order'))
+  Object.assign(group.bucket, { swap: fail, getVersioned: fail })
+  await group.until(() => peer.status().failoverFailure)
+
+  expect(await pageOf(peer)).toMatch(
+    /^warning: .* none may fail .* Writes stop if a replica fails: .* cannot use/,
+  )
+})
+
 test('a voter that has lost its vote for its silence is named, with the remedy', async () => {
   await using group = await ensemble({ peers: 2, bucket: true })
   const peer = group.peer(1)
