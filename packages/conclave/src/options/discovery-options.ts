@@ -83,7 +83,7 @@ export interface EnsembleDiscovery {
   readonly zone?: string | undefined
   /**
    * Time until a silent replica is removed and its vote goes to an observer, in ms; at least 1,000. With shared storage as the
-   * `ensemble`, the vote moves after at most 2 s. Default: 15,000.
+   * `ensemble`, the vote of a killed replica moves after at most 2 s. Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
   /**

@@ -100,6 +100,12 @@ export class Archive {
     )
   }
 
+  /** Proves that this replica may write. A database checks that even for a swap whose condition fails, which writes no WAL. */
+  async checkRights(): Promise<void> {
+    if (this.place.database === undefined) return this.probe()
+    await this.place.swap(this.#probeKey, new Uint8Array(), 'no version')
+  }
+
   removeProbe(): Promise<void> {
     return this.place.delete(this.#probeKey)
   }

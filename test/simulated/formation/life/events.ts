@@ -16,7 +16,7 @@ export const events = {
   scaling: scale,
   'a script': runScript,
   'a new password': changePassword,
-  'a firewall before the storage': blockOne,
+  'the loss of access to the storage': blockOne,
   'a restart of the storage': restartStorage,
   'a failover of the storage': failOver,
 }
@@ -111,10 +111,10 @@ async function* blockOne(life: Life): Steps {
   const { world, service, logins, judge } = life
   const pod = world.pick(service.running)
   world.note(`port ${pod.port} loses the storage`)
-  logins.blocked.add(pod)
+  logins.blocked.set(pod, world.pick(['hangs', 'read-only'] as const))
   try {
     judge.onStorageFailed(pod.replica === world.leader ? 'for all' : 'for a follower')
-    yield world.random.integer(20_000, 55_000)
+    yield world.random.integer(20_000, 90_000)
   } finally {
     logins.blocked.clear()
     judge.onStorageBack()

@@ -81,6 +81,18 @@ describe('U18: the failover is kept', () => {
     expect(await writes(world, survivor, 3_000)).toBe(true)
   })
 
+  test('4 s after the exit of a script', async () => {
+    const { world, service, leader, other } = await running('bucket')
+    const script = await service.add()
+    await world.until('three voters', () => world.voters.length === 3)
+    await world.advance(1_000)
+    await service.exit(script)
+    await world.advance(4_000)
+    service.lose(leader)
+
+    expect(await writes(world, other, 3_000)).toBe(true)
+  })
+
   test.each([2, 3])('by %i replicas after a new password of the database', async (count) => {
     const { world, service, logins, leader, other } = await running('database', count)
     logins.changePassword()
@@ -124,8 +136,8 @@ describe('U17: the status says that the failover is gone', () => {
   test('on both of a pair, and in the log, if the follower loses the bucket', async () => {
     const life = await running('bucket')
     const { world, logins, leader, other } = life
-    logins.blocked.add(other)
-    await world.advance(52_000)
+    logins.blocked.set(other, 'hangs')
+    await world.advance(75_000)
 
     expect(toleratedBy(life)).toEqual([0, 0])
     expect(statusOf(other.replica).pair?.failure).toContain('this replica cannot use')
@@ -134,6 +146,17 @@ describe('U17: the status says that the failover is gone', () => {
     logins.blocked.clear()
     await world.until('the failover', () => life.deployment.isPair, 16_000)
   })
+
+  test.each(['leader', 'other'] as const)(
+    'if the %s may no longer write to the database',
+    async (who) => {
+      const life = await running('database')
+      life.logins.blocked.set(life[who], 'read-only')
+      await life.world.advance(1_500)
+
+      expect(statusOf(life[who].replica).failuresTolerated).toBe(0)
+    },
+  )
 
   test('on three replicas whose storage is down, since their lease would end', async () => {
     const life = await running('bucket', 3)
@@ -187,7 +210,7 @@ describe('U19: a survivor that cannot log in', () => {
 
   test('gets no vote from a copy', async () => {
     const { world, service, deployment, logins, leader, other } = await running('bucket')
-    logins.blocked.add(other)
+    logins.blocked.set(other, 'hangs')
     deployment.bucket.makeCopy()
     deployment.bucket.originOf = () => 'copy'
     service.lose(leader)
@@ -198,7 +221,7 @@ describe('U19: a survivor that cannot log in', () => {
 
   test('gets no vote that the other has taken', async () => {
     const { world, service, deployment, logins, leader, other } = await running('bucket')
-    logins.blocked.add(other)
+    logins.blocked.set(other, 'hangs')
     deployment.bucket.uploadMs = 50_000
     deployment.cutOff([other])
     expect(await writes(world, leader, 3_000)).toBe(true)
@@ -237,6 +260,18 @@ describe('the loss of one of a pair', () => {
 
     expect(statusOf(replica).missingVoters).toEqual(missing)
   })
+})
+
+test('three replicas keep their votes while their leader restarts after an exception', async () => {
+  const { world, service, deployment, leader, other } = await running('bucket', 3)
+  await world.advance(50_000)
+  const { configurationVersion } = statusOf(other.replica)
+  await service.exit(leader)
+  await world.advance(6_000)
+  await service.start(leader)
+  await world.until('all three', () => deployment.pods.every(({ replica }) => replica.isReady))
+
+  expect(statusOf(other.replica).configurationVersion).toBe(configurationVersion)
 })
 
 test('an idle pair makes at most nine requests a minute to a bucket', async () => {

@@ -13,10 +13,10 @@ const afterStallMs = 6_000
 const aftermathMs = 30_000
 
 /** How long the status may take to show a failure, as docs/production/deploying.md states it. */
-export const lagMs = {
+const lagMs = {
   replica: 2_000,
   database: { pair: 7_000, larger: 16_000 },
-  bucket: { leader: 16_000, pair: 36_000, larger: 306_000 },
+  bucket: { leader: 16_000, pair: 66_000, larger: 606_000 },
 }
 
 /** How long the failover may take to return after a failure has ended. */

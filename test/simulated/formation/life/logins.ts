@@ -12,8 +12,8 @@ const idleMs = 15_000
 export class Logins {
   /** While the server is down: how its requests fail. */
   outage: Outage | undefined
-  /** The pods that a firewall keeps from the server. */
-  readonly blocked = new Set<Pod>()
+  /** The pods that a firewall keeps from the server, or whose right to write is revoked. */
+  readonly blocked = new Map<Pod, Outage>()
   readonly #world: World
   readonly #isDatabase: boolean
   #password = 0
@@ -54,7 +54,7 @@ export class Logins {
   #request(pod: Pod): Outage | undefined {
     const { nowMs } = this.#world
     if (this.outage !== undefined) return this.outage
-    if (this.blocked.has(pod)) return 'hangs'
+    if (this.blocked.has(pod)) return this.blocked.get(pod)
     if (!this.#world.running.includes(pod.replica)) return undefined
     const login = this.#loginOf(pod.replica.inside.started)
     const isOpen = this.#isDatabase && login.usedMs > Math.max(nowMs - idleMs, this.#brokenMs)

@@ -215,7 +215,7 @@ async function loseAll(deployment: Deployment): Promise<void> {
 async function expectTakeover(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
   const hindrance = world.pick(['none', 'watchdog', 'slow requests'])
-  // "A new replica may wait a minute more if it cannot tell whether a lost replica still runs."
+  // "A new replica then waits a minute longer."
   const keepsEntry = hindrance !== 'none' && deployment.entryKeys.length > 0
   const yieldMs = keepsEntry || deployment.hasLateEntry ? 60_000 : 0
   await world.advance(500)

@@ -158,6 +158,30 @@ const rows: readonly Row[] = [
     '< briefVoteMs',
     '< Infinity',
   ],
+  [
+    'U18',
+    "a leader's exit counts as a crash",
+    'keep their votes while their leader restarts',
+    `${archive}/archiver`,
+    'this.exits.step(this.saves.request)',
+    '',
+  ],
+  [
+    'U18',
+    'a script that has exited keeps its vote',
+    'after the exit of a script',
+    `${membership}/policy`,
+    ' && hasVotedBriefly !== true',
+    '',
+  ],
+  [
+    'U17',
+    'a check only reads',
+    'may no longer write',
+    `${archive}/head-access`,
+    '{ probes: true, isRoutine: true }',
+    '{ probes: false }',
+  ],
 ]
 
 export const failoverMutants = rows.map(

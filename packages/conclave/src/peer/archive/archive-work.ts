@@ -143,7 +143,7 @@ export class ArchiveWork {
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
     const { archive, clock, greet } = this.#parts
     if (effect.type === 'read-head') {
-      if (effect.probes) await archive.probe()
+      if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const reading = await archive.readHead()
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
-import { newOwner, objectStoreAt, urlOf } from './databases.ts'
+import { archiveAt, newOwner, objectStoreAt, urlOf } from './databases.ts'
 
 const server = await startPostgres({
   hasTls: true,
@@ -188,4 +188,20 @@ describe('a missing right', () => {
     await followRemedy(url, database)
     await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
   })
+})
+
+test('a check of the rights notices a revoked right and a read-only database, and writes no row', async () => {
+  const name = await newOwner(server)
+  const archive = archiveAt(urlOf(server, name))
+  await archive.probe()
+  const rows = (): Promise<unknown> => server.query('SELECT key, id FROM conclave.objects', name)
+  const before = await rows()
+  await archive.checkRights()
+  expect(await rows()).toEqual(before)
+
+  await server.query(`REVOKE UPDATE ON conclave.objects FROM ${name}`, name)
+  await expect(archive.checkRights()).rejects.toThrow(/GRANT/)
+  await server.query(`GRANT UPDATE ON conclave.objects TO ${name}`, name)
+  await server.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
+  await expect(archiveAt(urlOf(server, name)).checkRights()).rejects.toThrow(/read-only/)
 })

@@ -72,13 +72,12 @@ export class AccessCheck {
   /** `isOwning` is true on a leader that serves, and whose requests succeed. */
   step(isOwning: boolean): void {
     const { state, zab, options, access } = this.#parts
-    const { committed } = state.configurations
-    const { checkMs, retryMs } = paceOf(options)
     const isPaired = state.voters.length === 2
     if (!zab.isFollowing) {
       if (access.reading !== undefined) this.#last = null
       // The leader's renewals are checks too, but a pair has no vote from a restart of its database until the next one.
-      if (isOwning && isPaired && options.isDatabase) access.read('read', checkMs.pair)
+      if (isOwning && isPaired && options.isDatabase)
+        access.read('check', paceOf(options).checkMs.pair)
       return
     }
     // One of two that has stalled is an observer for a while, and must not lose its connection meanwhile.
@@ -86,16 +85,20 @@ export class AccessCheck {
       this.#last = null
       return
     }
+    if (state.nowMs >= this.#dueMs) access.read('check', 0, this.#answered)
+  }
+
+  get #dueMs(): number {
+    const { state, options } = this.#parts
+    const { committed } = state.configurations
+    const { checkMs, retryMs } = paceOf(options)
     const last = this.#last
-    // Only a probe shows that writes work.
-    if (last === null || last.failure !== undefined) {
-      if (state.nowMs >= (last?.atMs ?? -Infinity) + retryMs)
-        access.read('probe', 0, this.#answered)
-      return
-    }
+    if (last === null) return -Infinity
+    if (last.failure !== undefined) return last.atMs + retryMs
     const isOutdated = last.version !== committed?.version && isPair(committed) && this.hasOtherHead
-    if (isOutdated || state.nowMs >= last.atMs + checkMs[isPaired ? 'pair' : 'larger'])
-      access.read('read', 0, this.#answered)
+    return isOutdated
+      ? -Infinity
+      : last.atMs + checkMs[state.voters.length === 2 ? 'pair' : 'larger']
   }
 
   get #headId(): string | null | undefined {

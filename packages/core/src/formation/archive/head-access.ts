@@ -8,8 +8,8 @@ import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { HeadWatch } from './head-watch.ts'
 
-/** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. */
-type ReadKind = 'read' | 'watch' | 'probe'
+/** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. A `check` proves it too, but does not count. */
+type ReadKind = 'read' | 'watch' | 'probe' | 'check'
 
 interface RequestOptions {
   /** A time limit below the usual one. */
@@ -75,7 +75,9 @@ export class HeadAccess {
     const { nowMs, outbox } = this.#state
     if (this.isBusy || nowMs < this.#answeredMs + intervalMs) return
     this.#request = { kind, sentMs: nowMs, onAnswer }
-    outbox.add({ type: 'read-head', probes: kind === 'probe', greets: kind !== 'read', withinMs })
+    const proof =
+      kind === 'check' ? ({ probes: true, isRoutine: true } as const) : { probes: kind === 'probe' }
+    outbox.add({ type: 'read-head', ...proof, greets: countsForHold(kind), withinMs })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
@@ -111,6 +113,10 @@ export class HeadAccess {
     if (failure !== undefined) this.#watch.onFailed(sentMs)
     else if (reading === undefined) this.#watch.restartHold()
     else if (kind === 'write') this.#watch.onWritten(reading)
-    else this.#watch.onRead(reading, kind !== 'read', sentMs)
+    else this.#watch.onRead(reading, countsForHold(kind), sentMs)
   }
+}
+
+function countsForHold(kind: ReadKind): boolean {
+  return kind === 'watch' || kind === 'probe'
 }
