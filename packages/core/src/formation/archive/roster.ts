@@ -8,16 +8,9 @@ import { memberWith, type Member } from '../../ensemble/configuration.ts'
 import type { DirectoryId } from '../../ids.ts'
 import type { Registration } from '../../step/registry.ts'
 import type { ZabState } from '../../zab/state.ts'
+import type { RollCall } from '../membership/reconciler.ts'
 import { unreachedMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
-
-/** What a leader with discovery has seen of its observers. */
-export interface RollCall {
-  /** The ones that it is about to remove. */
-  readonly gone: readonly Member[]
-  /** With a registry: the ones that do not answer its probes, and for how long they have been synced meanwhile. */
-  readonly unanswered: readonly { readonly member: Member; readonly forMs: number }[]
-}
 
 export class Roster {
   readonly #state: ZabState
