@@ -256,6 +256,7 @@ export type {
   ArchiveEvent,
   ArchiveOptions,
   Chain,
+  ChainStart,
   Head,
   HeadReading,
   Seed,

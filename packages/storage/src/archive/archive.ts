@@ -6,6 +6,7 @@ import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
 import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
+import { isAbandoned } from './chain-history.ts'
 import {
   chainIdOf,
   chainOf,
@@ -207,12 +208,24 @@ export class Archive {
   async *chains(
     isWanted: (name: ChainName) => boolean = () => true,
   ): AsyncGenerator<StoredChain, void> {
-    for await (const chain of this.#folders(isWanted)) if (chain.objects.length > 0) yield chain
+    for await (const chain of this.#folders((await this.#names()).filter(isWanted)))
+      if (chain.objects.length > 0) yield chain
   }
 
-  /** Like `chains`, with the folders that have no objects. */
-  async *#folders(isWanted: (name: ChainName) => boolean): AsyncGenerator<StoredChain, void> {
-    const names = chainsAmong(await this.place.folders(chainsFolder)).filter(isWanted)
+  /** Yields the complete chains that had been the service's data by `atMs`, the newest first. */
+  async *history(head: Head | null, atMs = Infinity): AsyncGenerator<StoredChain, void> {
+    const names = (await this.#names()).filter(({ fromMs }) => fromMs <= atMs)
+    for await (const chain of this.#folders(names))
+      if (chain.snapshot !== null && !isAbandoned(chain, head)) yield chain
+  }
+
+  async #names(): Promise<ChainName[]> {
+    return chainsAmong(await this.place.folders(chainsFolder))
+  }
+
+  /** Lists each of the folders, even those that have no objects. */
+  async *#folders(wanted: readonly ChainName[]): AsyncGenerator<StoredChain, void> {
+    const names = [...wanted]
     // Most callers need only the first.
     for (let count = 1; names.length > 0; count = maxParallelLists) {
       yield* await Promise.all(
@@ -232,16 +245,19 @@ export class Archive {
     return (runs.at(-1) ?? stored.snapshot).last >= end.last
   }
 
-  /** Deletes all probes, and the chains before the last complete one that had begun by `sinceMs`. */
+  /** Deletes all probes, and the chains before the last one of the history that had begun by `sinceMs`. */
   async prune(sinceMs: number): Promise<void> {
     let isExpired = false
-    for await (const chain of this.#folders(({ fromMs }) => fromMs <= sinceMs)) {
+    const names = (await this.#names()).filter(({ fromMs }) => fromMs <= sinceMs)
+    // A single chain stays in any case.
+    const known = names.length > 1 ? (await this.readHead()).head : null
+    for await (const chain of this.#folders(names)) {
       if (isExpired) {
         // An operator may have chosen this chain from the past.
         const { head } = await this.readHead()
         if (head !== null && head.chain?.id !== chain.id) await this.#delete(chain)
       }
-      isExpired ||= chain.snapshot !== null
+      isExpired ||= chain.snapshot !== null && !isAbandoned(chain, known)
     }
     for (const { key } of await this.place.list(probesFolder)) await this.place.delete(key)
   }

@@ -13,6 +13,7 @@ import { BackupReader } from '../backup/backup-reader.ts'
 import { buildReplica, noObserver } from '../backup/loaded-backup.ts'
 import { pageCodec } from '../codec/page-codec.ts'
 import type { Archive } from './archive.ts'
+import { isAbandoned } from './chain-history.ts'
 import { runsUpTo, type StoredChain } from './chain-objects.ts'
 import type { StoredObject } from './object-store.ts'
 
@@ -41,7 +42,8 @@ const ahead = { count: 16, bytes: 4 * 1024 * 1024 }
  * Loads the head's chain. If its snapshot is unusable, loads the latest earlier chain of the same generation instead.
  * Rejects with `BAD_BACKUP` if there is none.
  */
-export async function loadCurrent(archive: Archive, { chain }: Head): Promise<LoadedChain> {
+export async function loadCurrent(archive: Archive, head: Head): Promise<LoadedChain> {
+  const { chain } = head
   if (chain === null) throw new CoordinationError('BAD_BACKUP', 'it has no data yet')
   const limit = { upTo: chain.end.last }
   const own = await archive.chain(chain.id)
@@ -52,6 +54,7 @@ export async function loadCurrent(archive: Archive, { chain }: Head): Promise<Lo
     ({ id, generation }) => id < chain.id && generation === chain.generation,
   )
   for await (const one of earlier) {
+    if (isAbandoned(one, head)) continue
     const fallback = await tryLoad(archive, one, limit)
     if (typeof fallback !== 'string') return { ...fallback, damage: loaded }
   }

@@ -41,8 +41,20 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
   if (format !== headFormat || !isHead(head)) throw new CorruptHead(version)
   // The profile only shortens or lengthens waits, so a head is usable without it.
   // Without the pairing, it gives no casting vote until a leader has drawn a new nonce.
-  const { profile, pairing, ...rest } = head
-  return { ...rest, ...(isProfile(profile) && { profile }), ...(isPairing(pairing) && { pairing }) }
+  // Without the starts, each chain counts from the time in its name.
+  const { profile, pairing, starts, ...rest } = head
+  return {
+    ...rest,
+    ...(isProfile(profile) && { profile }),
+    ...(isPairing(pairing) && { pairing }),
+    ...(Array.isArray(starts) && starts.every(isStart) && { starts }),
+  }
+}
+
+function isStart(start: unknown): boolean {
+  if (!isRecord(start)) return false
+  const { id, fromMs } = start
+  return typeof id === 'string' && (fromMs === null || Number.isSafeInteger(fromMs))
 }
 
 function isPairing(pairing: unknown): boolean {

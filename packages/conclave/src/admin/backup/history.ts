@@ -19,10 +19,12 @@ import {
   backupOfZnodes,
   CorruptHead,
   loadCurrent,
+  nextStarts,
   runsUpTo,
   tryLoad,
   type Archive,
   type LoadedChain,
+  type StoredChain,
 } from '@conclave/storage'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { usingArchive } from './using-archive.ts'
@@ -76,10 +78,7 @@ export function listBackups(backup: string, call?: Call): Promise<BackupHistory>
   return usingArchive('listBackups()', backup, call, async (archive) => {
     const { head } = await findHead(archive)
     const spans: BackupSpan[] = []
-    let isEmpty = true
-    for await (const chain of archive.chains()) {
-      isEmpty = false
-      if (chain.snapshot === null) continue
+    for await (const chain of archive.history(head)) {
       spans.unshift({
         id: chain.id,
         from: new Date(chain.fromMs),
@@ -88,11 +87,16 @@ export function listBackups(backup: string, call?: Call): Promise<BackupHistory>
         isCurrent: chain.id === head?.chain?.id,
       })
     }
-    if (head === null) return { state: isEmpty ? 'empty' : 'broken', spans }
+    if (head === null) return { state: (await hasObjects(archive)) ? 'broken' : 'empty', spans }
     if (head.chain !== null && !(await archive.isComplete(head.chain)))
       return { state: 'incomplete', spans }
     return { state: head.isClosed ? 'closed' : 'open', spans }
   })
+}
+
+/** Unlike `hasChains`, ignores the files of other programs. */
+async function hasObjects(archive: Archive): Promise<boolean> {
+  return (await archive.chains().next()).done !== true
 }
 
 /**
@@ -206,10 +210,10 @@ export async function findHead(
   }
 }
 
-/** Loads the data of a time from the last chain that had begun by then. */
+/** Loads the data of a time from the last chain of the history that had begun by then. */
 export async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
-  for await (const chain of archive.chains(({ fromMs }) => fromMs <= atMs)) {
-    if (chain.snapshot === null) continue
+  const { head } = await findHead(archive)
+  for await (const chain of archive.history(head, atMs)) {
     const loaded = await tryLoad(archive, chain, { upToMs: atMs })
     if (typeof loaded !== 'string')
       return atMs > loaded.upToMs ? loaded : { ...loaded, damage: null }
@@ -219,10 +223,8 @@ export async function loadAt(archive: Archive, atMs: number): Promise<LoadedChai
     )
   }
   let why = 'it has no data'
-  for await (const { snapshot, fromMs } of archive.chains()) {
-    if (snapshot !== null)
-      why = `its oldest data is from ${new Date(fromMs).toISOString()}: choose a later time`
-  }
+  for await (const { fromMs } of archive.history(head))
+    why = `its oldest data is from ${new Date(fromMs).toISOString()}: choose a later time`
   throw new CoordinationError('BAD_BACKUP', why)
 }
 
@@ -251,6 +253,7 @@ export async function replaceHead(
 ): Promise<void> {
   const operatorId = systemEntropy.seed() + 1
   let chain: Chain | undefined
+  let ahead: readonly StoredChain[] | undefined
   for (;;) {
     const found = await findHead(archive)
     // A conflict can be a retry that has met its own write.
@@ -259,10 +262,21 @@ export async function replaceHead(
       throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
     const current = found.head ?? (await guessHead(archive, imported?.service))
     const head = imported?.prepare(current) ?? current
+    // Only once, because each request between the read and the write of the head makes a conflict more likely.
+    ahead ??= await chainsAheadOf(archive, current)
     chain ??= await chainFor(head)
-    const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name }
+    const starts = nextStarts(current, ahead, [])
+    const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name, starts }
     if ((await archive.writeHead(next, found.version)) !== null) return
   }
+}
+
+/** Lists the chains that have a later generation than the head. */
+export async function chainsAheadOf(archive: Archive, head: Head): Promise<StoredChain[]> {
+  const chains: StoredChain[] = []
+  for await (const chain of archive.chains(({ generation }) => generation > head.generation))
+    chains.push(chain)
+  return chains
 }
 
 /** Returns a substitute for a head that is lost, which is at least as new as all chains. `fallback` is its service if no chain names one. */

@@ -7,13 +7,15 @@
 import type { Call } from '@conclave/core'
 import { CoordinationError, type Head } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
-import { runsUpTo, type Archive } from '@conclave/storage'
+import { nextStarts, runsUpTo, type Archive } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
+import { chainsAheadOf } from './history.ts'
 import { usingArchive } from './using-archive.ts'
 
 interface Content {
   readonly head: Head
-  readonly objects: ReadonlyMap<string, Uint8Array>
+  /** The runs in their order, and then the parts of the snapshot. */
+  readonly objects: readonly (readonly [key: string, bytes: Uint8Array])[]
 }
 
 const what = 'moveBackup()'
@@ -51,12 +53,11 @@ async function read(archive: Archive): Promise<Content> {
     )
   const stored = await archive.chain(chain.id)
   if (!stored?.snapshot || !(await archive.isComplete(chain))) throw incomplete()
-  const objects = new Map<string, Uint8Array>()
-  const wanted = [...stored.snapshot.parts, ...runsUpTo(stored, chain.end.last)]
-  await forEach(wanted, async ({ key }) => {
+  const wanted = [...runsUpTo(stored, chain.end.last), ...stored.snapshot.parts]
+  const objects = await inBatches(wanted, async ({ key }) => {
     const bytes = await archive.place.get(key)
     if (bytes === null) throw incomplete()
-    objects.set(key, bytes)
+    return [key, bytes] as const
   })
   return { head, objects }
 }
@@ -65,10 +66,20 @@ async function write(archive: Archive, { head, objects }: Content): Promise<void
   const found = await archive.readHead()
   if (found.head !== null) refuseUnlessEarlier(found.head, head)
   await archive.checkConditionalWrites()
+  const ahead = found.head === null ? [] : await chainsAheadOf(archive, found.head)
   // Until the head follows, these make a new replica wait instead of starting empty.
-  await forEach([...objects], ([key, bytes]) => archive.place.put(key, bytes))
+  // The last part of the snapshot makes the chain a part of the history, so it waits for all others.
+  for (const some of [objects.slice(0, -1), objects.slice(-1)])
+    await inBatches(some, ([key, bytes]) => archive.place.put(key, bytes))
+  const starts = found.head
+    ? nextStarts(
+        found.head,
+        ahead.filter(({ id }) => id !== head.chain?.id),
+        head.starts ?? [],
+      )
+    : head.starts
   // A casting vote belongs to one head (U13), and only the original head shows that a cancelled exit has a lease again (U15).
-  const next = { ...head, pairing: undefined, finalAt: undefined }
+  const next = { ...head, pairing: undefined, finalAt: undefined, starts }
   if ((await archive.writeHead(next, found.head === null ? null : found.version)) === null)
     throw new CoordinationError(
       'BAD_BACKUP',
@@ -89,7 +100,9 @@ function refuseUnlessEarlier(found: Head, head: Head): void {
     )
 }
 
-async function forEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = []
   for (let at = 0; at < items.length; at += maxParallelRequests)
-    await Promise.all(items.slice(at, at + maxParallelRequests).map(work))
+    results.push(...(await Promise.all(items.slice(at, at + maxParallelRequests).map(work))))
+  return results
 }

@@ -149,7 +149,7 @@ async function write(
   plan: { readonly name: string | undefined; readonly epoch: number; readonly nowMs: number },
 ): Promise<void> {
   const { replica, service, takenMs } = file
-  // Fail before the upload: a chain that no head has named would still be a part of the history.
+  // Fail before the upload: older versions take even an abandoned chain for a part of the history.
   await archive.checkConditionalWrites()
   const prepare = (head: Head): Head => {
     refuseForeign(head, file)
