@@ -77,7 +77,7 @@ async function service() {
   const abandon = async (command = commands.restore): Promise<void> => {
     expect(await folders.interrupt(command, (_, key) => key.endsWith('-last.gz'))).toBe(true)
   }
-  return { folders, url, early, abandon, ...commands }
+  return { folders, url, file, early, abandon, ...commands }
 }
 
 test.each([
@@ -121,6 +121,61 @@ test('the undo of a restore skips the upload of an interrupted one', async () =>
   await rewindBackup(url, (await restore()).undoAt!)
 
   expect(await dataOf(url)).toBe('a b')
+})
+
+test('the undo of a second run also undoes a first one that has taken effect', async () => {
+  const { folders, url, restore } = await service()
+
+  await folders.interruptEverywhere(restore, async () => {
+    expect(await dataOf(url, (await restore()).undoAt)).toBe('a b')
+  })
+})
+
+test('the undo of a restore keeps the writes that were saved during its upload', async () => {
+  const { folders, url, restore } = await service()
+  await using peer = await openPeer(await optionsFor(url))
+  const session = await peer.session()
+  folders.afterRequest = async (_, key) => {
+    if (!key.endsWith('-last.gz')) return
+    folders.afterRequest = undefined
+    await nowApart()
+    await session.create('/c')
+    await session.saved?.()
+  }
+  const { undoAt } = await restore()
+
+  expect([await dataOf(url, undoAt), await dataOf(url, await nowApart())]).toEqual(['a b c', 'a'])
+  expect((await listBackups(url)).spans.at(-1)?.from.getTime()).toBe(undoAt!.getTime() + 1)
+})
+
+test('the undo of a restore brings back the result of a rewind that no replica has seen', async () => {
+  const { url, rewind } = await service()
+  const file = await buffer(exportBackup(url))
+  await rewind()
+  // A later time still undoes the rewind.
+  expect(await dataOf(url, await nowApart())).toBe('a b')
+  const { undoAt } = await restoreService(url, Readable.from([file]))
+
+  expect([await dataOf(url), await dataOf(url, undoAt)]).toEqual(['a b', 'a'])
+})
+
+test('older versions can undo the restore of an idle service, because the name of its chain has its start', async () => {
+  const { folders, url, restore } = await service()
+  const { undoAt } = await restore()
+  // This leaves only the names, which is all that they read.
+  folders.at(url).objects.delete('head')
+
+  expect(await dataOf(url, undoAt)).toBe('a b')
+})
+
+test('a snapshot that has never caught up with the log does not hide the later writes', async () => {
+  const { folders, url, file, early } = await service()
+  const archive = new Archive(folders.at(url), () => 1)
+  const { end } = await replicaOfBackup(await BackupReader.open(Readable.from([file])))
+  const start = { end, generation: 1, upToMs: early.getTime() }
+  await archive.uploadSnapshot(Readable.from([file]), start)
+
+  expect(await dataOf(url, await nowApart())).toBe('a b')
 })
 
 test('an abandoned upload neither enters the history later, nor replaces a damaged chain', async () => {

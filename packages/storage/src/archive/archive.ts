@@ -6,7 +6,7 @@ import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
 import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
-import { isAbandoned } from './chain-history.ts'
+import { isAbandoned, startedBy } from './chain-history.ts'
 import {
   chainIdOf,
   chainOf,
@@ -214,8 +214,7 @@ export class Archive {
 
   /** Yields the complete chains that had been the service's data by `atMs`, the newest first. */
   async *history(head: Head | null, atMs = Infinity): AsyncGenerator<StoredChain, void> {
-    const names = (await this.#names()).filter(({ fromMs }) => fromMs <= atMs)
-    for await (const chain of this.#folders(names))
+    for await (const chain of this.#folders(startedBy(await this.#names(), head, atMs)))
       if (chain.snapshot !== null && !isAbandoned(chain, head)) yield chain
   }
 
@@ -251,7 +250,7 @@ export class Archive {
     const names = (await this.#names()).filter(({ fromMs }) => fromMs <= sinceMs)
     // A single chain stays in any case.
     const known = names.length > 1 ? (await this.readHead()).head : null
-    for await (const chain of this.#folders(names)) {
+    for await (const chain of this.#folders(startedBy(names, known, sinceMs))) {
       if (isExpired) {
         // An operator may have chosen this chain from the past.
         const { head } = await this.readHead()

@@ -53,8 +53,10 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
 
 function isStart(start: unknown): boolean {
   if (!isRecord(start)) return false
-  const { id, fromMs } = start
-  return typeof id === 'string' && (fromMs === null || Number.isSafeInteger(fromMs))
+  const { id, fromMs, undoMs = 0 } = start
+  return (
+    typeof id === 'string' && [fromMs === null ? 0 : fromMs, undoMs].every(Number.isSafeInteger)
+  )
 }
 
 function isPairing(pairing: unknown): boolean {

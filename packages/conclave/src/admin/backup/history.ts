@@ -11,6 +11,7 @@ import {
   rewoundHead,
   systemRecords,
   type Chain,
+  type ChainStart,
   type Head,
 } from '@conclave/core/internal'
 import { badOption, callKeys, checkCallOptions, systemClock } from '@conclave/runtime'
@@ -18,8 +19,11 @@ import {
   backupOfReplica,
   backupOfZnodes,
   CorruptHead,
+  isOvertaken,
   loadCurrent,
+  maxClockSkewMs,
   nextStarts,
+  planStart,
   runsUpTo,
   tryLoad,
   type Archive,
@@ -70,8 +74,6 @@ export interface Rewound {
 
 /** Stands for the timeout of the sessions if the head is lost. */
 const unknownSessionMs = 60_000
-/** A time from another machine's log may be this far ahead. */
-const maxClockSkewMs = 60_000
 
 /** Lists the spans of time that `backup`, a URL as for `open`, has kept. Rejects with `STORAGE_FAILED` if it is unreachable. */
 export function listBackups(backup: string, call?: Call): Promise<BackupHistory> {
@@ -140,14 +142,14 @@ export function rewindBackup(
       await loadAt(archive, pastTime(to, 'to', 'rewind to')),
     )
     const { id, generation } = chain
-    await replaceHead(archive, name, async () => ({
+    await replaceHead(archive, name, {
       id,
       generation,
       end: replica.end,
       upToMs,
       runCount: 0,
       logBytes: 0,
-    }))
+    })
     return { upTo: new Date(upToMs), zxid: replica.end.last }
   })
 }
@@ -157,13 +159,13 @@ export function rewindBackup(
  * Rejects with `BAD_BACKUP` if no service has used `backup`.
  */
 export function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
-  return withName('resetBackup()', backup, options, (archive, name) =>
-    replaceHead(archive, name, ({ generation, chain }) => {
+  return withName('resetBackup()', backup, options, async (archive, name) => {
+    await replaceHead(archive, name, ({ generation, chain }) => {
       const [last, upToMs] = [chain?.end.last ?? makeZxid(1, 1), Math.floor(systemClock.wallMs())]
       const start = { end: { last, crc: 0 }, generation: generation + 1, upToMs }
       return archive.uploadSnapshot(backupOfZnodes(systemRecords(), last, upToMs), start)
-    }),
-  )
+    })
+  })
 }
 
 async function withName<T>(
@@ -213,7 +215,14 @@ export async function findHead(
 /** Loads the data of a time from the last chain of the history that had begun by then. */
 export async function loadAt(archive: Archive, atMs: number): Promise<LoadedChain> {
   const { head } = await findHead(archive)
-  for await (const chain of archive.history(head, atMs)) {
+  const history = archive.history(head, atMs)
+  for await (const chain of history) {
+    const { value: previous } = await history.next()
+    if (previous && isOvertaken(chain, previous)) {
+      const longer = await tryLoad(archive, previous, { upToMs: atMs })
+      if (typeof longer !== 'string' && longer.damage === null) return longer
+      if (typeof longer !== 'string') longer.replica.tree.discard()
+    }
     const loaded = await tryLoad(archive, chain, { upToMs: atMs })
     if (typeof loaded !== 'string')
       return atMs > loaded.upToMs ? loaded : { ...loaded, damage: null }
@@ -244,30 +253,36 @@ interface Import {
   readonly prepare: (head: Head) => Head
 }
 
-/** Writes the head of the next generation. Repeats that if a leader renews the head meanwhile. */
+/**
+ * Writes the head of the next generation. Repeats that if a leader renews the head meanwhile. `source` is a chain of the
+ * history, or uploads a new one, whose start is returned.
+ */
 export async function replaceHead(
   archive: Archive,
   name: string | undefined,
-  chainFor: (head: Head) => Promise<Chain>,
+  source: Chain | ((head: Head) => Promise<Chain>),
   imported?: Import,
-): Promise<void> {
+): Promise<ChainStart | undefined> {
   const operatorId = systemEntropy.seed() + 1
   let chain: Chain | undefined
+  let start: ChainStart | undefined
   let ahead: readonly StoredChain[] | undefined
   for (;;) {
     const found = await findHead(archive)
     // A conflict can be a retry that has met its own write.
-    if (found.head?.lineage.includes(operatorId) === true) return
+    if (found.head?.lineage.includes(operatorId) === true) return start
     if (!imported && found.version === null && !(await archive.hasChains()))
       throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
     const current = found.head ?? (await guessHead(archive, imported?.service))
     const head = imported?.prepare(current) ?? current
     // Only once, because each request between the read and the write of the head makes a conflict more likely.
     ahead ??= await chainsAheadOf(archive, current)
-    chain ??= await chainFor(head)
-    const starts = nextStarts(current, ahead, [])
+    chain ??= typeof source === 'function' ? await source(head) : source
+    // A durable write since the read of the head makes the write below fail, so the start follows all of them.
+    if (chain !== source) start = planStart(current, chain, Math.floor(systemClock.wallMs()))
+    const starts = nextStarts(current, ahead, start ? [start] : [])
     const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name, starts }
-    if ((await archive.writeHead(next, found.version)) !== null) return
+    if ((await archive.writeHead(next, found.version)) !== null) return start
   }
 }
 

@@ -14,6 +14,7 @@ import {
   maxEpoch,
   profileOf,
   type Chain,
+  type ChainStart,
   type Head,
   type Replica,
 } from '@conclave/core/internal'
@@ -95,8 +96,9 @@ export async function restoreService(
       // Empty replicas refuse a head with another name than theirs.
       const inUrl =
         found === 'empty' || found === 'broken' ? discoveryOption(backup).name : undefined
-      if (!dryRun) await write(archive, file, { name: name ?? inUrl, epoch, nowMs })
-      return { ...facts, found, undoAt: found === 'empty' ? undefined : new Date(nowMs - 1) }
+      const plan = { name: name ?? inUrl, epoch, nowMs }
+      const undoMs = (dryRun ? undefined : await write(archive, file, plan))?.undoMs ?? nowMs - 1
+      return { ...facts, found, undoAt: found === 'empty' ? undefined : new Date(undoMs) }
     })
   } finally {
     file.replica.tree.discard()
@@ -147,7 +149,7 @@ async function write(
   archive: Archive,
   file: LoadedFile,
   plan: { readonly name: string | undefined; readonly epoch: number; readonly nowMs: number },
-): Promise<void> {
+): Promise<ChainStart | undefined> {
   const { replica, service, takenMs } = file
   // Fail before the upload: older versions take even an abandoned chain for a part of the history.
   await archive.checkConditionalWrites()
@@ -167,5 +169,5 @@ async function write(
     // The history lists the chain under the time of the restore, but it has only the writes up to the file's time.
     return { ...chain, upToMs: takenMs }
   }
-  await replaceHead(archive, plan.name, upload, { service, prepare })
+  return replaceHead(archive, plan.name, upload, { service, prepare })
 }
