@@ -226,7 +226,41 @@ test('an interrupted move leaves the service alone, and a second run finishes', 
     expect(copied).toMatch(/^a b$|it has no data/)
     await moveBackup(url, to)
     expect(await stateOf(to)).toEqual(before)
+    expect(folders.at(url).objects.has('moved')).toBe(true)
   })
+})
+
+/** Returns the warnings of a move, from now until the test ends. */
+function moveWarnings(): string[] {
+  const messages: string[] = []
+  const listener = (warning: Error & { code?: string }): void => {
+    if (warning.code === 'CONCLAVE_SERVICE_MOVED') messages.push(warning.message)
+  }
+  process.on('warning', listener)
+  onTestFinished(() => void process.off('warning', listener))
+  return messages
+}
+
+test('a replica still starts with the former URL of a move, but warns and names the new one', async () => {
+  const { folders, url } = await service()
+  const [to, warnings] = [await folders.add(), moveWarnings()]
+  await moveBackup(url, to)
+  await moveBackup(to, to)
+  await Promise.all([visit(to, 'c'), visit(url, 'd')])
+
+  expect(warnings).toEqual([expect.stringContaining(`copied ${url} to ${to} on 2`)])
+  expect([await dataOf(to), await dataOf(url)]).toEqual(['a b c', 'a b d'])
+})
+
+test('a move from storage that it may only read succeeds with a warning', async () => {
+  const { folders, url } = await service()
+  const [to, warnings] = [await folders.add(), moveWarnings()]
+  const refuse = () => Promise.reject(new Error('access denied'))
+  Object.assign(folders.at(url), { put: refuse, swap: refuse, delete: refuse })
+  await moveBackup(url, to)
+
+  expect(await dataOf(to)).toBe('a b')
+  await expect.poll(() => warnings).toEqual([expect.stringMatching(/will not warn.*access denied/)])
 })
 
 test('a move back does not revive an upload that was abandoned there', async () => {
@@ -243,6 +277,7 @@ test('a move back does not revive an upload that was abandoned there', async () 
     expect(['a b', 'c']).toContain(await dataOf(url))
     await moveBackup(other, url)
     expect([await dataOf(url, between), await dataOf(url)]).toEqual(['a b', 'c'])
+    expect([url, other].map((one) => folders.at(one).objects.has('moved'))).toEqual([false, true])
   })
 })
 

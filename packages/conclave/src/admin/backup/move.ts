@@ -5,9 +5,11 @@
  * The new head names the running members, so new replicas join them. The first of those that leads then continues the chain.
  */
 import type { Call } from '@conclave/core'
-import { CoordinationError, type Head } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
+import { CoordinationError, messageOf, type Head } from '@conclave/core/internal'
+import { systemClock, warn } from '@conclave/runtime'
 import { nextStarts, runsUpTo, type Archive } from '@conclave/storage'
+import { leaveMoveNote, removeMoveNote } from '../../archive/move-note.ts'
+import { originOf } from '../../archive/origin.ts'
 import { resolveCall } from '../../options/options.ts'
 import { chainsAheadOf } from './history.ts'
 import { usingArchive } from './using-archive.ts'
@@ -23,15 +25,41 @@ const maxParallelRequests = 4
 
 /**
  * Copies the current data of a service, and the addresses of its replicas, from the URL `from` to the URL `to`. Replicas that
- * start with `to` then join the running ones, so this is no way to make a copy for tests. It changes nothing at `from`, and
- * needs the memory of the compressed data. Rejects with `BAD_BACKUP` if `from` has no complete and current data, or if `to` has anything
- * but an earlier state of the same service.
+ * start with `to` then join the running ones, so this is no way to make a copy for tests. At `from` it only leaves a note,
+ * which makes replicas that start there warn. Needs the memory of the compressed data. Rejects with `BAD_BACKUP` if `from` has no
+ * complete and current data, or if `to` has anything but an earlier state of the same service.
  */
 export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
   const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), systemClock.nowMs()]
-  const content = await usingArchive(what, from, call, read)
-  const leftMs = timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - systemClock.nowMs()))
-  await usingArchive(what, to, { signal, timeoutMs: leftMs }, (archive) => write(archive, content))
+  const rest = (): Call => ({
+    signal,
+    timeoutMs: timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - systemClock.nowMs())),
+  })
+  // The move works without the notes, for example with credentials that may only read `from`.
+  const orWarn = (flaw: string) => (error: unknown) => {
+    if (signal?.aborted === true) throw error
+    warn(
+      'CONCLAVE_SERVICE_MOVED',
+      `the data is copied, but ${flaw}. The cause: ${messageOf(error)}`,
+    )
+  }
+  const [content, origin] = await usingArchive(
+    what,
+    from,
+    call,
+    async (archive, location) => [await read(archive), originOf(location)] as const,
+  )
+  const target = await usingArchive(what, to, rest(), async (archive, location) => {
+    await write(archive, content)
+    await removeMoveNote(archive).catch(
+      orWarn('the new URL may still have the note of an earlier move'),
+    )
+    return location
+  })
+  if (originOf(target) === origin) return
+  await usingArchive(what, from, rest(), (archive) =>
+    leaveMoveNote(archive, target, new Date(systemClock.wallMs())),
+  ).catch(orWarn('a replica that starts with the old URL will not warn of the move'))
 }
 
 async function read(archive: Archive): Promise<Content> {

@@ -47,6 +47,8 @@ export interface ArchiveHost {
   readonly origin?: string
   /** With a network: returns true if one of the members that this head has named serves with the peer's secret. Never rejects. */
   readonly greet?: ((head: Head, members: readonly Registration[]) => Promise<boolean>) | undefined
+  /** Called after each read that has found a head. */
+  readonly onHeadFound?: (() => void) | undefined
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */
   readonly prepareStore: (restore: PreparedRestore) => Promise<void>
 }
@@ -141,10 +143,11 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive, clock, greet } = this.#parts
+    const { archive, clock, greet, onHeadFound } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const reading = await archive.readHead()
+      if (reading.head !== null) onHeadFound?.()
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)
         return { reading }

@@ -10,6 +10,7 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
+import { moveWarner } from '../../archive/move-note.ts'
 import { openArchive, publishingWarner } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
@@ -95,7 +96,7 @@ export async function openHere(
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     archive: archive
-      ? archiveHostOf(options, archive, (one) => replacement.prepare(one))
+      ? archiveHostOf(options, archive, emitWarning, (one) => replacement.prepare(one))
       : undefined,
     guests: application?.guests,
   })
@@ -122,12 +123,14 @@ export async function openHere(
 }
 
 function archiveHostOf(
-  { network }: PeerOptions,
+  { network, archive: location }: PeerOptions,
   archive: ArchiveHost['archive'],
+  warn: Warn,
   prepareStore: ArchiveHost['prepareStore'],
 ): ArchiveHost {
   const greet = network === null ? undefined : greeter(network, systemClock)
-  return { archive, greet, prepareStore }
+  const onHeadFound = location === null ? undefined : moveWarner(archive, location.label, warn)
+  return { archive, greet, onHeadFound, prepareStore }
 }
 
 /** Returns the TCP transport and discovery. If the port comes from discovery (SRV), listening waits for a lookup. */
