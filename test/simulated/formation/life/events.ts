@@ -94,9 +94,9 @@ async function* runScript(life: Life): Steps {
   const pod = yield* addReady(life)
   yield world.random.integer(200, 15_000)
   const ending = world.pick(['close', 'exit', 'kill'])
-  if (ending === 'close') return yield* retire(life, pod)
-  if (ending === 'kill') return life.crash(pod)
-  life.exit(pod)
+  if (ending === 'close') yield* retire(life, pod)
+  else if (ending === 'kill') life.crash(pod)
+  else life.exit(pod)
 }
 
 /** The old password stops working before the rollout that brings the new one. */

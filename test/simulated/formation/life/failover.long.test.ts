@@ -127,7 +127,7 @@ describe('U17: the status says that the failover is gone', () => {
 
     expect(statusOf(life.other.replica)).toMatchObject({
       failuresTolerated: 0,
-      failoverFailure: expect.stringContaining('has just stalled'),
+      failoverFailure: expect.stringContaining('has just stalled') as string,
     })
     await life.world.advance(2_000)
     expect(toleratedBy(life)).toEqual([1, 1])

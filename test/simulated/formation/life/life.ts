@@ -27,9 +27,9 @@ export class Life {
   readonly judge: Judge
   /** How many replicas the platform keeps running. */
   replicaCount: number
-  readonly #leaving = new Set<Pod>()
   /** The pod that has stalled last in this round. */
   suspect: Pod | undefined
+  readonly #leaving = new Set<Pod>()
 
   constructor(world: World, storage: 'bucket' | 'database', replicaCount: number) {
     const deployment = new Deployment(world, { replaceAfterMs: 15_000 })
@@ -92,9 +92,11 @@ export class Life {
   /** Lets the event happen until this moment, but for at most `roundMs`. */
   async live(steps: Steps, { stepCount, delayMs }: Moment): Promise<void> {
     const { world } = this
+    this.suspect = undefined
     let endMs = world.nowMs + (stepCount === 0 ? delayMs : roundMs)
     for (let count = 1; world.nowMs < endMs; count += 1) {
-      const { value: wait = Infinity } = await steps.next()
+      const next = await steps.next()
+      const wait = next.done === true ? Infinity : next.value
       const isAim = wait === Infinity ? count <= stepCount : count === stepCount
       if (isAim) endMs = world.nowMs + delayMs
       if (typeof wait === 'function') await world.reaches(wait, endMs - world.nowMs)
@@ -117,7 +119,6 @@ export async function ordinaryLife(
     world.isWriting = world.pick([true, false])
     world.note(`${name}${world.isWriting ? '' : ', in an idle service'}`)
     const steps = event(life)
-    life.suspect = undefined
     await life.live(
       steps,
       isAimed
