@@ -1,6 +1,7 @@
 /** U17 to U19: the failover outlasts the events of ordinary life, and the status says when it does not. */
 import { defaultTiming } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
+import { viewOf } from '../oracle.ts'
 import type { Pod } from '../recovery/service.ts'
 import { reopeningsIn, writes } from '../recovery/steps.ts'
 import { newWorld, statusOf } from '../steps.ts'
@@ -54,6 +55,28 @@ describe('U18: the failover is kept', () => {
     deployment.calmDown()
 
     expect(await world.reaches(() => world.voters.length === 2, 1_500)).toBe(true)
+  })
+
+  test('if the vote arrives while the survivor waits for the other to accept its epoch', async () => {
+    const { world, service, deployment, leader } = await running('bucket')
+    const { pods, bucket } = deployment
+    deployment.denyBucket(pods, 'refuses')
+    deployment.cutOff([leader])
+    await world.advance(3_000)
+    world.heal()
+    world.lookMs = 0.05
+    const isElected = ({ replica }: Pod): boolean => {
+      const { role, phase } = viewOf(replica).status
+      return role === 'leader' && phase === 'discovery'
+    }
+    await world.until('an election', () => pods.some(isElected))
+    world.lookMs = 50
+    const survivor = pods.find(isElected)!
+    service.lose(pods.find((pod) => pod !== survivor)!)
+    deployment.denyBucket([])
+    await world.until('the vote', () => bucket.head?.pairing?.vote !== undefined)
+
+    expect(await writes(world, survivor, 1_000)).toBe(true)
   })
 
   test('although the survivor never stops stalling', async () => {

@@ -182,6 +182,14 @@ const rows: readonly Row[] = [
     '{ probes: true, isRoutine: true }',
     '{ probes: false }',
   ],
+  [
+    'U18',
+    'a leader in discovery waits for ever with its vote',
+    'to accept its epoch',
+    `${archive}/casting-vote`,
+    'if (isStuck) zab.endEpoch()',
+    '',
+  ],
 ]
 
 export const failoverMutants = rows.map(
