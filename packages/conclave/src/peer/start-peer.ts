@@ -259,7 +259,8 @@ function archiveWork(
   if (location === null || host === undefined) return undefined
   const newMember = (): Member =>
     members[0] ?? { id: 1, role: 'voter', directoryId: newDirectoryId(entropy) }
-  return new ArchiveWork({ ...parts, ...host, location, clock, newMember, warn })
+  const origin = host.origin ?? originOf(location)
+  return new ArchiveWork({ ...parts, ...host, location, origin, clock, newMember, warn })
 }
 
 function outageWatch(

@@ -119,8 +119,12 @@ export class ArchiveLink {
     this.#archiver.onHeard(other)
   }
 
-  onRegistryConsulted(own: Registration, listing: Listing | null): void {
+  /** Returns the listing with the members that only the archive can vouch for. */
+  onRegistryConsulted(own: Registration, listing: Listing | null): Listing | null {
     this.#archiver.onRegistryConsulted(own, listing?.owners)
+    return listing?.members.length === 0
+      ? { ...listing, members: this.applicant.lockedOut }
+      : listing
   }
 
   /** Warns if this peer stops now as the last leader, and its last writes are not in the archive. */

@@ -320,8 +320,8 @@ export class Formation {
   }
 
   #onRegistryConsulted(event: FormationEvent & { readonly type: 'registry-consulted' }): void {
-    const { own, listing = null, failure } = event
-    this.#archive?.onRegistryConsulted(own, listing)
+    const { own, failure } = event
+    const listing = this.#archive?.onRegistryConsulted(own, event.listing ?? null) ?? null
     if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
     // A leader that serves introduces itself only while the head is its own, and reports failures as those of the backup.
     if (

@@ -27,6 +27,8 @@ export class Bucket {
   readonly place = new MemoryObjectStore()
   /** Stands for the URL with which a pod starts. `copy` leads to the result of `makeCopy`, which no hook watches, and all others to `place`. */
   originOf: (pod: Pod) => string = () => 'bucket'
+  /** Behind proxies, one URL can lead to either. */
+  usesCopy = (pod: Pod): boolean => this.originOf(pod) === 'copy'
   /** The longest time that a request takes to arrive, and its answer to return. */
   maxDelayMs = 20
   /** How much longer an object of a chain takes to arrive. */
@@ -90,7 +92,7 @@ export class Bucket {
 
   /** Returns the connection of one run of the pod's peer. */
   connect(pod: Pod): ObjectStore {
-    const isWatched = this.originOf(pod) !== 'copy'
+    const isWatched = !this.usesCopy(pod)
     const place = isWatched ? this.place : this.#copy
     const { database } = this
     const mark = <T extends object>(found: T, key: string): T =>

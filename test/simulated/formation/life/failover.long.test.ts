@@ -255,6 +255,52 @@ describe('U19: a survivor that cannot log in', () => {
   })
 })
 
+describe('U16: after a new password and a restart of the database', () => {
+  async function lockedOut(count: number): Promise<Life> {
+    const life = new Life(newWorld(), 'database', count)
+    await (count === 1 ? life.service.add().then(() => life.deployment.settle()) : life.restore())
+    await life.world.advance(3_000)
+    life.logins.changePassword()
+    life.logins.breakConnections()
+    life.deployment.goBack()
+    await life.world.advance(20_000)
+    return life
+  }
+
+  test.each([1, 2, 3])('a rollout of %i replicas loses no write', async (count) => {
+    const { world, service, deployment } = await lockedOut(count)
+    const { ensembleId } = statusOf(world.leader!)
+    for (const old of service.running) {
+      const next = await service.add()
+      await world.until('the new replica', () => next.replica.isReady, 5_000)
+      await deployment.retire([old])
+    }
+    await deployment.settle()
+
+    expect(reopeningsIn(service)).toEqual([])
+    expect(statusOf(world.leader!).ensembleId).toBe(ensembleId)
+  })
+
+  test('a new replica takes the uploads over', async () => {
+    const { world, service, deployment } = await lockedOut(2)
+    const { counter } = deployment.bucket.head!
+    await service.add()
+
+    expect(await world.reaches(() => deployment.bucket.head!.counter > counter, 40_000)).toBe(true)
+  })
+
+  test('a replica on a copy does not join', async () => {
+    const { world, service, deployment } = await lockedOut(1)
+    const [old] = deployment.pods
+    deployment.bucket.makeCopy()
+    deployment.bucket.originOf = (pod) => (pod === old ? 'bucket' : 'copy')
+    await service.add()
+    await world.advance(20_000)
+
+    expect(statusOf(old!.replica).members).toHaveLength(1)
+  })
+})
+
 describe('the loss of one of a pair', () => {
   test('makes the survivor upload each write within 2 s', async () => {
     const { world, service, deployment, leader, other } = await running('bucket')

@@ -240,11 +240,9 @@ export class Service {
         archive: archiveIn(this.bucket.connect(pod), given),
         origin: this.bucket.originOf(pod),
         greet: async (_, members) =>
-          this.running.some(
-            (one) =>
-              one.replica.isReady &&
-              members.some(({ directoryId }) => directoryId === factsOf(one).directoryId),
-          ),
+          this.running
+            .map(factsOf)
+            .filter((one) => members.some(({ directoryId }) => directoryId === one.directoryId)),
         prepareStore: (restore) => pod.disk.prepare(restore),
       },
       // After the step that has asked for it.

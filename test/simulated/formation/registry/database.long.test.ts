@@ -144,6 +144,18 @@ describe('a replica on a copy of the database', () => {
     expect(factsOf(pods[0]!).configuration?.members).toHaveLength(1)
   })
 
+  test('does not join at the same URL while the leader reaches its own database', async () => {
+    const deployment = await onDatabase(2)
+    const { world, service, bucket, pods } = deployment
+    bucket.makeCopy()
+    deployment.denyBucket([pods[1]!], 'refuses')
+    bucket.usesCopy = (pod) => !pods.includes(pod)
+    await service.add()
+    await world.advance(20_000)
+
+    expect(factsOf(pods[0]!).configuration?.members).toHaveLength(2)
+  })
+
   test('joins the original if the copy is the target of a move', async () => {
     const deployment = await onDatabase(1)
     const { world, service, bucket, pods } = deployment

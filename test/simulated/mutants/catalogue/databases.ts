@@ -67,6 +67,13 @@ const bugs = [
     'false',
     'neither joins nor starts',
   ],
+  [
+    'a replica joins by a follower that fails',
+    `${archive}/inheritance`,
+    'served.filter(({ id, leader }) => id === leader)',
+    'served.filter(({ id, leader }) => id !== leader)',
+    'does not join at the same URL',
+  ],
 ] as const
 
 const rows = bugs.map(([bug, file, from, to, test]): Row => [

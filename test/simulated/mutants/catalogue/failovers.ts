@@ -190,6 +190,22 @@ const rows: readonly Row[] = [
     'if (isStuck) zab.endEpoch()',
     '',
   ],
+  [
+    'U16',
+    'nobody joins members that are locked out',
+    'a rollout of 1 replicas',
+    'core/src/formation/archive-link',
+    'members: this.applicant.lockedOut',
+    'members: []',
+  ],
+  [
+    'U16',
+    'a copy joins members that are locked out',
+    'on a copy does not join',
+    `${archive}/inheritance`,
+    'head.profile?.origin === origin &&',
+    '',
+  ],
 ]
 
 export const failoverMutants = rows.map(

@@ -1,9 +1,11 @@
 /** Performs the transfers that the core requests for the option `backup`. A failure is an event, and never stops the peer. */
 import {
   formatZxid,
+  judgeMembers,
   markerPath,
   messageOf,
   restoreCause,
+  type Announcement,
   type ArchiveEffect,
   type ArchiveEvent,
   type Chain,
@@ -45,8 +47,8 @@ export interface ArchiveHost {
   readonly archive: Archive
   /** For simulations, whose buckets share one URL. Default: that of the option. */
   readonly origin?: string
-  /** With a network: returns true if one of the members that this head has named serves with the peer's secret. Never rejects. */
-  readonly greet?: ((head: Head, members: readonly Registration[]) => Promise<boolean>) | undefined
+  /** With a network: returns what the members that this head has named announce, if they have the peer's secret. Never rejects. */
+  readonly greet?: ((head: Head, members: readonly Registration[]) => Promise<readonly Announcement[]>) | undefined
   /** Called after each read that has found a head. */
   readonly onHeadFound?: (() => void) | undefined
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */
@@ -55,6 +57,7 @@ export interface ArchiveHost {
 
 export interface ArchiveParts extends ArchiveHost {
   readonly location: ArchiveLocation
+  readonly origin: string
   /** Only if the archive is the registry. */
   readonly registrar: Registrar | undefined
   readonly core: PeerCore
@@ -143,7 +146,7 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive, clock, greet, onHeadFound } = this.#parts
+    const { archive, clock, origin, greet, onHeadFound } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const reading = await archive.readHead()
@@ -152,8 +155,8 @@ export class ArchiveWork {
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)
         return { reading }
       const { members } = reading.inherited
-      const isServed = await greet(reading.head, members)
-      return { reading: { ...reading, inherited: { members, isServed } } }
+      const verdict = judgeMembers(reading.head, origin, await greet(reading.head, members))
+      return { reading: { ...reading, inherited: { members, ...verdict } } }
     }
     const version = await archive.writeHead(effect.head, effect.version)
     return version === null ? {} : { reading: { head: effect.head, version } }

@@ -1,7 +1,8 @@
 /**
- * Finds out whether the members that an inherited head has named still serve, perhaps on the original of a copied database (U16).
+ * Asks the members that an inherited head has named for their state. They may still serve, perhaps on the original of a copied database (U16).
  * It connects as a client, which announces nothing, so they never learn of this peer.
  */
+import type { Announcement } from '@conclave/core/internal'
 import { Prober } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import type { Protection } from '../../options/network-options.ts'
@@ -17,23 +18,28 @@ export function greeter({ tls, secret }: Protection, clock: Clock): ArchiveHost[
     const owners = profile?.fingerprints ?? []
     // Another secret would only cause warnings there.
     if (secret !== null && !fingerprintsFor(service).some((one) => owners.includes(one)))
-      return false
+      return []
     const prober = new Prober({ tls, clock, ...(secret && { secret }) })
-    const answers = members.flatMap(({ directoryId, addresses }) =>
-      addresses.map(async (address) => {
-        const entry = await prober.enter(address)
-        if ('code' in entry) return false
-        entry.socket?.destroy()
-        return entry.announcement.directoryId === directoryId && entry.announcement.leader !== 0
-      }),
-    )
-    return new Promise<boolean>((resolve) => {
-      const cancel = clock.after(answerMs, () => resolve(false))
-      for (const answer of answers) void answer.then((serves) => serves && resolve(true))
-      void Promise.all(answers).then((all) => {
+    const answers: Announcement[] = []
+    return new Promise<readonly Announcement[]>((resolve) => {
+      const cancel = clock.after(answerMs, () => resolve([...answers]))
+      const finish = (): void => {
         cancel()
-        resolve(all.includes(true))
-      })
+        resolve([...answers])
+      }
+      const greetings = members.flatMap(({ directoryId, addresses }) =>
+        addresses.map(async (address) => {
+          const entry = await prober.enter(address)
+          if ('code' in entry) return
+          entry.socket?.destroy()
+          const { announcement } = entry
+          if (announcement.directoryId !== directoryId) return
+          answers.push(announcement)
+          // The leader speaks for all.
+          if (announcement.leader !== 0 && announcement.leader === announcement.id) finish()
+        }),
+      )
+      void Promise.all(greetings).then(finish)
     }).finally(() => prober.close())
   }
 }

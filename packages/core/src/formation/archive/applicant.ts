@@ -7,6 +7,7 @@ import type { EnsembleId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { ArchiveOptions, Seed } from '../../step/archive.ts'
 import type { Reason } from '../../step/reason.ts'
+import type { Registration } from '../../step/registry.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
@@ -126,6 +127,12 @@ export class Applicant {
   /** The ensembles that have owned the head. */
   get owners(): readonly EnsembleId[] {
     return this.#parts.access.reading?.head?.lineage ?? []
+  }
+
+  /** The members that an inherited head has named, if they cannot name themselves again (U16). */
+  get lockedOut(): readonly Registration[] {
+    const { reading } = this.#parts.access
+    return reading?.head && reading.inherited?.isLockedOut === true ? reading.inherited.members : []
   }
 
   /** True if this peer's ensemble has never served, and the head no longer has its claim. It has nothing to lose (U6). */

@@ -61,7 +61,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'inherited':
       return `${label} has been restarted, restored or copied, so this replica is waiting, in case a running service writes to it. That takes 12 s, or at most 30`
     case 'copied':
-      return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, add conclave.movedTo=HOST/DATABASE to the URL. After a restart, this ends by itself`
+      return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, or another address of the same database, add conclave.movedTo=${/\/\/([^?]*)/.exec(label)?.[1] ?? 'HOST/DATABASE'} to the URL. After a restart, this ends by itself`
     case 'claimed': {
       const detail =
         blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`
