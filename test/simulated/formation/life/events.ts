@@ -64,9 +64,22 @@ function* freeze(life: Life, pod: Pod, forMs: number): Generator<Wait> {
   }
 }
 
+/** A process that is still starved makes one request sooner than it completes the handshakes of its links. */
+function* wakeSlowly(life: Life, pod: Pod, forMs: number): Generator<Wait> {
+  life.deployment.cutOff([pod])
+  try {
+    life.judge.onStalled(pod, forMs)
+    yield forMs
+  } finally {
+    life.world.heal()
+  }
+}
+
 async function* stall(life: Life): Steps {
   const { world, service } = life
-  yield* freeze(life, world.pick(service.running), world.random.integer(300, 3_000))
+  const pod = world.pick(service.running)
+  yield* freeze(life, pod, world.random.integer(300, 3_000))
+  if (world.pick([true, false])) yield* wakeSlowly(life, pod, world.random.integer(300, 900))
 }
 
 /** As a process does that is near its limit of memory. */
