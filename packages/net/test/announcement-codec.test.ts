@@ -89,7 +89,9 @@ const vote = { headId: '1f3a@9c2e', from: 3, upTo: 4, directoryId: full.director
 test.each([
   { isHeadFailing: true, wantedVote: vote },
   { relayed: { vote, epoch: 7, last: full.last } },
-])('a vote that a relay fetches survives the round trip: %j', (fields) => {
+  { wantedClaim: { ensembleId: 9, origin: '9c2e', service: 5, generation: 1, sessionMs: 0 } },
+  { relayedClaim: { ensembleId: 9, epoch: 107 } },
+])('what a relay fetches survives the round trip: %j', (fields) => {
   const ownership = { leaseMs: 0, sessionMs: 10_000, hasLostClaim: false, ...fields }
   const one = { ...full, hasArchive: true, ownership }
 

@@ -23,7 +23,7 @@ import {
   describeRegistryOutage,
   reasonOf,
 } from './support/reasons.ts'
-import { leaderlessMs, longWaitMs, silentAddressMs } from './support/timing.ts'
+import { freshProbeMs, leaderlessMs, longWaitMs, silentAddressMs } from './support/timing.ts'
 
 interface Parts {
   readonly archiver: Archiver
@@ -58,6 +58,8 @@ export class ArchiveLink {
   #facts = noFormationFacts
   /** Since when the peer has searched although it has a leader, because the head pauses its ensemble. */
   #pausedSinceMs = Infinity
+  /** True while the peer has data, and searches because it has no leader. */
+  #isSurvivor = false
 
   constructor({ archiver, state, discovered, options, voterCount }: Parts) {
     const { founderCount, directoryId } = options
@@ -127,6 +129,22 @@ export class ArchiveLink {
       : listing
   }
 
+  /** For a survivor whose lookup has failed: what an empty replica that reads the registry has found there (U20). */
+  get borrowedListing(): Listing | null {
+    const { nowMs, ensembleId } = this.#state
+    if (!this.#isSurvivor) return null
+    const reader = this.#discovered.introduced.find(
+      ({ hasData, ownership, atMs }) =>
+        !hasData && ownership && ownership.isHeadFailing !== true && nowMs - atMs <= freshProbeMs,
+    )
+    if (reader === undefined) return null
+    const entries = (reader.sightings ?? []).map(({ directoryId, address }) => ({
+      directoryId,
+      addresses: [address],
+    }))
+    return { owners: [ensembleId], members: [], entries, isPartial: true }
+  }
+
   /** Warns if this peer stops now as the last leader, and its last writes are not in the archive. */
   warnIfUnfinished(): void {
     this.#archiver.warnIfUnfinished()
@@ -141,6 +159,7 @@ export class ArchiveLink {
     const isSearching = synced.is
       ? this.awaitsHead && !this.#facts.isLeaving
       : this.#watch(hasData, synced.sinceMs, hearsLeader)
+    this.#isSurvivor = hasData && isSearching && !synced.is
     this.#useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', synced.is)
   }
 

@@ -322,6 +322,7 @@ export class Formation {
   #onRegistryConsulted(event: FormationEvent & { readonly type: 'registry-consulted' }): void {
     const { own, failure } = event
     const listing = this.#archive?.onRegistryConsulted(own, event.listing ?? null) ?? null
+    const borrowed = failure === undefined ? null : (this.#archive?.borrowedListing ?? null)
     if (this.#address instanceof RegisteredAddress) this.#address.onLocated(own.addresses)
     // A leader that serves introduces itself only while the head is its own, and reports failures as those of the backup.
     if (
@@ -330,6 +331,7 @@ export class Formation {
     )
       this.#discovered.onRegistryRead(null, this.#state.nowMs)
     else if (failure === undefined) this.#discovered.onRegistryRead(listing, this.#state.nowMs)
+    else if (borrowed !== null) this.#discovered.onRegistryRead(borrowed, this.#state.nowMs)
     else this.#discovered.onDiscoveryFailed(failure, this.#state.nowMs)
   }
 

@@ -101,6 +101,26 @@ export interface Ownership {
   /** From a voter of a pair that cannot use the archive: the vote that another replica should fetch (U19). Peers of 0.9.0 do neither. */
   readonly wantedVote?: CastingVote | undefined
   readonly relayed?: RelayedVote | undefined
+  /** The same for the claim of a survivor without a quorum (U20). */
+  readonly wantedClaim?: WantedClaim | undefined
+  readonly relayedClaim?: RelayedClaim | undefined
+}
+
+export interface WantedClaim {
+  /** The ensemble that the sender would recover. */
+  readonly ensembleId: EnsembleId
+  /** Where the sender tries to read the head. */
+  readonly origin: string
+  /** Those of its data. */
+  readonly service: number
+  readonly generation: number
+  readonly sessionMs: number
+}
+
+/** A claim that the sender has seen in the head, with the first epoch of that ensemble. */
+export interface RelayedClaim {
+  readonly ensembleId: EnsembleId
+  readonly epoch: number
 }
 
 /** A casting vote that the sender has seen in the head, with the head's epoch and the end of its chain. */

@@ -21,6 +21,8 @@ export type RegistryUse = 'none' | 'list' | 'search'
 export interface Listing {
   /** The lineage in the head. */
   readonly owners: readonly EnsembleId[]
+  /** The ensemble that has claimed the head, if any. */
+  readonly claimant?: EnsembleId
   /** The members that the head names, the leader first. */
   readonly members: readonly Registration[]
   readonly entries: readonly Registration[]

@@ -72,12 +72,23 @@ function laterFields({
 }
 
 function ownershipFields(one: Ownership): unknown[] {
-  const { isHeadFailing = false, wantedVote, relayed } = one
+  const { isHeadFailing = false, wantedVote, relayed, wantedClaim, relayedClaim } = one
   const fields = [one.leaseMs, one.sessionMs, one.hasLostClaim, one.isByHead === true]
-  if (wantedVote === undefined && relayed === undefined)
+  const hasClaim = wantedClaim !== undefined || relayedClaim !== undefined
+  if (wantedVote === undefined && relayed === undefined && !hasClaim)
     return isHeadFailing ? [...fields, true] : fields
   const ofRelay = relayed ? [voteFields(relayed.vote), relayed.epoch, relayed.last] : null
-  return [...fields, isHeadFailing, wantedVote ? voteFields(wantedVote) : null, ofRelay]
+  const ofVote = [isHeadFailing, wantedVote ? voteFields(wantedVote) : null, ofRelay]
+  return [...fields, ...ofVote, ...(hasClaim ? claimFields(one) : [])]
+}
+
+function claimFields({ wantedClaim: wanted, relayedClaim: given }: Ownership): unknown[] {
+  return [
+    wanted
+      ? [wanted.ensembleId, wanted.origin, wanted.service, wanted.generation, wanted.sessionMs]
+      : null,
+    given ? [given.ensembleId, given.epoch] : null,
+  ]
 }
 
 /** Writes `null` for a size without a limit. */
@@ -148,6 +159,7 @@ function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
     ...(tuple.more && tuple.boolean('isByHead') && { isByHead: true }),
     ...(tuple.more && tuple.boolean('isHeadFailing') && { isHeadFailing: true }),
     ...(tuple.more && readRelayFields(tuple)),
+    ...(tuple.more && readClaimFields(tuple)),
   }
 }
 
@@ -161,6 +173,23 @@ function readRelayFields(tuple: Tuple): Pick<Ownership, 'wantedVote' | 'relayed'
     last: given.zxid('last'),
   }
   return { ...(wantedVote && { wantedVote }), ...(relayed && { relayed }) }
+}
+
+function readClaimFields(tuple: Tuple): Pick<Ownership, 'wantedClaim' | 'relayedClaim'> {
+  const wanted = tuple.tupleOrNull('wantedClaim')
+  const wantedClaim = wanted && {
+    ensembleId: wanted.count('ensembleId'),
+    origin: wanted.string('origin', maxNameLength),
+    service: wanted.count('service'),
+    generation: wanted.count('generation'),
+    sessionMs: wanted.count('sessionMs'),
+  }
+  const given = tuple.tupleOrNull('relayedClaim')
+  const relayedClaim = given && {
+    ensembleId: given.count('ensembleId'),
+    epoch: given.epoch('epoch'),
+  }
+  return { ...(wantedClaim && { wantedClaim }), ...(relayedClaim && { relayedClaim }) }
 }
 
 function readVote(tuple: Tuple): CastingVote {

@@ -42,6 +42,7 @@ export class Registry {
     // Even the profile of an earlier epoch is worth a try, because it names each directory.
     return {
       owners: head?.lineage ?? [],
+      ...(head && head.claimant !== 0 && { claimant: head.claimant }),
       members: head?.profile?.members ?? [],
       entries,
       isPartial,

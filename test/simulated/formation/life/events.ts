@@ -16,6 +16,7 @@ export const events = {
   scaling: scale,
   'a script': runScript,
   'a new password': changePassword,
+  'a new password and a restart of the storage': lockOut,
   'the loss of access to the storage': blockOne,
   'a restart of the storage': restartStorage,
   'a failover of the storage': failOver,
@@ -117,6 +118,14 @@ async function* changePassword(life: Life): Steps {
   life.logins.changePassword()
   life.judge.onStorageFailed('for all')
   yield life.world.random.integer(10_000, 50_000)
+  yield* rollOut(life)
+}
+
+async function* lockOut(life: Life): Steps {
+  life.logins.changePassword()
+  yield* restartStorage(life)
+  life.judge.onStorageFailed('for all')
+  yield life.world.random.integer(1_000, 30_000)
   yield* rollOut(life)
 }
 

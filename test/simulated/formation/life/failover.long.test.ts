@@ -1,9 +1,9 @@
-/** U17 to U19: the failover outlasts the events of ordinary life, and the status says when it does not. */
+/** U16 to U20: the failover outlasts the events of ordinary life, and the status says when it does not. */
 import { defaultTiming } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { viewOf } from '../oracle.ts'
 import type { Pod } from '../recovery/service.ts'
-import { reopeningsIn, writes } from '../recovery/steps.ts'
+import { has, reopeningsIn, writes } from '../recovery/steps.ts'
 import { newWorld, statusOf } from '../steps.ts'
 import { Life } from './life.ts'
 
@@ -287,6 +287,41 @@ describe('U16: after a new password and a restart of the database', () => {
     await service.add()
 
     expect(await world.reaches(() => deployment.bucket.head!.counter > counter, 40_000)).toBe(true)
+  })
+
+  test.each([2, 3])('U20: the last of %i keeps its writes through a new replica', async (count) => {
+    const { world, service, deployment } = await lockedOut(count)
+    const [survivor, ...lost] = deployment.pods.toReversed() as [Pod, ...Pod[]]
+    const path = await world.oracle.record(survivor.replica, await survivor.replica.peer.session())
+    for (const pod of lost) service.lose(pod)
+    const next = await service.add()
+    await world.until('the new replica', () => next.replica.isReady, 45_000)
+
+    expect(has(next, path)).toBe(true)
+    expect(reopeningsIn(service)).toEqual(['recover'])
+  })
+
+  test('U20: no claim is relayed while the other replica renews the head', async () => {
+    const { world, service, deployment, logins, leader, other } = await running('bucket')
+    logins.blocked.set(other, 'refuses')
+    const next = await service.add()
+    deployment.cutOff([leader], [other, next])
+    await world.advance(45_000)
+
+    expect(statusOf(other.replica).ready).toBe(false)
+    expect(reopeningsIn(service)).toEqual([])
+  })
+
+  test('U20: no claim is relayed through a copy', async () => {
+    const { world, service, deployment, logins, leader, other } = await running('bucket')
+    logins.blocked.set(other, 'refuses')
+    deployment.bucket.makeCopy()
+    deployment.bucket.originOf = () => 'copy'
+    service.lose(leader)
+    await service.add()
+    await world.advance(45_000)
+
+    expect(reopeningsIn(service)).toEqual([])
   })
 
   test('a replica on a copy does not join', async () => {

@@ -81,7 +81,10 @@ export class Life {
     )
     while (service.running.length < this.replicaCount) await service.add()
     const isOutdated = (pod: Pod): boolean => !logins.hasPassword(pod)
-    for (const old of service.running.filter(isOutdated)) await deployment.restart(old)
+    for (const old of service.running.filter(isOutdated)) {
+      logins.givePassword(old)
+      await deployment.restart(old)
+    }
     await deployment.retire(service.running.slice(this.replicaCount))
     await deployment.settle()
     const isWhole = (): boolean => world.statuses.every((one) => one.failuresTolerated > 0)

@@ -4,7 +4,7 @@
  */
 import type { Bucket, Outage } from '../archive/bucket.ts'
 import type { Pod } from '../recovery/service.ts'
-import type { World } from '../world.ts'
+import type { Replica, World } from '../world.ts'
 
 /** After this time without a request, a peer closes its connection to a database. */
 const idleMs = 15_000
@@ -17,8 +17,10 @@ export class Logins {
   readonly #world: World
   readonly #isDatabase: boolean
   #password = 0
-  /** For each process: the password that it has started with, and the last use of its connection. */
-  readonly #logins = new WeakMap<object, { readonly password: number; usedMs: number }>()
+  /** The password that each replica was given. It keeps that when it reopens for a recovery. */
+  readonly #passwords = new WeakMap<Replica, number>()
+  /** For each run of a peer: the last use of its connection. */
+  readonly #usedMs = new WeakMap<object, number>()
   #brokenMs = -Infinity
   /** The lowest password that has not met a restart of the server since it was changed. */
   #oldestOpen = 0
@@ -31,7 +33,7 @@ export class Logins {
 
   changePassword(): void {
     this.#world.note('the password changes')
-    for (const { inside } of this.#world.running) this.#loginOf(inside.started)
+    for (const replica of this.#world.running) this.#passwordOf(replica)
     this.#password += 1
     if (!this.#isDatabase) this.#oldestOpen = this.#password
   }
@@ -42,12 +44,16 @@ export class Logins {
   }
 
   hasPassword(pod: Pod): boolean {
-    return this.#loginOf(pod.replica.inside.started).password === this.#password
+    return this.#passwordOf(pod.replica) === this.#password
+  }
+
+  givePassword(pod: Pod): void {
+    this.#passwords.set(pod.replica, this.#password)
   }
 
   /** Returns true if a replica that has done its best can use the storage now. */
   isUpFor(pod: Pod): boolean {
-    const { password } = this.#loginOf(pod.replica.inside.started)
+    const password = this.#passwordOf(pod.replica)
     return this.outage === undefined && !this.blocked.has(pod) && password >= this.#oldestOpen
   }
 
@@ -56,16 +62,17 @@ export class Logins {
     if (this.outage !== undefined) return this.outage
     if (this.blocked.has(pod)) return this.blocked.get(pod)
     if (!this.#world.running.includes(pod.replica)) return undefined
-    const login = this.#loginOf(pod.replica.inside.started)
-    const isOpen = this.#isDatabase && login.usedMs > Math.max(nowMs - idleMs, this.#brokenMs)
-    if (!isOpen && login.password !== this.#password) return 'refuses'
-    login.usedMs = nowMs
+    const { started } = pod.replica.inside
+    const usedMs = this.#usedMs.get(started) ?? -Infinity
+    const isOpen = this.#isDatabase && usedMs > Math.max(nowMs - idleMs, this.#brokenMs)
+    if (!isOpen && !this.hasPassword(pod)) return 'refuses'
+    this.#usedMs.set(started, nowMs)
     return undefined
   }
 
-  #loginOf(process: object): { readonly password: number; usedMs: number } {
-    const login = this.#logins.get(process) ?? { password: this.#password, usedMs: -Infinity }
-    this.#logins.set(process, login)
-    return login
+  #passwordOf(replica: Replica): number {
+    const password = this.#passwords.get(replica) ?? this.#password
+    this.#passwords.set(replica, password)
+    return password
   }
 }

@@ -193,7 +193,7 @@ const rows: readonly Row[] = [
   [
     'U16',
     'nobody joins members that are locked out',
-    'a rollout of 1 replicas',
+    'replicas loses no write',
     'core/src/formation/archive-link',
     'members: this.applicant.lockedOut',
     'members: []',
@@ -205,6 +205,30 @@ const rows: readonly Row[] = [
     `${archive}/inheritance`,
     'head.profile?.origin === origin &&',
     '',
+  ],
+  [
+    'U20',
+    'a relay claims without a hold',
+    'while the other replica renews',
+    `${archive}/claim-relay`,
+    'if (claim.blockerOf(claimant) !== null) return',
+    '',
+  ],
+  [
+    'U20',
+    'a relay claims a copy',
+    'relayed through a copy',
+    `${archive}/claim-relay`,
+    'wanted.origin !== options.origin || ',
+    '',
+  ],
+  [
+    'U20',
+    'nobody finds the recovered survivor',
+    'keeps its writes through a new replica',
+    'core/src/formation/discovery/discovered-peers',
+    'isRegistered || isClaimant',
+    'isRegistered',
   ],
 ]
 

@@ -48,7 +48,9 @@ export interface ArchiveHost {
   /** For simulations, whose buckets share one URL. Default: that of the option. */
   readonly origin?: string
   /** With a network: returns what the members that this head has named announce, if they have the peer's secret. Never rejects. */
-  readonly greet?: ((head: Head, members: readonly Registration[]) => Promise<readonly Announcement[]>) | undefined
+  readonly greet?:
+    | ((head: Head, members: readonly Registration[]) => Promise<readonly Announcement[]>)
+    | undefined
   /** Called after each read that has found a head. */
   readonly onHeadFound?: (() => void) | undefined
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */

@@ -17,8 +17,7 @@ export function greeter({ tls, secret }: Protection, clock: Clock): ArchiveHost[
   return async ({ service, profile }, members) => {
     const owners = profile?.fingerprints ?? []
     // Another secret would only cause warnings there.
-    if (secret !== null && !fingerprintsFor(service).some((one) => owners.includes(one)))
-      return []
+    if (secret !== null && !fingerprintsFor(service).some((one) => owners.includes(one))) return []
     const prober = new Prober({ tls, clock, ...(secret && { secret }) })
     const answers: Announcement[] = []
     return new Promise<readonly Announcement[]>((resolve) => {

@@ -12,6 +12,7 @@ import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
 import type { Claim, Claimant } from './claim.ts'
+import type { ClaimWish } from './claim-relay.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { isClosedMarker } from './marker-access.ts'
@@ -35,6 +36,7 @@ interface ApplicantParts {
   readonly access: HeadAccess
   readonly watch: HeadWatch
   readonly claim: Claim
+  readonly claimWish: ClaimWish
   readonly replica: () => Replica
 }
 
@@ -174,10 +176,13 @@ export class Applicant {
    * Otherwise returns what the new ensemble must begin with.
    */
   clear(intent: Intent): Partial<Seed> | null {
-    const { state, access, watch, options } = this.#parts
+    const { state, access, watch, options, claimWish } = this.#parts
     const claimant = this.#claimantOf(intent)
     // With a registry, only the head shows that the others are gone (U1).
-    if (options.isRegistry) return this.#claim({ ...claimant, mayRestore: !intent.isClosing })
+    if (options.isRegistry) {
+      const relayed = access.failure === undefined ? null : claimWish.ask(claimant)
+      return relayed ?? this.#claim({ ...claimant, mayRestore: !intent.isClosing })
+    }
     const { data } = claimant
     const head = access.reading?.head ?? null
     // The head of another service is left alone, and does not keep this one from recovering.

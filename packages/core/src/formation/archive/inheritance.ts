@@ -6,6 +6,8 @@
  */
 import type { Announcement } from '../../step/announcement.ts'
 import type { Head, Inheritance } from '../../step/archive.ts'
+import { isAhead, reachOf } from './casting-vote.ts'
+import { ownerOf } from './own-data.ts'
 
 export function judgeMembers(
   head: Head,
@@ -13,8 +15,11 @@ export function judgeMembers(
   answers: readonly Announcement[],
 ): Pick<Inheritance, 'isServed' | 'isLockedOut'> {
   const served = answers.filter(({ leader }) => leader !== 0)
-  // A follower that fails says nothing about its leader.
-  const deciding = served.length > 0 ? served.filter(({ id, leader }) => id === leader) : answers
+  // A follower that fails says nothing about its leader. Without a leader, only data that is no older is worth a wait.
+  const deciding =
+    served.length > 0
+      ? served.filter(({ id, leader }) => id === leader)
+      : answers.filter((one) => one.ensembleId === ownerOf(head) && !isAhead(reachOf(head), one))
   const isLockedOut =
     head.profile?.origin === origin &&
     deciding.length > 0 &&

@@ -8,8 +8,8 @@ import type { PeerId } from '../../ids.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import type { HeadAccess } from './head-access.ts'
-import { ownerOf } from './own-data.ts'
-import { maxReliefEpochs, reliefMs, renewMs } from './timing.ts'
+import { firstEpochAfter, ownerOf } from './own-data.ts'
+import { maxReliefEpochs, pollMs, reliefMs, renewMs } from './timing.ts'
 
 interface ReliefParts {
   readonly state: ZabState
@@ -33,12 +33,13 @@ export class Relief {
     this.#askedMs = -Infinity
   }
 
-  /** A request of this leader has failed. One that is only slow does not count. */
-  onFailure(): void {
+  /** A request of this leader has failed. One that is only slow does not count. `isPaused` is true if its ensemble waits for the head. */
+  onFailure(isPaused: boolean): void {
     const { state, zab } = this.#parts
     const { nowMs } = state
     this.#failingSinceMs = Math.min(this.#failingSinceMs, nowMs)
-    if (nowMs < Math.max(this.#failingSinceMs, this.#askedMs) + reliefMs.afterMs) return
+    const afterMs = isPaused ? pollMs : reliefMs.afterMs
+    if (nowMs < Math.max(this.#failingSinceMs, this.#askedMs) + afterMs) return
     if (nowMs < this.#handedOverMs + reliefMs.everyMs) return
     this.#askedMs = nowMs
     for (const id of zab.syncedLearners) {
@@ -53,8 +54,9 @@ export class Relief {
   #onProbed(): void {
     const { state, zab, access } = this.#parts
     const head = access.reading?.head
-    if (!head || ownerOf(head) !== state.ensembleId) return
-    if (state.currentEpoch - head.epoch < maxReliefEpochs)
+    if (!head || ![ownerOf(head), head.claimant].includes(state.ensembleId)) return
+    const fromEpoch = ownerOf(head) === state.ensembleId ? head.epoch : firstEpochAfter(head)
+    if (state.currentEpoch - fromEpoch < maxReliefEpochs)
       state.send(zab.followed, { type: 'relief-offer' })
   }
 

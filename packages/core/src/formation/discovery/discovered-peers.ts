@@ -305,7 +305,10 @@ export class DiscoveredPeers {
 
   #isNamed(other: Announcement): boolean {
     const isRegistered = this.#registered.some((one) => one.directoryId === other.directoryId)
-    return (isRegistered || this.#sightings.has(other.directoryId)) && !this.#isForeign(other)
+    // A recovery gives a directory a new id, which a survivor without the registry cannot enter there (U20).
+    const isClaimant = other.ensembleId === this.listing?.claimant
+    const isKnown = isRegistered || isClaimant || this.#sightings.has(other.directoryId)
+    return isKnown && !this.#isForeign(other)
   }
 
   /** Returns true for a recent listing. Age counts from the last successful lookup, so an outage expires nothing. */
