@@ -1,5 +1,6 @@
 /** Performs the transfers that the core requests for the option `backup`. A failure is an event, and never stops the peer. */
 import {
+  epochsSkippedAfterCrash,
   formatZxid,
   judgeMembers,
   markerPath,
@@ -75,8 +76,6 @@ export interface ArchiveParts extends ArchiveHost {
 const pruneMs = { bucket: 3_600_000, database: 60_000 }
 /** A peer that waits for the head reads it more often than this. */
 const recentReadMs = 10_000
-/** A restore that has lost writes skips as many epochs as one after a crash, so that topics notice. */
-const epochsSkippedAfterDamage = 100
 
 export class ArchiveWork {
   readonly #parts: ArchiveParts
@@ -228,7 +227,8 @@ export class ArchiveWork {
     }
     const loss = lossOf(head, loaded, location.label, core.inspect().status.damaged)
     const bytes = backupOfReplica(replica, loaded.upToMs)
-    const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterDamage)
+    // A restore that has lost writes skips epochs, so that topics notice.
+    const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterCrash)
     const lineage = {
       cause: restoreCause(new Date(loaded.upToMs).toISOString(), head.isClosed),
       supersedes,
