@@ -7,7 +7,7 @@ import type { Pod } from '../recovery/service.ts'
 import type { Life } from './life.ts'
 
 const promisedMs = 3_000
-/** If the victim has stalled before. */
+/** If the victim has stalled before, or the leader is leaving. */
 const afterStallMs = 6_000
 /** How long nothing else fails after a kill. */
 const aftermathMs = 30_000
@@ -89,6 +89,10 @@ export class Judge {
       nowMs >= this.#repairedMs &&
       logins.isUpFor(victim) &&
       !others.some((pod) => stalledWithin(repairMs.stall, pod))
+    const isLeaderLeaving = others.some(
+      (pod) => pod.replica === world.leader && this.#life.isLeaving(pod),
+    )
+    const dueMs = isLeaderLeaving || stalledWithin(afterStallMs, victim) ? afterStallMs : promisedMs
     const said = world.statuses.map(({ failuresTolerated }) => failuresTolerated).join(', ')
     world.note(`the kill of port ${victim.port}, while failuresTolerated is ${said}`)
     if (isPromised) world.covered.push('a promised failover')
@@ -99,8 +103,7 @@ export class Judge {
     const what = `${pauseMs === Infinity ? 'a lock is lost, or writes stop' : `writes pause for ${pauseMs.toFixed(0)} ms`} after the kill of port ${victim.port}`
     if (isPromised && pauseMs > promisedMs)
       throw new Error(`U17: ${what}, although failuresTolerated was ${said}`)
-    if (isDue && pauseMs > (stalledWithin(afterStallMs, victim) ? afterStallMs : promisedMs))
-      throw new Error(`U18: ${what}, although the others were healthy`)
+    if (isDue && pauseMs > dueMs) throw new Error(`U18: ${what}, although the others were healthy`)
     return isHealthy ? pauseMs > promisedMs : undefined
   }
 
