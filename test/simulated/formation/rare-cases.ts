@@ -32,7 +32,13 @@ const expected: Record<RunKind, readonly string[]> = {
     'a copied head',
     'a deleted head',
   ],
-  database: [...ofBucket, 'a casting vote', 'a database that goes back', 'an emptied database'],
+  database: [
+    ...ofBucket,
+    'a casting vote',
+    'a database that goes back',
+    'an emptied database',
+    'a head that the standby lacks',
+  ],
   life: ['a promised failover', 'a failover that was not promised', 'a casting vote'],
 }
 

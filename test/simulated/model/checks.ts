@@ -57,6 +57,7 @@ const ofOwnership = checksOf('ownership.pml', {
     'stop-and-exits': { REPLICAS: 3, MEMBERS: 2, STOPS: 1, EXITS: 1 },
     database: { REPLICAS: 2, MEMBERS: 2, GOES_BACK: 1 },
     'stop-and-database': { REPLICAS: 3, MEMBERS: 1, STOPS: 1, GOES_BACK: 1 },
+    standby: { REPLICAS: 2, MEMBERS: 1, HAS_CLOCKS: 0, HAS_STANDBY: 1 },
   },
   admitted: { 'second-owner': [{ REPLICAS: 2, MEMBERS: 1 }, 'U1'] },
   rules: {
@@ -95,6 +96,8 @@ const ofOwnership = checksOf('ownership.pml', {
     SAVED_BY_HEAD: ['no-clocks', 'B12'],
     SAVED_BY_OWNER: ['no-clocks', 'B12'],
     NEWEST_DATA: ['no-clocks', 'B12'],
+    SAVED_BY_ANSWER: ['standby', 'B12'],
+    CANCEL_IS_NO_ANSWER: ['standby', 'B12'],
   },
 })
 

@@ -47,6 +47,9 @@
 #ifndef GOES_BACK       /* The place is a database. */
 #define GOES_BACK 0
 #endif
+#ifndef HAS_STANDBY     /* The database shows a commit before its synchronous standby has it. */
+#define HAS_STANDBY 0
+#endif
 #ifndef WITHOUT         /* The rule that is left out. */
 #define WITHOUT 0
 #endif
@@ -61,7 +64,8 @@ mtype = {
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN,
   WAIT_AFTER_FINAL, MARKER_BEFORE_FINAL, FINAL_ENDS_LEASE, FINAL_ENDS_ROUNDS, FINAL_FOR_ITS_EPOCH, WRITE_ENDS_FINAL,
   VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, ONLY_ANCESTORS,
-  SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA
+  SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA,
+  SAVED_BY_ANSWER, CANCEL_IS_NO_ANSWER
 }
 #define KEEPS(rule) (WITHOUT != rule)
 
@@ -129,6 +133,8 @@ byte title
 /* For a database. */
 bool isInherited
 byte forgotten = NOBODY         /* The owner when it went back. */
+byte standbyChain               /* What a failover would keep at least. */
+byte acknowledged[REPLICAS]     /* The chain of each replica's last write that was answered. */
 
 /* What only the checks know. */
 byte headAge
@@ -191,9 +197,9 @@ inline checkOwners() {
   i = 0; count = 0
 }
 
-/* B12: the chain and the owner have every write that was confirmed as saved. */
+/* B12: the chain and the owner have every write that was confirmed as saved. So has a standby, which may take over at any time. */
 inline checkSaves() {
-  B12 = has(head.chain, saved) && has(data[head.owner], saved); assert(B12)
+  B12 = has(head.chain, saved) && has(data[head.owner], saved) && (!HAS_STANDBY || has(standbyChain, saved)); assert(B12)
 }
 
 /* The sender stops waiting for its swap, which may have landed, or may still land. */
@@ -269,7 +275,13 @@ proctype replica(byte r) {
       renewLease(own, swap[r].age, swap[r].next.hasLongSession)
       isMarkerClosed = isMarkerClosed && !isMember(r); isMarkerFinal = isMarkerFinal && !isMember(r)
       title = (EXITS && isMember(r) -> OWN : title)
+      acknowledged[r] = swap[r].next.chain; standbyChain = standbyChain | swap[r].next.chain
       clear(swap[r]); checkOwners() }
+  /* CANCEL_IS_NO_ANSWER: a commit whose wait for the standby is cancelled reports success, with a warning. */
+  :: d_step { HAS_STANDBY && swap[r].stage == LANDED ->
+      printf("the commit of replica %d stops waiting for the standby\n", r)
+      acknowledged[r] = (KEEPS(CANCEL_IS_NO_ANSWER) -> acknowledged[r] : swap[r].next.chain)
+      clear(swap[r]) }
   /* LEASE_NEEDS_ANSWER: a request that has failed renews nothing. */
   :: d_step { !isFree ->
       printf("replica %d gives up its request\n", r)
@@ -333,11 +345,13 @@ proctype replica(byte r) {
       logsLongSession[r] = true }
 
   /* Saves: archive/saves.ts. The code compares zxids, and those of a successor are higher, as the sets are as numbers.
-     SAVED_BY_HEAD: an upload is not enough. SAVED_BY_OWNER: nor is the head of another ensemble. */
+     SAVED_BY_HEAD: an upload is not enough. SAVED_BY_OWNER: nor is the head of another ensemble.
+     SAVED_BY_ANSWER: nor is a head that a database merely shows. */
   :: d_step { !HAS_CLOCKS && leads(r) && serves(own) && !has(data[own], (1 << own)) ->
       printf("ensemble %d writes\n", own)
       data[own] = data[own] | (1 << own) }
   :: d_step { leads(r) && !has(saved, data[own]) &&
+      (!HAS_STANDBY || has(acknowledged[r], data[own]) || !KEEPS(SAVED_BY_ANSWER)) &&
       (head.chain >= data[own] || !KEEPS(SAVED_BY_HEAD)) && (head.owner == own || !KEEPS(SAVED_BY_OWNER)) ->
       printf("replica %d confirms the writes of ensemble %d as saved\n", r, own)
       saved = saved | data[own]; checkSaves() }
@@ -369,7 +383,7 @@ proctype bucket(byte s) {
       /* Only the answer to an open head of the owner has an effect. */
       if
       :: s != LATE && head.claimant == NOBODY && !head.isClosed && (head.finalIn == 0 || !KEEPS(WRITE_ENDS_FINAL)) ->
-        swap[s].stage = LANDED; swap[s].next.chain = 0
+        swap[s].stage = LANDED; swap[s].next.chain = (HAS_STANDBY -> head.chain : 0)
       :: else -> clear(swap[s])
       fi
       /* COMPARE_AND_SWAP: all other swaps have the former version, and fail. */

@@ -107,7 +107,7 @@ export class TimedObjectStore implements ObjectStore {
         cancelling.abort(error)
       }
       let advice = this.database
-        ? "check the network and the server's load, and look for a lock on Conclave's table"
+        ? "check the network and the server's load, and look for a lock on Conclave's table or a synchronous standby that is down"
         : 'check the network'
       const cancelTimer = this.#clock.after(ms, () =>
         fail(new Unanswered(`it has not answered within ${ms / 1_000} s: ${advice}`)),

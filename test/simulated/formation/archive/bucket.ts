@@ -49,6 +49,10 @@ export class Bucket {
   onRead: (head: Head, pod: Pod) => void = () => undefined
   /** Set this before the first pod starts. */
   database: ObjectStore['database']
+  /** What a database's synchronous standby has, while it is cut off. Writes are then visible, but never acknowledged. */
+  standby: MemoryObjectStore['objects'] | undefined
+  /** The standby is cut off after so many further writes. */
+  replicatedWriteCount = Infinity
   readonly #copy = new MemoryObjectStore()
   readonly #world: World
   readonly #random: Random
@@ -82,6 +86,8 @@ export class Bucket {
   goBack(objects = this.dump()): void {
     this.#world.note(`the database starts again with ${objects.size} objects`)
     inherit(objects, this.place)
+    this.standby = undefined
+    this.replicatedWriteCount = Infinity
   }
 
   /** Restores an earlier version of the head. */
@@ -165,9 +171,11 @@ export class Bucket {
       await world.sleep(random.integer(5_000, 50_000))
       this.lateRequests.delete(late)
     }
+    if (kind === 'write' && (this.replicatedWriteCount -= 1) < 0) this.standby ??= this.dump()
+    const isUnreplicated = kind === 'write' && this.standby !== undefined
     const result = await perform()
     await travel()
-    if (fate === 2) return never
+    if (fate === 2 || isUnreplicated) return never
     if (fate === 3) throw new Error('ECONNRESET')
     await whilePaused()
     return result

@@ -1,7 +1,9 @@
 /**
  * Random runs of a service whose place is a database that goes back in time (U16). The replicas always reach each other,
  * so nothing excuses a second owner. In the end all are killed, and the database must have every write that a head has named.
+ * In some runs they are lost with the primary, and its synchronous standby must have every confirmed write (B12).
  */
+import { has } from '../recovery/steps.ts'
 import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
 
@@ -37,10 +39,39 @@ export async function databaseMishaps(
     dumps.splice(dumps.includes(dump) ? dumps.indexOf(dump) + 1 : dumps.length)
     await world.until('a backup', () => world.leader?.peer.status().backup?.ageMs === 0, 15_000)
   }
+  if (world.random.integer(0, 2) === 0) {
+    await losePrimary(deployment, world.random.integer(0, 8))
+    return 'restored'
+  }
   for (const pod of deployment.pods) service.lose(pod)
   await service.add()
   await deployment.settle()
   return 'restored'
+}
+
+/** The standby is cut off during durable work, after so many writes. It takes over later, with a new replica. */
+export async function losePrimary(deployment: Deployment, writeCount: number): Promise<void> {
+  const { world, service, bucket, pods } = deployment
+  const session = await world.pick(pods).replica.peer.session()
+  const confirmed: string[] = []
+  const work = async (): Promise<void> => {
+    for (;;) {
+      const { path } = await session.create('/invoice-', '', { sequential: true })
+      await session.saved!()
+      confirmed.push(path)
+    }
+  }
+  bucket.replicatedWriteCount = writeCount
+  work().catch(() => undefined)
+  await world.advance(9_000)
+  if (bucket.standby?.get('head') !== bucket.place.objects.get('head'))
+    world.covered.push('a head that the standby lacks')
+  for (const pod of pods) service.lose(pod)
+  deployment.goBack(bucket.standby)
+  const successor = await service.add()
+  await deployment.settle()
+  const lost = confirmed.find((path) => !has(successor, path))
+  if (lost !== undefined) throw new Error(`B12: the standby lacks the confirmed ${lost}`)
 }
 
 async function deploy(deployment: Deployment): Promise<void> {

@@ -4,6 +4,7 @@ import { factsOf } from '../recovery/referee.ts'
 import { create, has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
+import { losePrimary } from './database-mishaps.ts'
 import { Deployment } from './deployment.ts'
 import { waitOf } from './steps.ts'
 
@@ -69,6 +70,33 @@ describe('a database', () => {
     await replaceAll(deployment)
 
     expect(has(deployment.pods[0]!, '/invoice')).toBe(true)
+  })
+
+  test('that shows a head which its standby lacks confirms no write by that', async () => {
+    const covered: string[] = []
+    // One of the two cuts falls between an upload and its head.
+    for (const writeCount of [4, 5]) {
+      const deployment = await onDatabase(1)
+      await losePrimary(deployment, writeCount)
+      covered.push(...deployment.world.covered)
+    }
+
+    expect(covered).toContain('a head that the standby lacks')
+  })
+
+  test('whose standby returns confirms the waiting write before the next renewal', async () => {
+    const deployment = await onDatabase(1)
+    const { world, bucket, pods } = deployment
+    const session = await pods[0]!.replica.peer.session()
+    await rest(deployment)
+    bucket.replicatedWriteCount = 1
+    await session.create('/invoice')
+    const saved = session.saved!().then(() => world.nowMs)
+    await world.advance(2_000)
+    Object.assign(bucket, { standby: undefined, replicatedWriteCount: Infinity })
+    const returnedMs = world.nowMs
+
+    expect((await saved) - returnedMs).toBeLessThan(5_000)
   })
 
   test('that is emptied as a replica starts gets no second service', async () => {

@@ -76,14 +76,39 @@ const bugs = [
   ],
 ] as const
 
-const rows = bugs.map(([bug, file, from, to, test]): Row => [
-  'U16',
-  bug,
-  file,
-  from,
-  to,
-  'database',
-  test,
-])
+const saveBugs = [
+  [
+    'a head that is only visible confirms a save',
+    `${archive}/tenure`,
+    'if (this.#isDurable) this.#noteSaved',
+    'if (true) this.#noteSaved',
+    'its standby lacks',
+  ],
+  [
+    'a head that is only visible waits for the next renewal',
+    `${archive}/tenure`,
+    'chain === head.chain && this.#isDurable',
+    'chain === head.chain',
+    'whose standby returns',
+  ],
+] as const
 
-export const databaseMutants = mutantsOf(rows, 2000)
+function rowsOf(
+  invariant: 'U16' | 'B12',
+  all: readonly (readonly [bug: string, file: string, from: string, to: string, test: string])[],
+): Row[] {
+  return all.map(([bug, file, from, to, test]) => [
+    invariant,
+    bug,
+    file,
+    from,
+    to,
+    'database',
+    test,
+  ])
+}
+
+export const databaseMutants = [
+  ...mutantsOf(rowsOf('U16', bugs), 2000),
+  ...mutantsOf(rowsOf('B12', saveBugs), 2040),
+]

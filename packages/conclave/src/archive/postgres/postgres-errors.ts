@@ -69,6 +69,8 @@ function adviceOnStatement(
       return `the table ${name} is not Conclave's: name one that does not exist yet in conclave.table`
     case '25006':
       return 'the server is a standby, or read-only: use the URL of the primary'
+    case 'UNREPLICATED':
+      return 'the synchronous standby has not confirmed a commit: check the replication'
     case '53100':
       return "the server's disk is full: free some space"
     case '55P03':

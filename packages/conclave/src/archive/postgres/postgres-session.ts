@@ -38,6 +38,8 @@ export class PostgresSession {
   #isBusy = false
   #isBroken = false
   #isReadOnly = false
+  /** The warning of a commit that has stopped waiting for the synchronous standby. */
+  #unreplicated: string | undefined
   #ending: Promise<void> | undefined
 
   constructor(
@@ -63,6 +65,10 @@ export class PostgresSession {
     // The option `binary: false` does not override the application's `pg.defaults.binary`.
     Object.assign(this.#client, { binary: false })
     this.#client.on('error', () => (this.#isBroken = true))
+    // Its text is translated, and harmless warnings have its code 01000 too.
+    this.#client.on('notice', ({ routine, message = '' }) => {
+      if (routine === 'SyncRepWaitForLSN') this.#unreplicated = message
+    })
   }
 
   get isUsable(): boolean {
@@ -90,14 +96,17 @@ export class PostgresSession {
       throw Object.assign(new Error('it is a standby'), { code: '25006' })
   }
 
-  /** Runs one unnamed statement. */
+  /** Runs one unnamed statement. Rejects if the server has committed it without its synchronous standby. */
   async query(text: string, values: readonly unknown[] = []): Promise<Row[]> {
     this.#isBusy = true
     try {
       // Without the comment, Pgpool-II sends reads to standbys.
-      return (await this.#client.query<Row>(`/*NO LOAD BALANCE*/ ${text}`, [...values])).rows
+      const { rows } = await this.#client.query<Row>(`/*NO LOAD BALANCE*/ ${text}`, [...values])
+      if (this.#unreplicated === undefined) return rows
+      throw Object.assign(new Error(this.#unreplicated), { code: 'UNREPLICATED' })
     } finally {
       this.#isBusy = false
+      this.#unreplicated = undefined
     }
   }
 

@@ -30,6 +30,8 @@ const beforeEnd = 'key < $2 || chr(127)'
 const inFolder = `prefix = $1 AND key >= $2 AND ${beforeEnd}`
 /** Makes this commit wait for the disk, even if the role or the database has turned that off. */
 const flush = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
+/** Only a warning tells that the wait for a standby was cancelled. */
+const showWarnings = `set_config('client_min_messages', 'warning', true) AS level`
 
 export function statementsFor({ schema, table }: PostgresTable): Statements {
   const name = `"${schema}"."${table}"`
@@ -43,7 +45,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
   const insert = `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, $3, ${origin}, $4)
     ON CONFLICT (prefix, key) DO`
   // A write names `origin` only once: each use is planned anew, and durable calls wait for that.
-  const written = `RETURNING id || '@' || origin AS version, ${flush}`
+  const written = `RETURNING id || '@' || origin AS version, ${flush}, ${showWarnings}`
   return {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN

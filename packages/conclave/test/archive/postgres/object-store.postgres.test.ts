@@ -138,6 +138,38 @@ test("a write waits for the disk, and works, whatever the role's and the driver'
   expect(await other.getVersioned('head')).toEqual({ bytes, version })
 })
 
+test('a commit that stops waiting for the synchronous standby fails, although it is visible', async () => {
+  const name = await newOwner(server)
+  const place = objectStoreAt(urlOf(server, name))
+  await server.query(`ALTER ROLE ${name} SET client_min_messages = error`)
+  await place.put('first', bytes)
+  const awaitStandby = async (names: string): Promise<void> => {
+    await server.query(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`)
+    await server.stop()
+    await server.start()
+  }
+  await awaitStandby('absent')
+  onTestFinished(() => awaitStandby(''))
+  const waiting = "pg_stat_activity WHERE wait_event = 'SyncRep'"
+
+  // The server needs a moment to act on the setting, and the place to notice the restart.
+  let outcome: Promise<unknown> | undefined
+  await expect
+    .poll(() => {
+      outcome ??= place.put('a', bytes).then(
+        () => (outcome = undefined),
+        (error: unknown) => ((outcome = undefined), String(error)),
+      )
+      return countOf(waiting)
+    })
+    .toBe(1)
+  const cancelled = outcome
+  await server.query(`SELECT pg_cancel_backend(pid) FROM ${waiting}`)
+
+  expect(await cancelled).toContain('the synchronous standby has not confirmed a commit')
+  expect(await place.get('a')).toEqual(bytes)
+})
+
 test('rows are read as text, even if the application has made binary results the default of pg', async () => {
   const place = objectStoreAt(urlOf(server, await newOwner(server)))
   defaults.binary = true

@@ -2,7 +2,7 @@
  * Reads and writes the head of the archive, one request at a time, and reports each result to head-watch.ts.
  *
  * After a write that has failed, the head is read again, and only its content counts. So a lost answer needs no case
- * of its own.
+ * of its own, except on a database: that shows a commit which its standby may lack.
  */
 import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
@@ -42,6 +42,7 @@ export class HeadAccess {
   #request: Request | null = null
   #answeredMs = -Infinity
   #hasWriteFailed = false
+  #writtenVersion: string | undefined
 
   constructor(state: ZabState, watch: HeadWatch) {
     this.#watch = watch
@@ -50,6 +51,12 @@ export class HeadAccess {
 
   get isBusy(): boolean {
     return this.#request !== null
+  }
+
+  /** True if `reading` is the result of a write that this peer has seen succeed. */
+  get isAcknowledged(): boolean {
+    const { reading } = this
+    return reading?.head ? reading.version === this.#writtenVersion : false
   }
 
   /** True if the asker of the request in flight waits for its answer. */
@@ -106,6 +113,7 @@ export class HeadAccess {
     if (kind === 'write' && reading !== undefined) {
       this.writtenMs = sentMs
       this.written = reading.head
+      this.#writtenVersion = reading.head === null ? undefined : reading.version
     }
     // A conflict is no failure, so read again at once.
     this.#answeredMs = reading === undefined && failure === undefined ? -Infinity : nowMs
