@@ -38,6 +38,7 @@ const expected: Record<RunKind, readonly string[]> = {
     'a database that goes back',
     'an emptied database',
     'a head that the standby lacks',
+    'a supplanted dump',
   ],
   life: ['a promised failover', 'a failover that was not promised', 'a casting vote'],
 }

@@ -13,6 +13,7 @@
  * - In the settings with exits, it has two epochs and no long session, and does not close the head.
  * - A database goes back once, to any head of FIRST, or loses it. Until then the replicas have reached each other, so only the owner's
  *   ensemble is left. These settings have no long session, which the earlier head would not know.
+ * - It gets another service's dump at any time, even beside a leader that has been replaced. Nobody claims that head.
  * - Data exists only in the setting without clocks, where each ensemble makes one write.
  * - Time has whole ticks. The lease, the margin and a usual session take one each, and a long session two.
  *
@@ -47,6 +48,9 @@
 #ifndef GOES_BACK       /* The place is a database. */
 #define GOES_BACK 0
 #endif
+#ifndef GETS_DUMP       /* With GOES_BACK: it gets the dump of another service instead. */
+#define GETS_DUMP 0
+#endif
 #ifndef HAS_STANDBY     /* The database shows a commit before its synchronous standby has it. */
 #define HAS_STANDBY 0
 #endif
@@ -63,7 +67,7 @@ mtype = {
   ROUND_ENDS_HOLD, ROUND_ENDS_CLAIM,
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN,
   WAIT_AFTER_FINAL, MARKER_BEFORE_FINAL, FINAL_ENDS_LEASE, FINAL_ENDS_ROUNDS, FINAL_FOR_ITS_EPOCH, WRITE_ENDS_FINAL,
-  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, ONLY_ANCESTORS,
+  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, ONLY_ANCESTORS, DUMP_NEEDS_LEASE,
   SAVED_BY_HEAD, SAVED_BY_OWNER, NEWEST_DATA,
   SAVED_BY_ANSWER, CANCEL_IS_NO_ANSWER
 }
@@ -80,6 +84,7 @@ mtype = {
 
 /* Ensembles. Replica r founds the ensemble r + 1. */
 #define FIRST  0
+#define FOREIGN 8
 #define NOBODY 9
 #define hasFounded(r) (ensemble[r] == r + 1)
 #define isMember(r)   (ensemble[r] == FIRST)
@@ -133,6 +138,7 @@ byte title
 /* For a database. */
 bool isInherited
 byte forgotten = NOBODY         /* The owner when it went back. */
+bool replacesDump[REPLICAS]
 byte standbyChain               /* What a failover would keep at least. */
 byte acknowledged[REPLICAS]     /* The chain of each replica's last write that was answered. */
 
@@ -214,7 +220,7 @@ inline giveUp(r) {
 inline endRound() { roundAge = EXPIRED; echoes = 0; isRoundLong = false }
 
 inline stepDown(r) {
-  giveUp(r)
+  giveUp(r); replacesDump[r] = false
   if
   :: leader == r -> leader = NOBODY; endRound()
   :: else
@@ -246,7 +252,7 @@ proctype replica(byte r) {
 #define holdsClaim (head.claimant == claimantOf(r) && (hasClaimed[r] || leads(r)))
   do
   /* Claims. A claimant judges only the content of the head, so it needs no answer, and no second hold for its own claim. */
-  :: d_step { isFree && !(leads(r) && head.owner == own) && (holdsClaim || watched[r] >= holdTime(r)) ->
+  :: d_step { isFree && head.owner != FOREIGN && !(leads(r) && head.owner == own) && (holdsClaim || watched[r] >= holdTime(r)) ->
       printf("replica %d sends a claim for ensemble %d\n", r, claimantOf(r))
       swap[r].stage = IN_FLIGHT; copy(swap[r].next, head); swap[r].next.claimant = claimantOf(r); swap[r].next.finalIn = 0
       hasClaimed[r] = hasClaimed[r] || !leads(r) }
@@ -263,10 +269,15 @@ proctype replica(byte r) {
      NEWEST_DATA: it never replaces a chain by data that lacks one of its writes.
      ONLY_ANCESTORS: an owner that the database has forgotten takes the head back, but not from a later one. */
   :: d_step { isFree && leads(r) && (head.owner == own || head.claimant == own || !KEEPS(ONLY_OWN_HEAD) ||
-        (forgotten == own && (head.owner == FIRST || !KEEPS(ONLY_ANCESTORS)))) &&
+        (forgotten == own && (head.owner == FIRST || !KEEPS(ONLY_ANCESTORS))) || (head.owner == FOREIGN && replacesDump[r])) &&
       (has(data[own], head.chain) || !KEEPS(NEWEST_DATA)) ->
       printf("replica %d sends an open head of ensemble %d\n", r, own)
       sendAsOwner(r, false) }
+  /* archive/overwrite.ts. DUMP_NEEDS_LEASE: a leader that was not serving may have a successor. The wait for the dump's own
+     owner is left out, because two services share no lock. */
+  :: d_step { leads(r) && head.owner == FOREIGN && !replacesDump[r] && (serves(own) || !KEEPS(DUMP_NEEDS_LEASE)) ->
+      printf("replica %d finds the dump of another service\n", r)
+      replacesDump[r] = true }
   /* LEASE_FROM_SENDING: the hold can begin as soon as the swap lands, however late its answer is.
      The marker opens only after such an answer: see WRITE_BEFORE_REOPEN. */
   :: d_step { swap[r].stage == LANDED ->
@@ -403,10 +414,10 @@ proctype bucket(byte s) {
 }
 
 /* A missing head is like a closed one. VERSION_HAS_ORIGIN: every version is new, so no swap in flight lands, and no hold continues. */
-inline goBack(closed) {
-  printf("the database goes back: closed %d\n", closed)
-  forgotten = head.owner; isInherited = true; headAge = 0
-  head.owner = FIRST; head.claimant = NOBODY; head.isClosed = closed
+inline goBack(to, closed) {
+  printf("the database goes back: owner %d, closed %d\n", to, closed)
+  forgotten = (to == FIRST -> head.owner : NOBODY); isInherited = true; headAge = 0
+  head.owner = to; head.claimant = NOBODY; head.isClosed = closed
   for (i : 0 .. REPLICAS) {
     if
     :: swap[i].stage == IN_FLIGHT -> clear(swap[i])
@@ -418,13 +429,14 @@ inline goBack(closed) {
 }
 
 #define isOwnerOrNew(r) (r >= REPLICAS || !leads(r) || ensemble[r] == head.owner)
-#define mayGoBack (GOES_BACK && forgotten == NOBODY && isOwnerOrNew(0) && isOwnerOrNew(1) && isOwnerOrNew(2))
+#define mayGoBack (!GETS_DUMP && forgotten == NOBODY && isOwnerOrNew(0) && isOwnerOrNew(1) && isOwnerOrNew(2))
 
 proctype database() {
 end:
   if
-  :: d_step { mayGoBack -> goBack(false) }
-  :: d_step { mayGoBack -> goBack(true) }
+  :: d_step { mayGoBack -> goBack(FIRST, false) }
+  :: d_step { mayGoBack -> goBack(FIRST, true) }
+  :: d_step { GETS_DUMP -> goBack(FOREIGN, false) }
   fi
 }
 

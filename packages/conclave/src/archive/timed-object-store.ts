@@ -26,6 +26,7 @@ class Unanswered extends Error {}
 export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
   readonly deleteBelow?: (folder: string) => Promise<void>
+  readonly supplant?: NonNullable<ObjectStore['supplant']>
   readonly #place: ObjectStore
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
@@ -35,6 +36,10 @@ export class TimedObjectStore implements ObjectStore {
     this.database = place.database
     this.#place = place
     this.#clock = clock
+    const supplant = place.supplant?.bind(place)
+    if (supplant !== undefined)
+      this.supplant = (key, bytes, version, keptAs) =>
+        this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
     const deleteBelow = place.deleteBelow?.bind(place)
     if (deleteBelow === undefined) return
     this.deleteBelow = (folder) => this.#within(transferMs, (signal) => deleteBelow(folder, signal))

@@ -86,9 +86,11 @@ export class Archive {
     return (await this.place.list(chainsFolder, 1)).length > 0
   }
 
-  /** Returns the new version, or `null` if the head has another version than `version`. */
-  async writeHead(head: Head, version: string | null): Promise<string | null> {
+  /** Returns the new version, or `null` if the head has another version than `version`. `keptAs` is as in `supplant`. */
+  async writeHead(head: Head, version: string | null, keptAs?: string): Promise<string | null> {
     await this.checkConditionalWrites()
+    if (keptAs !== undefined && version !== null && this.place.supplant)
+      return this.place.supplant(headKey, encodeHead(head), version, keptAs)
     return this.place.swap(headKey, encodeHead(head), version)
   }
 

@@ -46,6 +46,14 @@ export interface ObjectStore {
     version: string | null,
     signal?: AbortSignal,
   ): Promise<string | null>
+  /** Only in a database: a `swap` that also moves the former object, and all inherited ones, to the new prefix `keptAs`. It is atomic. */
+  supplant?(
+    key: string,
+    bytes: Uint8Array,
+    version: string,
+    keptAs: string,
+    signal?: AbortSignal,
+  ): Promise<string | null>
   /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
   list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
   /** Lists the names of the folders directly below a folder, in any order. They may be empty. */

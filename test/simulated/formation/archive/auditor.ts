@@ -79,7 +79,7 @@ export class Auditor {
       end: endOf(head).toString(16),
     }
     world.note(`port ${pod.port} writes the head ${JSON.stringify(what)}`)
-    if (before !== null) this.#checkChange(head, before)
+    if (before?.service === head.service) this.#checkChange(head, before)
     this.#changedMs = world.nowMs
     // What this leader has read before was the head of its predecessor.
     this.#displacedMs.delete(`${ownerOf(head)} ${epoch}`)

@@ -90,6 +90,13 @@ export class Bucket {
     this.replicatedWriteCount = Infinity
   }
 
+  /** Returns a dump of another service with the same data. */
+  foreignDump(): MemoryObjectStore['objects'] {
+    const head = this.head!
+    const foreign = { ...head, service: head.service + 1, lineage: [7], uploader: 7 }
+    return this.dump().set(headKey, { bytes: encodeHead(foreign), version: '' })
+  }
+
   /** Restores an earlier version of the head. */
   setBack(head: Head): void {
     this.#world.note(`the head is set back to ${head.counter}`)
@@ -108,6 +115,19 @@ export class Bucket {
     const getVersioned = async (key: string): ReturnType<ObjectStore['getVersioned']> => {
       const found = place.objects.get(key)
       return found === undefined ? null : mark(found, key)
+    }
+    const swap: ObjectStore['swap'] = async (key, bytes, version) => {
+      const before = this.head
+      const next = await place.swap(key, bytes, version)
+      if (key === headKey && isWatched && next !== null) this.onHead(this.head!, before, pod)
+      return next
+    }
+    const supplant: ObjectStore['swap'] = async (key, bytes, version) => {
+      if (place.objects.get(key)?.version !== version) return null
+      for (const [other, stored] of place.objects)
+        if (other !== key && inherited.has(stored)) place.objects.delete(other)
+      this.#world.covered.push('a supplanted dump')
+      return swap(key, bytes, version)
     }
     return {
       database,
@@ -129,12 +149,9 @@ export class Bucket {
         return found
       },
       swap: (key, bytes, version) =>
-        this.#request(pod, key, 'write', async () => {
-          const before = this.head
-          const next = await place.swap(key, bytes, version)
-          if (key === headKey && isWatched && next !== null) this.onHead(this.head!, before, pod)
-          return next
-        }),
+        this.#request(pod, key, 'write', () => swap(key, bytes, version)),
+      supplant: (key, bytes, version) =>
+        this.#request(pod, key, 'write', () => supplant(key, bytes, version)),
       close: () => undefined,
     }
   }

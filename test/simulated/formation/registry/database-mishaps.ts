@@ -39,6 +39,7 @@ export async function databaseMishaps(
     dumps.splice(dumps.includes(dump) ? dumps.indexOf(dump) + 1 : dumps.length)
     await world.until('a backup', () => world.leader?.peer.status().backup?.ageMs === 0, 15_000)
   }
+  if (world.random.integer(0, 3) === 0) await restoreForeignDump(deployment)
   if (world.random.integer(0, 2) === 0) {
     await losePrimary(deployment, world.random.integer(0, 8))
     return 'restored'
@@ -47,6 +48,20 @@ export async function databaseMishaps(
   await service.add()
   await deployment.settle()
   return 'restored'
+}
+
+/** The restore locks the table for a while. Meanwhile an empty replica may start, which waits longer than the leader. */
+async function restoreForeignDump(deployment: Deployment): Promise<void> {
+  const { world, service, bucket, pods, stops } = deployment
+  const dump = bucket.foreignDump()
+  deployment.denyBucket(pods, 'hangs')
+  // With bucketOutage=stop, a longer restore ends the lease, and the service stays stopped.
+  await world.advance(stops ? 0 : world.pick([0, 3_000, 20_000]))
+  deployment.goBack(dump)
+  deployment.denyBucket([])
+  if (world.random.integer(0, 1) === 0) await service.add()
+  await deployment.settle()
+  await world.until('a backup', () => world.leader?.peer.status().backup?.ageMs === 0, 15_000)
 }
 
 /** The standby is cut off during durable work, after so many writes. It takes over later, with a new replica. */

@@ -1,6 +1,9 @@
 /** U16: the place is a database, which restarts, goes back in time, is emptied and is copied. The warden fails a run at any overlap. */
 import { describe, expect, test } from 'vitest'
+import { memoryBackup } from '../../../../packages/conclave/src/testing/memory-archive.ts'
+import { Bucket } from '../archive/bucket.ts'
 import { factsOf } from '../recovery/referee.ts'
+import { Service } from '../recovery/service.ts'
 import { create, has } from '../recovery/steps.ts'
 import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
@@ -29,6 +32,10 @@ async function replaceAll(deployment: Deployment): Promise<void> {
   deployment.world.writeMs = 1_000
   await deployment.service.add()
   await deployment.settle()
+}
+
+function countOf({ world }: Deployment, code: string): number {
+  return [...world.warnings.values()].flat().filter((one) => one === code).length
 }
 
 describe('a database', () => {
@@ -110,6 +117,7 @@ describe('a database', () => {
     await world.until('the new replica', () => added.replica.isReady, 14_000)
 
     expect(factsOf(added).ensembleId).toBe(factsOf(pods[0]!).ensembleId)
+    expect(countOf(deployment, 'CONCLAVE_TABLE_REPLACED')).toBe(1)
   })
 
   test('that goes back to a closed head of an ancestor is taken back, without a pause', async () => {
@@ -130,6 +138,29 @@ describe('a database', () => {
     await replaceAll(deployment)
 
     expect(has(deployment.pods[0]!, '/later')).toBe(true)
+  })
+
+  test('is not taken back from an ancestor that has replaced the owner in order', async () => {
+    // The warden would take the ancestor's return for an overlap.
+    const world = Object.assign(newWorld(), { writeMs: 1_000, lookMs: 250 })
+    const bucket = Object.assign(new Bucket(world), { database: { isMoveTarget: false } })
+    const service = new Service(world, { discover: memoryBackup, bucketOutage: 'stop' }, bucket)
+    const first = await service.add()
+    await service.timeToWrite(35_000)
+    await world.advance(2_000)
+    const { ensembleId } = factsOf(first)
+    // The successor serves, but uploads nothing. So the first keeps its data, and its id.
+    bucket.outageOf = (pod) => (pod === first ? 'refuses' : undefined)
+    bucket.uploadMs = 600_000
+    const second = await service.add()
+    world.cutOff([first.replica])
+    await world.until('the successor', () => second.replica.isReady, 130_000)
+    bucket.outageOf = (pod) => (pod === second ? 'refuses' : undefined)
+    await world.until('the first', () => bucket.head?.lineage.at(-1) === ensembleId, 60_000)
+    bucket.outageOf = () => undefined
+    await world.advance(8_000)
+
+    expect(bucket.head?.lineage.at(-1)).toBe(ensembleId)
   })
 
   test('that forgets the casting vote does not give it again', async () => {
@@ -155,6 +186,59 @@ describe('a database', () => {
     deployment.service.lose(deployment.pods[0]!)
 
     await deployment.service.timeToWrite(4_000)
+  })
+})
+
+describe("another service's inherited head", () => {
+  /** Returns the deployment, and a function that tells whether the head is still the other service's. */
+  async function withDump(count: number, policy?: Policy) {
+    const deployment = await onDatabase(count, policy)
+    const { service } = deployment.bucket.head!
+    await rest(deployment)
+    const dump = deployment.bucket.foreignDump()
+    return { deployment, dump, isForeign: () => deployment.bucket.head?.service !== service }
+  }
+
+  test('gives way to the ensemble that was serving, which warns once and keeps its data', async () => {
+    const { deployment, dump, isForeign } = await withDump(2)
+    const { world, pods } = deployment
+    await create(pods[0]!, '/staging')
+    deployment.goBack(dump)
+    await world.advance(12_000)
+    expect(isForeign()).toBe(true)
+    await world.until('a new head', () => !isForeign(), 3_000)
+    await world.until('a pair', () => deployment.isPair)
+    expect(countOf(deployment, 'CONCLAVE_TABLE_REPLACED')).toBe(1)
+    expect(countOf(deployment, 'CONCLAVE_PREFIX_TAKEN')).toBe(0)
+    await world.advance(3_000)
+    await replaceAll(deployment)
+
+    expect(has(deployment.pods[0]!, '/staging')).toBe(true)
+  })
+
+  test('stays once its owner has renewed it, even after a further restart', async () => {
+    const { deployment, dump, isForeign } = await withDump(1)
+    const { world, bucket } = deployment
+    deployment.goBack(dump)
+    await world.advance(15_000)
+    bucket.setBack(bucket.head!)
+    await world.advance(3_000)
+    deployment.goBack()
+    await world.advance(30_000)
+
+    expect(isForeign()).toBe(true)
+    expect(countOf(deployment, 'CONCLAVE_PREFIX_TAKEN')).toBe(1)
+  })
+
+  test('stays if the lease had ended, because the ensemble may have a successor', async () => {
+    const { deployment, dump, isForeign } = await withDump(1, { bucketOutage: 'stop' })
+    deployment.denyBucket(deployment.pods, 'refuses')
+    await deployment.world.advance(20_000)
+    deployment.goBack(dump)
+    deployment.denyBucket([])
+    await deployment.world.advance(30_000)
+
+    expect(isForeign()).toBe(true)
   })
 })
 

@@ -76,6 +76,44 @@ const bugs = [
   ],
 ] as const
 
+const takeoverBugs = [
+  [
+    'a dump of another service stops the owner for good',
+    `${archive}/tenure`,
+    'this.#overwrite.isDump(head, this.#isDisplaced)',
+    'false',
+    'gives way to the ensemble',
+  ],
+  [
+    'a dump is replaced without a wait for its owner',
+    `${archive}/overwrite`,
+    'dump.sinceMs + overdueMs',
+    'dump.sinceMs',
+    'gives way to the ensemble',
+  ],
+  [
+    'an ensemble that was displaced replaces a head after a restart',
+    `${archive}/overwrite`,
+    'this.#isOwner && !isDisplaced && lease?.isHeld !== false',
+    'true',
+    'even after a further restart',
+  ],
+  [
+    'a leader without a lease replaces a dump',
+    `${archive}/overwrite`,
+    ' && lease?.isHeld !== false',
+    '',
+    'if the lease had ended',
+  ],
+  [
+    'a replaced owner takes the head back from its ancestor',
+    `${archive}/own-data`,
+    'isAncestors && !head.lineage.includes(ensembleId)',
+    'isAncestors',
+    'has replaced the owner in order',
+  ],
+] as const
+
 const saveBugs = [
   [
     'a head that is only visible confirms a save',
@@ -111,4 +149,5 @@ function rowsOf(
 export const databaseMutants = [
   ...mutantsOf(rowsOf('U16', bugs), 2000),
   ...mutantsOf(rowsOf('B12', saveBugs), 2040),
+  ...mutantsOf(rowsOf('U16', takeoverBugs), 2050),
 ]

@@ -81,6 +81,18 @@ export class PostgresObjectStore implements ObjectStore {
     return row?.['version'] ?? null
   }
 
+  async supplant(
+    key: string,
+    bytes: Uint8Array,
+    version: string,
+    keptAs: string,
+    signal?: AbortSignal,
+  ): Promise<string | null> {
+    const values = [...newRow(key, bytes), version, keptAs]
+    const [row] = await this.#run('supplant', values, 'bulk', signal)
+    return row?.['version'] ?? null
+  }
+
   async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
     const lane = maxCount === undefined ? 'bulk' : 'brief'
     const rows = await this.#run('list', [folder, maxCount ?? null], lane, signal)

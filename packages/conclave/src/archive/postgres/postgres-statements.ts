@@ -14,6 +14,7 @@ export type Statements = Readonly<
     | 'put'
     | 'insert'
     | 'replace'
+    | 'supplant'
     | 'list'
     | 'folders'
     | 'delete'
@@ -46,6 +47,8 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     ON CONFLICT (prefix, key) DO`
   // A write names `origin` only once: each use is planned anew, and durable calls wait for that.
   const written = `RETURNING id || '@' || origin AS version, ${flush}, ${showWarnings}`
+  const replace = `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
+      WHERE ${atKey} AND ${version} = $5 ${written}`
   return {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
@@ -63,8 +66,14 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     insert: `${insert} NOTHING ${written}`,
-    replace: `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
-      WHERE ${atKey} AND ${version} = $5 ${written}`,
+    replace,
+    // Every part sees the rows from before the statement. A new prefix does not copy a large value.
+    supplant: `WITH replaced AS (${replace}),
+      kept AS (INSERT INTO ${name} (prefix, key, id, origin, bytes)
+        SELECT $6::text, key, id, origin, bytes FROM ${name} WHERE ${atKey} AND EXISTS (SELECT FROM replaced)),
+      moved AS (UPDATE ${name} SET prefix = $6
+        WHERE prefix = $1 AND key <> $2 AND origin <> ${origin} AND EXISTS (SELECT FROM replaced))
+      SELECT * FROM replaced`,
     list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
     // Reads one key of each folder, and skips the rest: '0' is the character after '/'.
     folders: `WITH RECURSIVE found (rest) AS (

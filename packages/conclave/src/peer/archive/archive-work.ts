@@ -159,7 +159,7 @@ export class ArchiveWork {
       const verdict = judgeMembers(reading.head, origin, await greet(reading.head, members))
       return { reading: { ...reading, inherited: { members, ...verdict } } }
     }
-    const version = await archive.writeHead(effect.head, effect.version)
+    const version = await archive.writeHead(effect.head, effect.version, effect.keptAs)
     return version === null ? {} : { reading: { head: effect.head, version } }
   }
 

@@ -239,6 +239,31 @@ describe('a row is inherited, and its earlier version is void,', () => {
   })
 })
 
+test('a head that supplants a dump moves its rows to another prefix, unless the version has changed', async () => {
+  const name = await newOwner(server)
+  const url = urlOf(server, name)
+  const [place, kept] = [objectStoreAt(url), objectStoreAt(`${url}?conclave.prefix=kept`)]
+  const other = objectStoreAt(`${url}?conclave.prefix=other`)
+  const earlier = await place.swap('head', bytes, null)
+  for (const one of [place, other]) await one.put('chains/a/1', bytes)
+  await server.run('pg_dump', '-Fc', '-f', 'dump', name)
+  await server.run('pg_restore', '--clean', '-d', name, 'dump')
+  await place.put('chains/b/1', bytes)
+  const [found, own] = [await place.getVersioned('head'), Buffer.from('own')]
+
+  expect(await place.supplant!('head', own, earlier!, 'kept')).toBeNull()
+  expect(await kept.list('')).toEqual([])
+  const version = await place.supplant!('head', own, found!.version, 'kept')
+
+  expect(await place.getVersioned('head')).toEqual({ bytes: own, version })
+  expect(await kept.getVersioned('head')).toMatchObject({ bytes, isInherited: true })
+  expect(await Promise.all([place, kept, other].map((one) => one.folders('chains/')))).toEqual([
+    ['b'],
+    ['a'],
+    ['a'],
+  ])
+})
+
 test('retention deletes a chain with one statement', async () => {
   const name = await newOwner(server)
   const archive = archiveAt(urlOf(server, name))

@@ -18,6 +18,11 @@ interface RequestOptions {
   readonly onAnswer?: (() => void) | undefined
 }
 
+interface WriteOptions extends RequestOptions {
+  /** Moves the inherited head and objects to this prefix. */
+  readonly keptAs?: string | undefined
+}
+
 interface Request extends Pick<RequestOptions, 'onAnswer'> {
   readonly kind: ReadKind | 'write'
   readonly sentMs: number
@@ -88,14 +93,20 @@ export class HeadAccess {
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
-  write(head: Head, { withinMs, onAnswer }: RequestOptions = {}): void {
+  write(head: Head, { withinMs, onAnswer, keptAs }: WriteOptions = {}): void {
     const { reading } = this
     if (this.isBusy || reading === undefined) return
     this.#request = { kind: 'write', sentMs: this.#state.nowMs, onAnswer }
     this.written = null
     const [counter, version] =
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
-    this.#state.outbox.add({ type: 'write-head', head: { ...head, counter }, version, withinMs })
+    this.#state.outbox.add({
+      type: 'write-head',
+      head: { ...head, counter },
+      version,
+      withinMs,
+      keptAs,
+    })
   }
 
   onAccessed(answer: Answer): void {

@@ -31,3 +31,13 @@ export function epochsWarning(epoch: number): Warning {
   const message = `this service has used half of its epochs, and cannot elect a leader after the last one. It is at ${String(epoch)} of ${String(maxEpoch)}. End any crash loop, because each takeover skips epochs. Then stop the writers, run \`conclave dump\`, and \`conclave load\` the result into a service with a new prefix and empty directories, without minToken. Its fencing tokens are lower, so reset those that a database has stored`
   return { type: 'warn', code: 'CONCLAVE_EPOCHS_LOW', message }
 }
+
+export function emptiedTableWarning(label: string): Warning {
+  const message = `the table of this service was dropped or emptied, so the leader uploads all data to ${label} again. No write is lost, but the history for a rewind is. Keep migration tools away from that table: a stopped service would have lost everything`
+  return { type: 'warn', code: 'CONCLAVE_TABLE_REPLACED', message }
+}
+
+export function foreignDumpWarning(label: string, keptAs: string): Warning {
+  const message = `a dump of another service has replaced the table of this one, which continues with its own data, and uploads that to ${label} again. The data of the dump stays in the table. To use it instead, stop all replicas, and start them on empty directories with conclave.prefix=${keptAs} in the URL. To avoid this pause, make the dump with --exclude-schema=conclave`
+  return { type: 'warn', code: 'CONCLAVE_TABLE_REPLACED', message }
+}

@@ -133,7 +133,9 @@ export function isHeir(head: Head, data: OwnData): boolean {
 export function hasForgotten(head: Head, { marker, ensembleId, lineage }: OwnData): boolean {
   const hasServed = marker?.ensembleId === ensembleId && marker.closedAt === null
   const isAncestors = head.lineage.length === 0 || lineage.slice(0, -1).includes(ownerOf(head))
-  return hasServed && isAncestors && marker.generation >= head.generation
+  // An ancestor that still runs can also have claimed the head from this ensemble.
+  const isBefore = isAncestors && !head.lineage.includes(ensembleId)
+  return hasServed && isBefore && marker.generation >= head.generation
 }
 
 /** Returns true if the ensemble has written the marker itself, in the head's generation. */

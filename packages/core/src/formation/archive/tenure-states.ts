@@ -15,6 +15,8 @@ export interface TenureFacts {
   readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner'
   /** The archive is the registry, so nothing else keeps a second ensemble out. */
   readonly needsHead?: boolean
+  /** A dump of another service was restored while this leader served. */
+  readonly isDump?: boolean
   /** The data has been used, and its marker is not closed. So no other data of the service is newer. */
   readonly isInUse?: boolean
   /** `conclave recover` has declared the owner lost. */
@@ -47,6 +49,8 @@ interface Transition {
 /** The first row that applies gives the next state. */
 const transitions = [
   { to: 'reading', when: (facts) => facts.head === 'unread' },
+  { to: 'overwritten', isDisplaced: true, when: (facts) => facts.isDump && facts.needsHead },
+  { to: 'overwritten', when: (facts) => facts.isDump },
   {
     to: 'foreign',
     isDisplaced: true,
