@@ -21,48 +21,53 @@ export const briefBytes = 64 * 1024
 const retryMs = 1_100
 const maxAttempts = 4
 
+type Request<T> = (signal: AbortSignal) => Promise<T>
+
 class Unanswered extends Error {}
 
 export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
-  readonly deleteBelow?: (folder: string) => Promise<void>
+  readonly getAll?: NonNullable<ObjectStore['getAll']>
   readonly supplant?: NonNullable<ObjectStore['supplant']>
+  readonly count?: NonNullable<ObjectStore['count']>
+  readonly deleteBelow?: NonNullable<ObjectStore['deleteBelow']>
   readonly #place: ObjectStore
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
+  /** How long the last large upload has taken. */
+  #lastUploadMs = 0
   #isClosed = false
 
   constructor(place: ObjectStore, clock: Clock) {
     this.database = place.database
     this.#place = place
     this.#clock = clock
+    const getAll = place.getAll?.bind(place)
     const supplant = place.supplant?.bind(place)
-    if (supplant !== undefined)
+    const count = place.count?.bind(place)
+    const deleteBelow = place.deleteBelow?.bind(place)
+    if (getAll) this.getAll = (keys) => this.#download(transferMs, (signal) => getAll(keys, signal))
+    if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
         this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
-    const deleteBelow = place.deleteBelow?.bind(place)
-    if (deleteBelow === undefined) return
-    this.deleteBelow = (folder) => this.#within(transferMs, (signal) => deleteBelow(folder, signal))
+    if (count) this.count = (from, to) => this.#transfer((signal) => count(from, to, signal))
+    if (deleteBelow)
+      this.deleteBelow = (folder) => this.#transfer((signal) => deleteBelow(folder, signal))
   }
 
   get(key: string): Promise<Uint8Array | null> {
-    const download = (): Promise<Uint8Array | null> =>
-      this.#within(
-        key.startsWith(entriesFolder) ? briefMs : transferMs,
-        (signal) => this.#place.get(key, signal),
-        () => true,
-      )
-    // A connection that has stalled uses up the whole limit.
-    return download().catch((error: unknown) => {
-      if (error instanceof Unanswered) return download()
-      throw error
-    })
+    const ms = key.startsWith(entriesFolder) ? briefMs : transferMs
+    return this.#download(ms, (signal) => this.#place.get(key, signal))
   }
 
-  put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#within(bytes.length > briefBytes ? transferMs : briefMs, (signal) =>
-      this.#place.put(key, bytes, signal),
-    )
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    if (bytes.length <= briefBytes)
+      return this.#within(briefMs, (signal) => this.#place.put(key, bytes, signal))
+    return this.#transfer(async (signal) => {
+      const begunMs = this.#clock.nowMs()
+      await this.#place.put(key, bytes, signal)
+      this.#lastUploadMs = this.#clock.nowMs() - begunMs
+    })
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
@@ -74,13 +79,12 @@ export class TimedObjectStore implements ObjectStore {
   }
 
   list(folder: string, maxCount?: number): Promise<StoredObject[]> {
-    return this.#within(maxCount === undefined ? transferMs : briefMs, (signal) =>
-      this.#place.list(folder, maxCount, signal),
-    )
+    const list: Request<StoredObject[]> = (signal) => this.#place.list(folder, maxCount, signal)
+    return maxCount === undefined ? this.#transfer(list) : this.#within(briefMs, list)
   }
 
   folders(folder: string): Promise<string[]> {
-    return this.#within(transferMs, (signal) => this.#place.folders(folder, signal))
+    return this.#transfer((signal) => this.#place.folders(folder, signal))
   }
 
   delete(key: string): Promise<void> {
@@ -97,10 +101,27 @@ export class TimedObjectStore implements ObjectStore {
     this.#place.close()
   }
 
+  #download<T>(ms: number, request: Request<T>): Promise<T> {
+    const download = (): Promise<T> => this.#within(ms, request, () => true)
+    // A connection that has stalled uses up the whole limit.
+    return download().catch(ifUnanswered(download))
+  }
+
+  /**
+   * A database has one connection for these requests, which a failover can leave half-open, and durable work may wait behind them.
+   * So the first attempt has a short limit, whose end closes that connection. A slow link raises that limit.
+   */
+  #transfer<T>(request: Request<T>): Promise<T> {
+    const patiently = (): Promise<T> => this.#within(transferMs, request)
+    const firstMs = Math.max(briefMs, 3 * this.#lastUploadMs)
+    if (!this.database || firstMs >= transferMs) return patiently()
+    return this.#within(firstMs, request).catch(ifUnanswered(patiently))
+  }
+
   /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
   #within<T>(
     ms: number,
-    request: (signal: AbortSignal) => Promise<T>,
+    request: Request<T>,
     isTransient = (error: unknown): boolean => error instanceof TransientError,
   ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
@@ -140,6 +161,14 @@ export class TimedObjectStore implements ObjectStore {
       this.#running.add(fail)
       attempt(1)
     })
+  }
+}
+
+/** Returns a handler that repeats a request which has timed out, and rethrows any other error. */
+function ifUnanswered<T>(repeat: () => Promise<T>): (error: unknown) => Promise<T> {
+  return (error) => {
+    if (error instanceof Unanswered) return repeat()
+    throw error
   }
 }
 

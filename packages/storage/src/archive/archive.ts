@@ -13,14 +13,16 @@ import {
   chainsAmong,
   chainsFolder,
   folderOf,
+  keyStartsOf,
   partKey,
   runKey,
+  runsKeyAt,
   runsUpTo,
   type ChainName,
   type StoredChain,
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
-import type { ObjectStore } from './object-store.ts'
+import type { ObjectStore, StoredObject } from './object-store.ts'
 
 /** gzip. Tests in virtual time pass one that does not wait for a thread. */
 export interface Compression {
@@ -47,6 +49,8 @@ const pooledGzip: Compression = {
 const objectBytes = 2 * 1024 * 1024
 
 const maxParallelLists = 8
+/** A routine check counts the runs of a longer chain, if the place can. */
+const maxListedRunCount = 2_000
 
 const probesFolder = 'probes/'
 
@@ -225,14 +229,15 @@ export class Archive {
   }
 
   /** Lists each of the folders, even those that have no objects. */
-  async *#folders(wanted: readonly ChainName[]): AsyncGenerator<StoredChain, void> {
+  async *#folders(
+    wanted: readonly ChainName[],
+    list = (id: string) => this.place.list(folderOf(id)),
+  ): AsyncGenerator<StoredChain, void> {
     const names = [...wanted]
     // Most callers need only the first.
     for (let count = 1; names.length > 0; count = maxParallelLists) {
       yield* await Promise.all(
-        names
-          .splice(0, count)
-          .map(async (name) => chainOf(name, await this.place.list(folderOf(name.id)))),
+        names.splice(0, count).map(async (name) => chainOf(name, await list(name.id))),
       )
     }
   }
@@ -246,13 +251,32 @@ export class Archive {
     return (runs.at(-1) ?? stored.snapshot).last >= end.last
   }
 
+  /**
+   * The same for the leader's routine check. A chain in a database can have 100,000s of runs, whose list would stall the peer.
+   * So these are only counted, and the run of a deposed leader can hide a lost one.
+   */
+  async seemsComplete(chain: Chain): Promise<boolean> {
+    const { id, end, runCount } = chain
+    const [name] = chainsAmong([id])
+    if (!this.place.count || !name || runCount <= maxListedRunCount) return this.isComplete(chain)
+    if (chainOf(name, await this.#outline(id)).snapshot === null) return false
+    return (await this.place.count(keyStartsOf(id).runs, runsKeyAt(id, end.last))) >= runCount
+  }
+
+  /** Lists the parts of a chain's snapshot, and only one of its runs. */
+  async #outline(id: string): Promise<StoredObject[]> {
+    const { parts, runs } = keyStartsOf(id)
+    return [...(await this.place.list(parts)), ...(await this.place.list(runs, 1))]
+  }
+
   /** Deletes all probes, and the chains before the last one of the history that had begun by `sinceMs`. */
   async prune(sinceMs: number): Promise<void> {
     let isExpired = false
     const names = (await this.#names()).filter(({ fromMs }) => fromMs <= sinceMs)
     // A single chain stays in any case.
     const known = names.length > 1 ? (await this.readHead()).head : null
-    for await (const chain of this.#folders(startedBy(names, known, sinceMs))) {
+    const list = this.place.count && this.place.deleteBelow && ((id: string) => this.#outline(id))
+    for await (const chain of this.#folders(startedBy(names, known, sinceMs), list)) {
       if (isExpired) {
         // An operator may have chosen this chain from the past.
         const { head } = await this.readHead()

@@ -55,12 +55,22 @@ export function folderOf(id: string): string {
   return `${chainsFolder}${id}/`
 }
 
+/** Returns how the keys of a chain's parts and runs begin. */
+export function keyStartsOf(id: string): { readonly parts: string; readonly runs: string } {
+  return { parts: `${folderOf(id)}snapshot-`, runs: `${folderOf(id)}log-` }
+}
+
+/** Returns a key above those of all runs that begin before `end`, and below those of the others. */
+export function runsKeyAt(id: string, end: Zxid): string {
+  return keyStartsOf(id).runs + hex(end, 14)
+}
+
 export function partKey(id: string, last: Zxid, number: number, isLast: boolean): string {
-  return `${folderOf(id)}snapshot-${hex(last, 14)}-${String(number).padStart(6, '0')}${isLast ? '-last' : ''}.gz`
+  return `${keyStartsOf(id).parts}${hex(last, 14)}-${String(number).padStart(6, '0')}${isLast ? '-last' : ''}.gz`
 }
 
 export function runKey(id: string, after: Zxid, last: Zxid, atMs: number): string {
-  return `${folderOf(id)}log-${hex(after, 14)}-${hex(last, 14)}-${timeText(atMs)}.gz`
+  return `${runsKeyAt(id, after)}-${hex(last, 14)}-${timeText(atMs)}.gz`
 }
 
 /** Returns the chains among the names of folders, the newest first. */

@@ -37,6 +37,13 @@ class Damage extends Error {}
 
 /** The limits of the downloads that run ahead. */
 const ahead = { count: 16, bytes: 4 * 1024 * 1024 }
+/** The limits of one download of several small objects. */
+const batch = { count: 500, bytes: 256 * 1024 }
+
+interface Batch {
+  readonly keys: string[]
+  bytes: number
+}
 
 /**
  * Loads the head's chain. If its snapshot is unusable, loads the latest earlier chain of the same generation instead.
@@ -123,33 +130,46 @@ async function* downloaded(
   archive: Archive,
   objects: readonly StoredObject[],
 ): AsyncGenerator<[string, Uint8Array]> {
-  const window: { readonly object: StoredObject; readonly packed: Promise<Uint8Array | null> }[] =
-    []
+  const { place, compression } = archive
+  const batches = batchesOf(objects, place.getAll ? batch.count : 1)
+  const window: (Batch & { readonly packed: Promise<readonly (Uint8Array | null)[]> })[] = []
   const isFull = (): boolean =>
-    window.length >= ahead.count ||
-    window.reduce((sum, { object }) => sum + object.bytes, 0) >= ahead.bytes
+    window.length >= ahead.count || window.reduce((sum, { bytes }) => sum + bytes, 0) >= ahead.bytes
   for (let next = 0; ;) {
-    for (
-      let object = objects[next];
-      object !== undefined && !isFull();
-      object = objects[(next += 1)]
-    ) {
-      const packed = archive.place.get(object.key)
+    for (let one = batches[next]; one !== undefined && !isFull(); one = batches[(next += 1)]) {
+      const packed = place.getAll?.(one.keys) ?? Promise.all(one.keys.map((key) => place.get(key)))
       packed.catch(() => undefined)
-      window.push({ object, packed })
+      window.push({ ...one, packed })
     }
     const first = window.shift()
     if (first === undefined) return
-    const [{ key }, packed] = [first.object, await first.packed]
-    if (packed === null) throw new Damage(`${key} is missing`)
-    let bytes: Uint8Array
-    try {
-      bytes = await archive.compression.unpack(packed)
-    } catch (cause) {
-      throw new Damage(`${key} is corrupt (${messageOf(cause)})`, { cause })
+    const contents = await first.packed
+    for (const [at, key] of first.keys.entries()) {
+      const packed = contents[at]
+      if (!packed) throw new Damage(`${key} is missing`)
+      let bytes: Uint8Array
+      try {
+        bytes = await compression.unpack(packed)
+      } catch (cause) {
+        throw new Damage(`${key} is corrupt (${messageOf(cause)})`, { cause })
+      }
+      yield [key, bytes]
     }
-    yield [key, bytes]
   }
+}
+
+function batchesOf(objects: readonly StoredObject[], maxCount: number): Batch[] {
+  const batches: Batch[] = []
+  for (const { key, bytes } of objects) {
+    const last = batches.at(-1)
+    if (last === undefined || last.keys.length === maxCount || last.bytes + bytes > batch.bytes)
+      batches.push({ keys: [key], bytes })
+    else {
+      last.keys.push(key)
+      last.bytes += bytes
+    }
+  }
+  return batches
 }
 
 function* pagesIn(key: string, bytes: Uint8Array): Generator<Page> {

@@ -32,6 +32,8 @@ export interface ObjectStore {
     | undefined
   /** Returns `null` if the object does not exist. */
   get(key: string, signal?: AbortSignal): Promise<Uint8Array | null>
+  /** Reads several objects in one request, if the object store can. */
+  getAll?(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]>
   /** Writes an object atomically and durably. */
   put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>
   /** Reads an object that only `swap` writes. */
@@ -56,6 +58,8 @@ export interface ObjectStore {
   ): Promise<string | null>
   /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
   list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
+  /** Counts the keys from `from` to before `to`, if the object store can. Its `list` then takes any beginning of a key as the folder. */
+  count?(from: string, to: string, signal?: AbortSignal): Promise<number>
   /** Lists the names of the folders directly below a folder, in any order. They may be empty. */
   folders(folder: string, signal?: AbortSignal): Promise<string[]>
   /** Deletes an object, if it exists. */

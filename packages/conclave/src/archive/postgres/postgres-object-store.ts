@@ -58,6 +58,12 @@ export class PostgresObjectStore implements ObjectStore {
     return row === undefined ? null : bytesOf(row)
   }
 
+  async getAll(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]> {
+    const rows = await this.#run('getAll', [keys], 'bulk', signal)
+    const found = new Map(rows.map((row) => [row['key'], bytesOf(row)]))
+    return keys.map((key) => found.get(key) ?? null)
+  }
+
   async getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
     const [row] = await this.#run('get', [key], 'brief', signal)
     if (row === undefined) return null
@@ -101,6 +107,11 @@ export class PostgresObjectStore implements ObjectStore {
       bytes: Number(row['size']),
       ...inheritanceOf(row),
     }))
+  }
+
+  async count(from: string, to: string, signal?: AbortSignal): Promise<number> {
+    const [row] = await this.#run('count', [from, to], 'bulk', signal)
+    return Number(row?.['count'] ?? 0)
   }
 
   async folders(folder: string, signal?: AbortSignal): Promise<string[]> {

@@ -11,11 +11,13 @@ export type Statements = Readonly<
     | 'createTable'
     | 'publications'
     | 'get'
+    | 'getAll'
     | 'put'
     | 'insert'
     | 'replace'
     | 'supplant'
     | 'list'
+    | 'count'
     | 'folders'
     | 'delete'
     | 'deleteBelow',
@@ -64,6 +66,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
         AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"'))
       ORDER BY pubname`,
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
+    getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,
     put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     insert: `${insert} NOTHING ${written}`,
     replace,
@@ -75,6 +78,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
         WHERE prefix = $1 AND key <> $2 AND origin <> ${origin} AND EXISTS (SELECT FROM replaced))
       SELECT * FROM replaced`,
     list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
+    count: `SELECT count(*) FROM ${name} WHERE prefix = $1 AND key >= $2 AND key < $3`,
     // Reads one key of each folder, and skips the rest: '0' is the character after '/'.
     folders: `WITH RECURSIVE found (rest) AS (
         SELECT substr(min(key), length($2) + 1) FROM ${name} WHERE ${inFolder}

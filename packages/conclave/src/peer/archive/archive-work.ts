@@ -194,7 +194,7 @@ export class ArchiveWork {
   async #check(chain: Chain): Promise<{ readonly incompleteId?: string }> {
     // Nobody else lists the entries while the ensemble is settled.
     void this.#parts.registrar?.sweep()
-    return (await this.#parts.archive.isComplete(chain)) ? {} : { incompleteId: chain.id }
+    return (await this.#parts.archive.seemsComplete(chain)) ? {} : { incompleteId: chain.id }
   }
 
   #maybePrune(): void {

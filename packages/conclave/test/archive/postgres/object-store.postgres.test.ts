@@ -1,9 +1,13 @@
 /** A table of a real PostgreSQL as an object store, directly and through PgBouncer. */
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo } from 'node:net'
+import type { Zxid } from '@conclave/core/internal'
 import { objectStoreContract } from '@conclave/storage/suite'
 import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
+import { runKey } from '../../../../storage/src/archive/chain-objects.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
 import { PostgresObjectStore } from '../../../src/archive/postgres/postgres-object-store.ts'
@@ -262,6 +266,59 @@ test('a head that supplants a dump moves its rows to another prefix, unless the 
     ['a'],
     ['a'],
   ])
+})
+
+test('many objects are read in one request, in the order of the keys', async () => {
+  const place = objectStoreAt(`${server.address}?conclave.prefix=many`)
+  for (const key of ['a', 'b']) await place.put(key, Buffer.from(key))
+
+  expect(await place.getAll!(['b', 'c', 'a'])).toEqual([Buffer.from('b'), null, Buffer.from('a')])
+})
+
+test('the routine check of a long chain notices a lost run, and a lost snapshot', async () => {
+  const name = await newOwner(server)
+  const archive = archiveAt(urlOf(server, name))
+  const start = { end: { last: 0, crc: 0 }, generation: 1, upToMs: 1_000 }
+  const begun = await archive.uploadSnapshot(ReadableStream.from([bytes]), start as never)
+  const chain = { ...begun, end: { last: 3_000, crc: 0 }, runCount: 3_000 } as never
+  const keyOf = (after: number): string =>
+    runKey(begun.id, after as Zxid, (after + 1) as Zxid, 1_000)
+  // The last of these is beyond the chain's end.
+  const keys = Array.from({ length: 3_001 }, (_, after) => keyOf(after))
+  await server.query(
+    `INSERT INTO conclave.objects SELECT '', unnest('{${keys.join()}}'::text[]), '', '', ''`,
+    name,
+  )
+  expect(await archive.seemsComplete(chain)).toBe(true)
+
+  await archive.place.delete(keyOf(7))
+  expect(await archive.seemsComplete(chain)).toBe(false)
+  await archive.place.put(keyOf(7), bytes)
+  await server.query("DELETE FROM conclave.objects WHERE key LIKE '%snapshot%'", name)
+  expect(await archive.seemsComplete(chain)).toBe(false)
+})
+
+test('an upload on a half-open connection is repeated on a new one', async () => {
+  const links: { isCut: boolean }[] = []
+  const relay = createServer((client) => {
+    const [link, upstream] = [{ isCut: false }, connect(server.port, '127.0.0.1')]
+    links.push(link)
+    client.on('data', (data) => link.isCut || upstream.write(data))
+    upstream.on('data', (data) => link.isCut || client.write(data))
+    client.on('error', () => undefined).on('close', () => upstream.destroy())
+    upstream.on('error', () => undefined).on('close', () => client.destroy())
+  })
+  await once(relay.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void relay.close())
+  const place = objectStoreAt(urlOf(relay.address() as AddressInfo, await newOwner(server)))
+  const large = Buffer.alloc(200_000, 1)
+  await place.put('a', large)
+  for (const link of links) link.isCut = true
+
+  // The upload waits behind the list, which has the same connection.
+  await Promise.all([place.list('chains/'), place.put('b', large)])
+
+  expect(await place.get('b')).toEqual(large)
 })
 
 test('retention deletes a chain with one statement', async () => {
