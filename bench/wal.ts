@@ -90,21 +90,24 @@ async function write(): Promise<void> {
 }
 
 /** Downloads and replays the chain, and packs the result. A new replica also waits for the head, and writes its store. */
-async function restoreMs(): Promise<number> {
-  const begunMs = nowMs()
+async function restore(): Promise<{ readonly ms: number; readonly cpuMs: number }> {
+  const [begunMs, usage] = [nowMs(), process.cpuUsage()]
   await pipeline(exportBackup(server.address), createWriteStream(devNull))
-  return nowMs() - begunMs
+  const { user, system } = process.cpuUsage(usage)
+  return { ms: nowMs() - begunMs, cpuMs: (user + system) / 1_000 }
 }
 
 try {
   await write()
-  const timesMs: number[] = []
-  while (timesMs.length < Number(values.restores)) timesMs.push(await restoreMs())
+  const restores: Awaited<ReturnType<typeof restore>>[] = []
+  while (restores.length < Number(values.restores)) restores.push(await restore())
+  const seconds = (key: 'ms' | 'cpuMs'): string =>
+    `${(median(restores.map((one) => one[key])) / 1_000).toFixed(2)} s`
   const runCount = await numberOf(`count(*) FROM conclave.objects WHERE key LIKE (
     SELECT 'chains/' || (convert_from(bytes, 'UTF8')::json #>> '{chain,id}') || '/log-%' FROM conclave.objects WHERE key = 'head')`)
-  if (timesMs.length > 0)
+  if (restores.length > 0)
     console.log(
-      `restore of a snapshot and ${runCount} runs: ${(median(timesMs) / 1_000).toFixed(2)} s, the median of ${timesMs.length}`,
+      `restore of a snapshot and ${runCount} runs: ${seconds('ms')}, with ${seconds('cpuMs')} of CPU time outside the database (medians of ${restores.length})`,
     )
 } finally {
   await server.close()

@@ -3,10 +3,11 @@
  * far more CPU time than a handshake, so hundreds of them would keep a small container from reconnecting.
  */
 import type { HeadReading } from '@conclave/core/internal'
-import { realClock } from '@conclave/runtime'
+import { realClock, warn } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import { openArchive } from '../archive/open-archive.ts'
+import { schemaWarner } from '../archive/schema-warning.ts'
 
 /** How long a result serves further clients. */
 const reuseMs = 1_000
@@ -19,19 +20,20 @@ export class SharedHead {
   #reading: Promise<HeadReading> | undefined
   #staleAtMs = Infinity
 
-  constructor(key: string, archive: Archive) {
+  constructor(key: string, location: ArchiveLocation) {
     this.#key = key
-    this.#archive = archive
+    this.#archive = openArchive(location)
+    this.#archive.onHead = schemaWarner(location, warn)
   }
 
   /** End with `release`. */
   static use(location: ArchiveLocation): SharedHead {
     // Functions for the password of one role count as equal, because each client may have its own closure.
     const key = JSON.stringify(
-      location.place,
+      [location.place, location.applicationSchema],
       (_, value: unknown) => typeof value === 'function' || value,
     )
-    const head = inUse.get(key) ?? new SharedHead(key, openArchive(location))
+    const head = inUse.get(key) ?? new SharedHead(key, location)
     inUse.set(key, head)
     head.#userCount += 1
     return head

@@ -231,6 +231,7 @@ function archiveOptions(
     name: discovery?.name ?? null,
     isRegistry: discovery?.source.type === 'registry',
     isDatabase: host?.archive.place.database !== undefined,
+    applicationSchema: archive.applicationSchema,
     stopsInOutage: discovery?.stopsInOutage === true,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,

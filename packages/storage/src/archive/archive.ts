@@ -57,6 +57,8 @@ const probesFolder = 'probes/'
 export class Archive {
   readonly place: ObjectStore
   readonly compression: Compression
+  /** Is called with each head that is read. */
+  onHead: ((head: Head) => void) | undefined
   /** Returns a random integer. */
   readonly #random: () => number
   /** Each replica has its own, because some services limit the rate of writes to a key. `prune` deletes them. */
@@ -76,6 +78,7 @@ export class Archive {
     if (found === null) return { head: null, hasChains: await this.hasChains() }
     const { bytes, version, isInherited } = found
     const head = decodeHead(bytes, version)
+    this.onHead?.(head)
     if (isInherited !== true) return { head, version }
     // The record of the casting vote may be lost, and the owner may have returned after its exit.
     const rest = { ...head, pairing: undefined, finalAt: undefined }

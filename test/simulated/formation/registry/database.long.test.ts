@@ -163,6 +163,19 @@ describe('a database', () => {
     expect(bucket.head?.lineage.at(-1)).toBe(ensembleId)
   })
 
+  test("warns a replica that takes a stopped service's data with another secret", async () => {
+    const deployment = await onDatabase(1)
+    const { bucket } = deployment
+    await replaceAll(deployment)
+    expect(countOf(deployment, 'CONCLAVE_PREFIX_SHARED')).toBe(0)
+    await deployment.retire(deployment.pods)
+    const head = bucket.head!
+    bucket.setBack({ ...head, profile: { ...head.profile!, fingerprints: ['abcdef'] } })
+    await replaceAll(deployment)
+
+    expect(countOf(deployment, 'CONCLAVE_PREFIX_SHARED')).toBe(1)
+  })
+
   test('that forgets the casting vote does not give it again', async () => {
     const deployment = await onDatabase(2)
     const { world, bucket, pods } = deployment

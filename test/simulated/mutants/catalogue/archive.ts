@@ -333,8 +333,8 @@ const rows: readonly Row[] = [
     'B10',
     'a new secret waits after a full stop',
     'claim',
-    '!watch.hasSeenOwnerAlive ||',
-    '',
+    'return hasSeenOwnerAlive &&',
+    'return',
     'a new secret after a full stop',
   ],
   [

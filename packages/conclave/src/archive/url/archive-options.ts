@@ -4,6 +4,7 @@ import { badSecretOption } from '@conclave/runtime'
 import { warnOnce } from '../../platform/warning.ts'
 import { nearMissesIn } from './postgres-near-misses.ts'
 import {
+  applicationSchemaIn,
   labelOfTable,
   postgresTableOf,
   tableSettings,
@@ -36,6 +37,8 @@ export interface ArchiveLocation {
   readonly place: ArchivePlace
   /** How far back an operator can go. */
   readonly keepMs: number
+  /** In a database: the schema that the URL chooses for the application's own tables. It is no part of the place. */
+  readonly applicationSchema?: string
 }
 
 const defaultKeepDays = 3
@@ -132,7 +135,7 @@ function tableLocationOf(
       `option ${key} ignores a setting, because the URL of a database needs ${meant} in exactly this spelling, and directly after ? or &. The data is at ${labelOfTable(place)}`,
     )
   }
-  return { label: labelOfTable(place), place, keepMs }
+  return { label: labelOfTable(place), place, keepMs, applicationSchema: applicationSchemaIn(url) }
 }
 
 function keepMsOf(given: string | number, refuse: Refuse): number {

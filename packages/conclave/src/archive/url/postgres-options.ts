@@ -88,6 +88,16 @@ export function labelOfTable({ login, schema, table, prefix }: PostgresTable): s
   return `postgres://${hosts.join()}/${encodeURIComponent(login.database)}${query && `?${query}`}`
 }
 
+/** Returns the schema in which the URL lets an application create its tables, as Prisma, JDBC or libpq would read it. */
+export function applicationSchemaIn({ settings }: PostgresUrl): string {
+  const options = settings.get('options') ?? env['PGOPTIONS'] ?? ''
+  const path =
+    ['schema', 'currentSchema', 'search_path'].map((key) => settings.get(key)).find(Boolean) ??
+    /search[_-]path=(\S+)/i.exec(options)?.[1]
+  const names = (path ?? '').split(',').map((one) => one.replace(/[\s"'\\]/g, '').slice(0, 63))
+  return names.find((one) => one !== '' && one !== '$user') ?? 'public'
+}
+
 export function isSocket(host: string): boolean {
   return host.startsWith('/')
 }

@@ -10,6 +10,7 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
+import { schemaWarner } from '../../archive/schema-warning.ts'
 import { moveWarner } from '../../archive/move-note.ts'
 import { openArchive, publishingWarner } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
@@ -130,6 +131,7 @@ function archiveHostOf(
 ): ArchiveHost {
   const greet = network === null ? undefined : greeter(network, systemClock)
   const onHeadFound = location === null ? undefined : moveWarner(archive, location.label, warn)
+  if (location !== null) archive.onHead = schemaWarner(location, warn)
   return { archive, greet, onHeadFound, prepareStore }
 }
 

@@ -209,3 +209,15 @@ describe('an error does not show the password', () => {
     },
   )
 })
+
+test.each([
+  ['', 'public'],
+  ['?schema=public', 'public'],
+  ['?search_path="$user",public', 'public'],
+  ['?schema=preview_1', 'preview_1'],
+  ['?currentSchema=a,public', 'a'],
+  ['?options=-c+search_path%3Da,public+-c+statement_timeout%3D5s', 'a'],
+  ['?options=--search_path%3Da', 'a'],
+])("the application's schema in %j is %s", (query, schema) => {
+  expect(archiveOption(`postgres://db/shop${query}`)?.applicationSchema).toBe(schema)
+})

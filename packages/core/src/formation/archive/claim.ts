@@ -19,6 +19,7 @@ import { sessionMarginMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { assertMayClaim } from './invariants.ts'
+import { otherSecretWarning } from './notices.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -198,11 +199,14 @@ export class Claim {
 
   /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */
   #isStranger(head: Head, data: OwnData): boolean {
-    const { watch, options } = this.#parts
+    const { hasSeenOwnerAlive } = this.#parts.watch
+    return hasSeenOwnerAlive && !data.lineage.includes(ownerOf(head)) && this.#lacksSecretOf(head)
+  }
+
+  #lacksSecretOf(head: Head): boolean {
     const owners = profileOf(head)?.fingerprints ?? []
-    if (!watch.hasSeenOwnerAlive || owners.length === 0 || data.lineage.includes(ownerOf(head)))
-      return false
-    return !options.fingerprintsFor(head.service).some((one) => owners.includes(one))
+    if (owners.length === 0) return false
+    return !this.#parts.options.fingerprintsFor(head.service).some((one) => owners.includes(one))
   }
 
   /**
@@ -264,9 +268,7 @@ export class Claim {
       const restorer = hostname === undefined ? undefined : { ensembleId, hostname }
       access.write({ ...head, claimant: ensembleId, restorer })
     } else if (preparedMs !== undefined) {
-      if (!this.#hasReopened)
-        outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !data.isPristine } })
-      this.#hasReopened = true
+      if (!this.#hasReopened) this.#reopen(head, data)
     } else if (this.#preparing === null && nowMs >= restore.nextMs) {
       const { service, generation, chain } = head
       const marker = { service, generation, ensembleId, closedAt: chain?.end.last ?? null }
@@ -286,6 +288,15 @@ export class Claim {
       })
     }
     return this.restoreBlocker ?? { type: 'restoring' }
+  }
+
+  #reopen(head: Head, { isPristine }: OwnData): void {
+    const { state, options } = this.#parts
+    this.#hasReopened = true
+    // Unlike a bucket, a database is often shared without a thought of the prefix.
+    if (options.isDatabase && isPristine && this.#lacksSecretOf(head))
+      state.outbox.add(otherSecretWarning(options.label))
+    state.outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !isPristine } })
   }
 }
 

@@ -41,3 +41,8 @@ export function foreignDumpWarning(label: string, keptAs: string): Warning {
   const message = `a dump of another service has replaced the table of this one, which continues with its own data, and uploads that to ${label} again. The data of the dump stays in the table. To use it instead, stop all replicas, and start them on empty directories with conclave.prefix=${keptAs} in the URL. To avoid this pause, make the dump with --exclude-schema=conclave`
   return { type: 'warn', code: 'CONCLAVE_TABLE_REPLACED', message }
 }
+
+export function otherSecretWarning(label: string): Warning {
+  const message = `this replica continues with the data of a service that had another secret. That is right after a change of the secret, and on a copy for staging. Otherwise two services use ${label}: stop this one, give it its own conclave.prefix in the URL, and start it on an empty directory`
+  return { type: 'warn', code: 'CONCLAVE_PREFIX_SHARED', message }
+}
