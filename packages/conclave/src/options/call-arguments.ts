@@ -10,7 +10,7 @@ import {
   copyOfData,
   isBytes,
   maxTtlMs,
-  pathFault,
+  validatePath,
   show,
   showType,
   type AclEntry,
@@ -39,8 +39,7 @@ export function checkPath(path: unknown, limits: Limits, sequential = false): st
     const message = `path is ${show(path)}: expected a string like "/app/config"`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  const fault = pathFault(path, sequential)
-  if (fault !== null) throw new CoordinationError('BAD_ARGUMENT', fault, { path })
+  validatePath(path, sequential)
   if (path.length > limits.maxPathLength) {
     const length = String(path.length)
     throw new CoordinationError(

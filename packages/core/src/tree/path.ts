@@ -22,7 +22,8 @@ export function pathFault(path: string, sequential = false): string | null {
 /** Throws `BAD_ARGUMENT` with the text of `pathFault`, unless the path is legal. */
 export function validatePath(path: string, sequential = false): void {
   const fault = pathFault(path, sequential)
-  if (fault !== null) throw new CoordinationError('BAD_ARGUMENT', fault, { path })
+  if (fault !== null)
+    throw new CoordinationError('BAD_ARGUMENT', fault, { path: withoutLogin(path) })
 }
 
 function faultOf(path: string, shown: string): string | null {
@@ -70,7 +71,13 @@ function illegalCharacter(shown: string, unit: number, index: number): string {
 }
 
 /** Quotes a path as JSON, which shows invisible characters, and shortens a long one. */
-function quote(path: string): string {
+/** Shortens an illegal path that is a database's URL, because that may have a password. */
+function withoutLogin(path: string): string {
+  return path.replace(/(?<=postgres(?:ql)?:\/\/).*/is, '…')
+}
+
+function quote(given: string): string {
+  const path = withoutLogin(given)
   return JSON.stringify(path.length <= 200 ? path : `${path.slice(0, 200)}…`)
 }
 

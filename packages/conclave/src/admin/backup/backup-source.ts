@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { CoordinationError, isBytes, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
+import { refuseDatabaseUrl } from '../../options/options.ts'
 import { cancelledBefore, cancellationError } from '../../platform/cancellation.ts'
 
 /**
@@ -33,6 +34,7 @@ export async function* bytesOf(
 
 /** Throws `BAD_OPTION` unless the value can be a source. */
 export function checkSource(value: unknown): void {
+  refuseDatabaseUrl('source', value, 'the path of a file')
   const isStream = typeof value === 'object' && value !== null && Symbol.asyncIterator in value
   if (isStream || (typeof value === 'string' && value !== '')) return
   throw badOption('source', value, 'expected the path of a file, or a stream of its bytes')

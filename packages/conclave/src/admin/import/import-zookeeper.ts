@@ -8,6 +8,7 @@ import {
   requireBag,
   systemClock,
 } from '@conclave/runtime'
+import { refuseDatabaseUrl } from '../../options/options.ts'
 import { backupOfZnodes, epochsSkipped } from '@conclave/storage'
 import { ZxidTooLarge } from '@conclave/zookeeper'
 import { refuseAborted } from '../../platform/cancellation.ts'
@@ -116,6 +117,7 @@ function checkImport(options: unknown): void {
   const { dataDir, dataLogDir = dataDir, onProgress, onNote } = bag
   for (const [name, dir] of Object.entries({ dataDir, dataLogDir })) {
     if (typeof dir !== 'string' || dir === '') throw badOption(name, dir, 'expected a directory')
+    refuseDatabaseUrl(name, dir, 'a directory')
   }
   for (const [name, callback] of Object.entries({ onProgress, onNote })) {
     if (callback === undefined || typeof callback === 'function') continue
