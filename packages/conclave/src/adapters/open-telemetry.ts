@@ -16,7 +16,7 @@ import {
   type Metrics,
 } from '../peer/monitoring/metrics.ts'
 import { sessionMetric, sessionValues } from '../admin/metrics/session-metric.ts'
-import { checkHostVersion } from './host-versions.ts'
+import { checkHostVersion } from '../platform/host-versions.ts'
 import { jobMetrics, jobValues } from './job-metrics.ts'
 import { isApp } from '../options/require-app.ts'
 import { storeMetrics, storesOf } from './store-metrics.ts'

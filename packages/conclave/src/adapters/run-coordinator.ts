@@ -8,7 +8,7 @@ import type { RunCoordinator } from 'node-cron'
 import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { DurableFires } from './durable-fires.ts'
 import { claimFire, type Fire } from './fires.ts'
-import { checkHostVersion } from './host-versions.ts'
+import { checkHostVersion } from '../platform/host-versions.ts'
 
 /** Options of `runCoordinator`. */
 export interface RunCoordinatorOptions {

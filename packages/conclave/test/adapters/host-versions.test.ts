@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { untestedHost } from '../../src/adapters/host-versions.ts'
+import { untestedHost } from '../../src/platform/host-versions.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 async function serviceWith(host: string, manifest: string): Promise<string> {
@@ -17,6 +17,7 @@ test.each([
   ['prom-client', '16.0.0', '^14.0.0 || ^15.0.0'],
   ['@fastify/rate-limit', '7.6.0', '^8.0.0 || ^9.0.0'],
   ['@fastify/session', '11.1.3', 'can undo a logout: install 11.2.0'],
+  ['pg', '8.0.3', '^8.11.0'],
   ['node-cron', '3.0.3', '^4.4.1'],
   ['node-cron', '4.4.0', '^4.4.1'],
   ['@nestjs/core', '9.4.3', '^10.0.0 || ^11.0.0 || ^12.0.0'],

@@ -1,7 +1,7 @@
 /** A store for express-rate-limit. That package accepts any object with the right methods, so it is not imported. */
 import { CoordinationError, show } from '@conclave/core/internal'
 import { systemClock, type App } from '@conclave/recipes'
-import { checkHostVersion } from '../host-versions.ts'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
 
 /** The count of a key, for express-rate-limit. */

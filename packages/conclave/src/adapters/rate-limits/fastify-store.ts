@@ -1,6 +1,6 @@
 /** A store for `@fastify/rate-limit`. That package accepts any object with the right methods, so it is not imported. */
 import type { App } from '@conclave/recipes'
-import { checkHostVersion } from '../host-versions.ts'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
 
 /**

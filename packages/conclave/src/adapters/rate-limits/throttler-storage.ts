@@ -1,7 +1,7 @@
 /** A storage for `@nestjs/throttler`. That package accepts any object with the right methods, so it is not imported. */
 import type { App } from '@conclave/recipes'
 import { warn } from '@conclave/runtime'
-import { checkHostVersion, installedMajor } from '../host-versions.ts'
+import { checkHostVersion, installedMajor } from '../../platform/host-versions.ts'
 import { Hits, unknownLimit, type Count, type RateLimitStoreOptions } from './hits.ts'
 
 /** The count of a key, for `@nestjs/throttler`. */

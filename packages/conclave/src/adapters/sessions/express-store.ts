@@ -4,7 +4,7 @@
  */
 import { CoordinationError, showType } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
-import { checkHostVersion } from '../host-versions.ts'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { HeldResponses } from './held-responses.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import {

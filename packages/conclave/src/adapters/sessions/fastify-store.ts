@@ -1,7 +1,7 @@
 /** A session store for `@fastify/session`. It implements that package's interface without importing it. */
 import { badOption } from '@conclave/runtime'
 import type { App } from '@conclave/recipes'
-import { checkHostVersion } from '../host-versions.ts'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { generationOf, type Session } from './session-format.ts'
 import type { SessionStoreOptions } from './session-options.ts'

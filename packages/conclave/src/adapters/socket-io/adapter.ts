@@ -16,7 +16,7 @@ import {
   type ClusterResponse,
   type Session,
 } from 'socket.io-adapter'
-import { checkHostVersion } from '../host-versions.ts'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { Link, type Part } from './link.ts'
 import { RecoveringSockets, type Socket } from './recovering-sockets.ts'
 import { isRecoverable, markMs, type Packet } from './recovery.ts'

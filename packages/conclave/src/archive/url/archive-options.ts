@@ -1,6 +1,7 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
 import { badSecretOption } from '@conclave/runtime'
+import { checkHostVersion } from '../../platform/host-versions.ts'
 import { warnOnce } from '../../platform/warning.ts'
 import { nearMissesIn } from './postgres-near-misses.ts'
 import {
@@ -129,6 +130,7 @@ function tableLocationOf(
     )
   const keepMs = keepMsOf(own.get('keepDays') ?? tableKeepDays, refuse)
   const place = postgresTableOf(url, refuse)
+  checkHostVersion('pg')
   for (const meant of nearMissesIn(url, known)) {
     warnOnce(
       'CONCLAVE_BAD_OPTION',

@@ -1,13 +1,11 @@
 /** A table of a real PostgreSQL as an object store, directly and through PgBouncer. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import type { Zxid } from '@conclave/core/internal'
 import { objectStoreContract } from '@conclave/storage/suite'
 import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
-import { runKey } from '../../../../storage/src/archive/chain-objects.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
 import { PostgresObjectStore } from '../../../src/archive/postgres/postgres-object-store.ts'
@@ -281,8 +279,9 @@ test('the routine check of a long chain notices a lost run, and a lost snapshot'
   const start = { end: { last: 0, crc: 0 }, generation: 1, upToMs: 1_000 }
   const begun = await archive.uploadSnapshot(ReadableStream.from([bytes]), start as never)
   const chain = { ...begun, end: { last: 3_000, crc: 0 }, runCount: 3_000 } as never
+  const hex = (zxid: number): string => zxid.toString(16).padStart(14, '0')
   const keyOf = (after: number): string =>
-    runKey(begun.id, after as Zxid, (after + 1) as Zxid, 1_000)
+    `chains/${begun.id}/log-${hex(after)}-${hex(after + 1)}-19700101T000001000Z.gz`
   // The last of these is beyond the chain's end.
   const keys = Array.from({ length: 3_001 }, (_, after) => keyOf(after))
   await server.query(

@@ -1,5 +1,5 @@
 /** The versions of the frameworks and of their Redis stores that are compared. Together they have each supported major version. */
-import { storeHostVersions } from '../../../../../packages/conclave/src/adapters/host-versions.ts'
+import { storeHostVersions } from '../../../../../packages/conclave/src/platform/host-versions.ts'
 import { readManifest } from '../../../../support/source-files.ts'
 
 type Versions = Readonly<Record<string, string>>

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { argv } from 'node:process'
-import { warn } from '@conclave/runtime'
+import { warnOnce } from './warning.ts'
 
 /** The first tested version of each major version. Fastify checks its own, by the plugin's metadata. */
 export const hostVersions = {
@@ -34,7 +34,12 @@ export const storeHostVersions = {
   keyv: ['4.5.0', '5.0.0', '6.1.0'],
 } as const
 
-type Host = keyof typeof hostVersions | keyof typeof storeHostVersions
+/** The same for the driver of a database. 8.0.3 ignores `options`, and crashes on a missing password. */
+const driverVersions = { pg: ['8.11.0'] } as const
+
+const testedVersions = { ...hostVersions, ...storeHostVersions, ...driverVersions }
+
+type Host = keyof typeof testedVersions
 
 /** The guarantees that an adapter cannot keep with older versions of its host. */
 const shortcomings: Partial<Record<Host, { readonly before: string; readonly effect: string }>> = {
@@ -52,7 +57,7 @@ export function checkHostVersion(host: Host): void {
   checked.add(host)
   const message = untestedHost(host, ownImporters())
   if (message === undefined) return
-  warn('CONCLAVE_HOST_VERSION', message)
+  warnOnce('CONCLAVE_HOST_VERSION', message)
 }
 
 /**
@@ -73,7 +78,7 @@ export function untestedHost(host: Host, importers: readonly string[]): string |
   if (shortcoming !== undefined && !isFrom(shortcoming.before)) {
     return `${host} ${version} is installed, which ${shortcoming.effect}: install ${shortcoming.before} or later`
   }
-  const firsts: readonly string[] = { ...hostVersions, ...storeHostVersions }[host]
+  const firsts: readonly string[] = testedVersions[host]
   if (firsts.some((first) => parseInt(first) === parseInt(version) && isFrom(first)))
     return undefined
   const range = firsts.map((first) => `^${first}`).join(' || ')
