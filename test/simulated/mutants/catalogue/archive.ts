@@ -341,7 +341,7 @@ const rows: readonly Row[] = [
     'B10',
     'an owner without secrets delays others',
     'claim',
-    'owners.length === 0 ||',
+    'if (owners.length === 0) return false',
     '',
     'does not wait if it',
   ],
