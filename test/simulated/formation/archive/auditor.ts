@@ -28,6 +28,8 @@ export class Auditor {
   readonly #displacedMs = new Map<string, number>()
   #highestToken = 0
   #changedMs = 0
+  /** The service of the last head that a pod has written. */
+  #serviceId = 0
 
   constructor(service: Service, bucket: Bucket) {
     this.#service = service
@@ -81,6 +83,7 @@ export class Auditor {
     world.note(`port ${pod.port} writes the head ${JSON.stringify(what)}`)
     if (before?.service === head.service) this.#checkChange(head, before)
     this.#changedMs = world.nowMs
+    this.#serviceId = head.service
     // What this leader has read before was the head of its predecessor.
     this.#displacedMs.delete(`${ownerOf(head)} ${epoch}`)
     if (isClosed && before?.isClosed !== true) world.covered.push('a closed head')
@@ -104,6 +107,8 @@ export class Auditor {
     const { id, leader, ensembleId, epoch, configuration } = factsOf(pod)
     if (leader !== id || ownerOf(head) === ensembleId) return
     if (this.#bucket.database && configuration?.supersedes?.includes(ownerOf(head))) return
+    // A dump of another service is no successor, so a mere listing of it pauses nothing.
+    if (this.#bucket.database && head.service !== this.#serviceId) return
     // The owner that an operator has declared lost is no successor.
     if (this.#fromOperator.has(ensembleId) && configuration?.supersedes?.includes(ownerOf(head)))
       return
