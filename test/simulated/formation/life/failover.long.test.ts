@@ -181,6 +181,26 @@ describe('U17: the status says that the failover is gone', () => {
     },
   )
 
+  test('for as long as a busy leader may only read the database', async () => {
+    const life = await running('database')
+    life.world.isWriting = true
+    await life.world.advance(2_000)
+    life.logins.blocked.set(life.leader, 'read-only')
+    await life.world.advance(1_500)
+    const saysOne = (): boolean => statusOf(life.leader.replica).failuresTolerated > 0
+
+    expect(await life.world.reaches(saysOne, 12_000)).toBe(false)
+  })
+
+  test('on a leader that has handed over because its requests hang', async () => {
+    const { world, logins, leader, other } = await running('bucket')
+    logins.blocked.set(leader, 'hangs')
+    await world.until('the hand-over', () => world.leader === other.replica, 60_000)
+    await world.advance(1_000)
+
+    expect(statusOf(leader.replica).failuresTolerated).toBe(0)
+  })
+
   test('on three replicas whose storage is down, since their lease would end', async () => {
     const life = await running('bucket', 3)
     life.logins.outage = 'refuses'

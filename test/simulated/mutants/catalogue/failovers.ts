@@ -230,6 +230,22 @@ const rows: readonly Row[] = [
     'isRegistered || isClaimant',
     'isRegistered',
   ],
+  [
+    'U17',
+    'a new role clears a failure',
+    'because its requests hang',
+    `${archive}/access-check`,
+    'this.#noteOwnRequests()',
+    'this.#last = null',
+  ],
+  [
+    'U17',
+    'a leader whose uploads fail makes no check',
+    'a busy leader may only read',
+    `${archive}/archiver`,
+    '(blocker === null || hasHead)',
+    'blocker === null',
+  ],
 ]
 
 export const failoverMutants = rows.map(

@@ -69,12 +69,12 @@ export class AccessCheck {
     else this.#failingMs.delete(id)
   }
 
-  /** `isOwning` is true on a leader that serves, and whose requests succeed. */
+  /** `isOwning` is true on a leader that serves, and has read its head. */
   step(isOwning: boolean): void {
     const { state, zab, options, access } = this.#parts
     const isPaired = state.voters.length === 2
     if (!zab.isFollowing) {
-      if (access.reading !== undefined) this.#last = null
+      this.#noteOwnRequests()
       // The leader's renewals are checks too, but a pair has no vote from a restart of its database until the next one.
       if (isOwning && isPaired && options.isDatabase)
         access.read('check', paceOf(options).checkMs.pair)
@@ -86,6 +86,17 @@ export class AccessCheck {
       return
     }
     if (state.nowMs >= this.#dueMs) access.read('check', 0, this.#answered)
+  }
+
+  /** A failure stays until a request proves that this peer may write. Neither a plain read nor a new role does. */
+  #noteOwnRequests(): void {
+    const { access } = this.#parts
+    const { failure, reading, provenMs, failedMs } = access
+    if (failure !== undefined) {
+      this.#last = { atMs: failedMs, version: undefined, failure, headId: undefined }
+    } else if (this.#last?.failure === undefined ? reading !== undefined : provenMs > failedMs) {
+      this.#last = null
+    }
   }
 
   get #dueMs(): number {

@@ -40,6 +40,8 @@ export class HeadAccess {
   writtenMs = -Infinity
   /** The head of that write, until another write is sent. */
   written: Head | null = null
+  /** When a request has last proved that this peer may write. */
+  provenMs = -Infinity
   /** When the last request that failed was sent. */
   failedMs = -Infinity
   readonly #watch: HeadWatch
@@ -121,6 +123,7 @@ export class HeadAccess {
     if (kind === 'write') this.#hasWriteFailed = failure !== undefined
     if (failure !== undefined || kind !== 'read' || !this.#hasWriteFailed) this.failure = failure
     if (failure !== undefined) this.failedMs = sentMs
+    else if (kind !== 'read' && kind !== 'watch') this.provenMs = nowMs
     if (kind === 'write' && reading !== undefined) {
       this.writtenMs = sentMs
       this.written = reading.head
