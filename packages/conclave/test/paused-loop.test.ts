@@ -67,6 +67,8 @@ class HeldEnsemble {
       disconnect,
       setIdentity: ignore,
       setPeers: ignore,
+      roster: () => ({ id, peers: [] }),
+      dialRelay: () => Promise.resolve('vacant'),
       probe: () => Promise.reject(new Error('the peers are listed')),
       close,
     })

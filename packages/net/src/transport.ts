@@ -14,6 +14,7 @@ import type {
   ProbeResult,
 } from '@conclave/core/internal'
 import type { RefusalCode } from './refusal.ts'
+import type { RelayNetwork, Stream } from './stream.ts'
 
 /**
  * Receives the events of a transport. It is never called inside a call to the transport, or after
@@ -32,6 +33,8 @@ export interface TransportListener {
   onRefused(refusal: LinkRefusal): void
   /** A peer has probed this one. */
   onAnnounced?(announcement: Announcement): void
+  /** The relay of another peer has connected, for direct channels. `peer` is 0 for a process that is no replica. */
+  onRelayStream?(peer: PeerId, stream: Stream): void
 }
 
 /** The identity of the other side when the link was made, proved with the secret. */
@@ -76,7 +79,18 @@ export interface PeerAddress {
   readonly port: number
 }
 
-export interface Transport {
+/** Implements `Transport.roster`. The listed peers can include those of an earlier configuration. */
+export function rosterOf(
+  { id, configuration }: Identity,
+  listed: readonly PeerAddress[],
+): ReturnType<RelayNetwork['roster']> {
+  const isMember = (peer: PeerId): boolean =>
+    configuration?.members.some((one) => one.id === peer && one.hasLeft !== true) ?? true
+  const peers = new Set(listed.map((one) => one.id))
+  return { id, peers: [...peers].filter((peer) => peer !== id && isMember(peer)) }
+}
+
+export interface Transport extends RelayNetwork {
   /** The port that it listens on: the requested one, or the free one that was chosen for port 0. */
   readonly port: number
   /**

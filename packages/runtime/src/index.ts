@@ -49,6 +49,7 @@ export {
 } from './option-checks.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
+export { routeName, Routes, type Route } from './routes.ts'
 export { shortAscii } from './short-ascii.ts'
 export {
   briefStepMs,

@@ -25,6 +25,7 @@ import {
   encodeHello,
   encodeRefusal,
   isAnonymous,
+  looksLikeProbe,
   nonceBytes,
   type Hello,
   type Purpose,
@@ -237,7 +238,8 @@ export class AcceptorHandshake {
       return this.#refuse('WRONG_PEER', hello, { takenFor: hello.to })
     }
     const isKnock = hello.purpose === 'knock'
-    if (this.#isListed(hello.from)) {
+    // Either side may dial a relay.
+    if (this.#isListed(hello.from) && hello.purpose !== 'relay') {
       // The larger id dials; the smaller may only *knock* (ask to be dialled). So a pair never makes two links at once.
       const shouldDial = hello.from > identity.id
       if (shouldDial === isKnock) return this.#refuse('NOT_A_PEER', hello)
@@ -282,7 +284,7 @@ function introduce(
 }
 
 function sameConnection(challenge: Hello, hello: Hello): boolean {
-  const isOlderPeer = hello.purpose === 'client' && challenge.purpose === 'probe'
+  const isOlderPeer = looksLikeProbe(hello.purpose) && challenge.purpose === 'probe'
   const hasPurpose = challenge.purpose === hello.purpose || isOlderPeer
   return hasPurpose && challenge.incarnation.counter === hello.incarnation.counter
 }

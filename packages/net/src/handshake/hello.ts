@@ -2,15 +2,15 @@
  * The first message of each side on a connection: its identity, the peer that it wants to reach, and its
  * versions. The layout is fixed, not msgpack, because it is read before anything is proved:
  *
- *   8 magic | u16 lowest version, u16 highest | u8 lane | u8 from | u8 to | u8 client
+ *   8 magic | u16 lowest version, u16 highest | u8 lane | u8 from | u8 to | u8 kind
  *   | u64 ensemble id | u64 configuration version | 8 boot | u32 counter | 32 nonce
  *
  * Big-endian. These fields are the same in every version. A later version may add bytes after them:
  * earlier versions ignore those bytes, and the proof covers them too. A peer with discovery adds its
  * directory id, 16 bytes.
  *
- * A client has the lane of a probe, and a 1 in `client`. Peers up to 0.7.0 would drop an unknown lane without a word. They
- * ignore that byte and answer as to a probe, so the client learns that they are too old.
+ * Clients and relays have the lane of a probe, and differ in `kind`. An older peer would drop an unknown lane without a word.
+ * It ignores an unknown kind and answers as to a probe, so the dialler learns that it is too old.
  */
 import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
@@ -18,13 +18,23 @@ import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from
 /**
  * The purpose of a connection. A link between two peers has two connections: `liveness` for heartbeats and votes, and
  * `data`. A `knock` asks the other side to dial back. A `probe` asks for the other side's state, for discovery.
- * A `client` is a process without a peer, which then speaks ZooKeeper's protocol on the connection.
+ * A `client` is a process without a peer, which then speaks ZooKeeper's protocol on the connection. A `relay` carries
+ * direct channels between two peers, and a `relay-client` between a client and a peer.
  */
-export type Purpose = 'liveness' | 'data' | 'knock' | 'probe' | 'client'
+export type Purpose = 'liveness' | 'data' | 'knock' | 'probe' | 'client' | 'relay' | 'relay-client'
 
 /** Returns true if the dialler has no server id, and accepts whichever peer is at the address. */
 export function isAnonymous(purpose: Purpose): boolean {
-  return purpose === 'probe' || purpose === 'client'
+  return purpose === 'probe' || isClient(purpose)
+}
+
+export function isClient(purpose: Purpose): boolean {
+  return purpose === 'client' || purpose === 'relay-client'
+}
+
+/** Returns true if a peer that does not know the purpose takes it for a probe. */
+export function looksLikeProbe(purpose: Purpose): boolean {
+  return kinds.includes(purpose)
 }
 
 /** Identifies a link: by the process that it belongs to, and by its number there. */
@@ -53,6 +63,7 @@ export const bootBytes = 8
 const magic = Buffer.from('CONCLAVE', 'latin1')
 const helloBytes = 44 + nonceBytes
 const purposes: readonly Purpose[] = ['liveness', 'data', 'knock', 'probe']
+const kinds: readonly Purpose[] = ['probe', 'client', 'relay', 'relay-client']
 const directoryIdBytes = 16
 
 export function encodeHello(hello: Hello): Uint8Array {
@@ -60,11 +71,10 @@ export function encodeHello(hello: Hello): Uint8Array {
   magic.copy(bytes)
   bytes.writeUInt16BE(hello.versions.min, 8)
   bytes.writeUInt16BE(hello.versions.max, 10)
-  const isClient = hello.purpose === 'client'
-  bytes.writeUInt8(purposes.indexOf(isClient ? 'probe' : hello.purpose), 12)
+  bytes.writeUInt8(purposes.indexOf(looksLikeProbe(hello.purpose) ? 'probe' : hello.purpose), 12)
   bytes.writeUInt8(hello.from, 13)
   bytes.writeUInt8(hello.to, 14)
-  bytes.writeUInt8(Number(isClient), 15)
+  bytes.writeUInt8(Math.max(0, kinds.indexOf(hello.purpose)), 15)
   bytes.writeBigUInt64BE(BigInt(hello.ensembleId), 16)
   bytes.writeBigUInt64BE(BigInt(hello.configurationVersion), 24)
   bytes.write(hello.incarnation.boot, 32, bootBytes, 'hex')
@@ -79,7 +89,7 @@ export function decodeHello(body: Uint8Array): Hello | null {
   if (bytes.length < helloBytes || !bytes.subarray(0, magic.length).equals(magic)) return null
   const versions = { min: bytes.readUInt16BE(8), max: bytes.readUInt16BE(10) }
   const lane = purposes[bytes.readUInt8(12)]
-  const purpose = lane === 'probe' && bytes.readUInt8(15) === 1 ? 'client' : lane
+  const purpose = lane === 'probe' ? (kinds[bytes.readUInt8(15)] ?? lane) : lane
   const from = bytes.readUInt8(13)
   const ensembleId = Number(bytes.readBigUInt64BE(16))
   const configurationVersion = Number(bytes.readBigUInt64BE(24))

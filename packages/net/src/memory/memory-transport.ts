@@ -32,7 +32,15 @@ import { defaultTransportLimits, type TransportLimits } from '../limits.ts'
 import { MemoryLinkEnd, type Lane } from './memory-link.ts'
 import { Notices } from '../tcp/notices.ts'
 import { describeRefusal, type RefusalFacts, type VersionRange } from '../refusal.ts'
-import type { Identity, PeerAddress, Transport, TransportListener } from '../transport.ts'
+import type { DialFailure, Stream } from '../stream.ts'
+import { MemoryStream, type MemoryStreamOptions } from './memory-stream.ts'
+import {
+  rosterOf,
+  type Identity,
+  type PeerAddress,
+  type Transport,
+  type TransportListener,
+} from '../transport.ts'
 
 export interface MemoryTransportOptions {
   readonly identity: Identity
@@ -88,6 +96,8 @@ export class MemoryTransport implements Transport {
   readonly #ends = new Map<PeerId, MemoryLinkEnd>()
   /** The server id at each network address, as learned from links. */
   readonly #peersAt = new Map<number, PeerId>()
+  /** This side's ends of the streams between relays, with the place of the other side. */
+  readonly #streams = new Map<MemoryStream, number>()
   #identity: Identity
   #listed: readonly PeerAddress[]
   #counter = 0
@@ -127,6 +137,26 @@ export class MemoryTransport implements Transport {
     if (end?.announced === true) end.send(messages)
   }
 
+  roster(): ReturnType<Transport['roster']> {
+    return rosterOf(this.#identity, this.#listed)
+  }
+
+  /** As over TCP, an attempt across a partition times out. */
+  dialRelay(peer: PeerId): Promise<Stream | DialFailure> {
+    const listed = this.#listed.find(({ id }) => id === peer)
+    const place = this.#discovery === undefined ? peer : (listed?.port ?? 0)
+    return new Promise((resolve) => {
+      this.#network.schedule(() => {
+        const other = this.#network.at(place)
+        if (this.#closed) return
+        if (this.#network.isCut(this.place, place)) {
+          this.#clock.after(this.#limits.connectDeadlineMs, () => resolve('unreachable'))
+        } else if (other === undefined) resolve('vacant')
+        else resolve(other.id === peer ? this.#openStream(other) : 'unreachable')
+      })
+    })
+  }
+
   disconnect(peer: PeerId, reason: string): void {
     this.#ends.get(peer)?.conclude(reason)
   }
@@ -135,6 +165,7 @@ export class MemoryTransport implements Transport {
     if (identity.id !== this.id) {
       this.#listed = []
       for (const end of this.#ends.values()) end.conclude('we have another number')
+      for (const stream of this.#streams.keys()) stream.cut()
     }
     this.#identity = identity
     this.#notices.forgetRefusals()
@@ -190,6 +221,7 @@ export class MemoryTransport implements Transport {
       this.#notices.close()
       this.#network.forget(this)
       for (const end of this.#ends.values()) end.conclude(`peer ${this.id} closes`)
+      for (const stream of this.#streams.keys()) stream.destroy()
     }
     return Promise.resolve()
   }
@@ -207,11 +239,13 @@ export class MemoryTransport implements Transport {
   /** Breaks the link. Data in flight to this peer is lost. */
   cut(place: number, reason: string): void {
     this.#ends.get(this.#peersAt.get(place) ?? 0)?.break(reason)
+    for (const [stream, there] of this.#streams) if (there === place) stream.cut()
   }
 
   /** Delivers the data that was held back while the link to `place` was stalled (`isSilent`). */
   resume(place: number): void {
     this.#ends.get(this.#peersAt.get(place) ?? 0)?.resume()
+    for (const [stream, there] of this.#streams) if (there === place) stream.resume()
   }
 
   crash(): void {
@@ -219,6 +253,7 @@ export class MemoryTransport implements Transport {
     this.#notices.close()
     for (const end of this.#ends.values()) end.vanish()
     this.#ends.clear()
+    for (const stream of this.#streams.keys()) stream.destroy()
   }
 
   /** Runs the handshake with a peer. Both get a link, or both learn why not. */
@@ -255,6 +290,24 @@ export class MemoryTransport implements Transport {
   #announcement(): Announcement {
     assert(this.#discovery !== undefined, 'only a peer with discovery probes')
     return decodeAnnouncement(encodeAnnouncement(this.#discovery.announce()))
+  }
+
+  #openStream(other: MemoryTransport): Stream | DialFailure {
+    if (!sameEnsemble(this.#identity.ensembleId, other.#identity.ensembleId)) return 'unreachable'
+    const arriving = (at: MemoryTransport, from: number): MemoryStreamOptions => ({
+      schedule: (task) => this.#network.schedule(task, { from, to: at.place, lane: 'data' }),
+      isSilent: () => this.#network.isSilent(from, at.place),
+      onEnded: () => at.#streams.delete(at === this ? here : there),
+    })
+    const [here, there] = MemoryStream.pair(
+      arriving(this, other.place),
+      arriving(other, this.place),
+    )
+    this.#streams.set(here, other.place)
+    other.#streams.set(there, this.place)
+    const { id } = this
+    other.#notices.add((listener) => listener.onRelayStream?.(id, there))
+    return here
   }
 
   #self(): HandshakeSelf {

@@ -47,7 +47,7 @@ interface Refused extends RefusalFacts {
 
 /** How the attempt of a client to connect has ended. */
 export type ClientEntry =
-  /** `socket` is `null` if the peer is too old for clients. */
+  /** `socket` is `null` if the peer is too old for the purpose. */
   | { readonly announcement: Announcement; readonly socket: Socket | null }
   /** `claimed` is who the other side says it is, without proof. */
   | {
@@ -106,9 +106,12 @@ export class Prober {
   }
 
   /** Connects as a client, trying each secret in turn. Never rejects, and never settles after `close`. */
-  async enter(address: MemberAddress): Promise<ClientEntry> {
+  async enter(
+    address: MemberAddress,
+    purpose: 'client' | 'relay-client' = 'client',
+  ): Promise<ClientEntry> {
     const at = formatAddress(address)
-    const reached = await this.#authenticate(address, 'client')
+    const reached = await this.#authenticate(address, purpose)
     if ('code' in reached) return { ...reached, failure: describeRefusal(reached, at) }
     const { connection, hello } = reached
     const announcement = await this.#run<Announcement | string>((resolve) => {
@@ -116,7 +119,7 @@ export class Prober {
       return () => connection.destroy()
     })
     const hasFailed = typeof announcement === 'string'
-    const socket = !hasFailed && hello.purpose === 'client' ? connection.detach() : null
+    const socket = !hasFailed && hello.purpose === purpose ? connection.detach() : null
     if (socket === null) connection.destroy()
     if (hasFailed) return { code: 'NOT_A_PEER', failure: `${at}: ${announcement}` }
     return { announcement, socket }

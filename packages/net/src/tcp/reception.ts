@@ -14,7 +14,7 @@ import { remoteAddressOf, type Connection } from './connection.ts'
 import type { ProvedConnection } from './attempt.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
 import type { AcceptorHandshake, RemoteHello } from '../handshake/handshake.ts'
-import { isAnonymous, type Purpose } from '../handshake/hello.ts'
+import { isAnonymous, isClient, type Purpose } from '../handshake/hello.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'
 import type { RefusalCode, RefusalFacts } from '../refusal.ts'
@@ -39,7 +39,9 @@ export interface ReceptionOptions {
   /** The connection of a probe is authenticated. */
   readonly onProbe: (connection: Connection) => void
   /** The connection of a client is authenticated. */
-  readonly onClient: (connection: Connection) => void
+  readonly onClient: (connection: Connection, purpose: Purpose) => void
+  /** The connection of another peer's relay is authenticated. */
+  readonly onRelay: (proved: ProvedConnection) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
 }
 
@@ -154,10 +156,12 @@ export class Reception {
     greeting.welcome()
     if (purpose === 'probe') {
       this.#options.onProbe(greeting.connection)
-    } else if (purpose === 'client') {
+    } else if (purpose === 'relay') {
+      this.#options.onRelay({ connection: greeting.connection, remote })
+    } else if (isClient(purpose)) {
       this.#clientCount += 1
       void greeting.connection.gone.then(() => (this.#clientCount -= 1))
-      this.#options.onClient(greeting.connection)
+      this.#options.onClient(greeting.connection, purpose)
     } else if (purpose === 'knock') {
       greeting.connection.end(this.#options.clock, this.#options.limits.farewellMs)
       this.#options.onKnock(remote)
@@ -170,7 +174,8 @@ export class Reception {
   #refusalOf(remote: RemoteHello): RefusalCode | null {
     const { purpose } = remote.hello
     const isFull = this.#clientCount >= this.#options.limits.maxClients
-    if (isAnonymous(purpose)) return purpose === 'client' && isFull ? 'TOO_MANY_CLIENTS' : null
+    if (isAnonymous(purpose)) return isClient(purpose) && isFull ? 'TOO_MANY_CLIENTS' : null
+    if (purpose === 'relay') return null
     return this.#options.isObsolete(remote) || !this.#supersedesHalf(remote) ? 'DUPLICATE' : null
   }
 

@@ -22,7 +22,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { nextTick, systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
-import { keepAlive, type ProvedConnection } from './attempt.ts'
+import { keepAlive, type AttemptOptions, type ProvedConnection } from './attempt.ts'
 import { hostLookups } from './host-lookups.ts'
 import { Dialler, type PeerAddresses } from './dialler.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
@@ -54,7 +54,16 @@ import {
   type RefusalFacts,
   type VersionRange,
 } from '../refusal.ts'
-import type { Identity, PeerAddress, Transport, TransportListener } from '../transport.ts'
+import type { DialFailure, Stream } from '../stream.ts'
+import { RelayDialler } from './relay-dialler.ts'
+import { socketStream } from './socket-stream.ts'
+import {
+  rosterOf,
+  type Identity,
+  type PeerAddress,
+  type Transport,
+  type TransportListener,
+} from '../transport.ts'
 
 export interface TcpTransportOptions {
   readonly identity: Identity
@@ -137,6 +146,10 @@ class TcpTransport implements ListeningTransport {
   readonly #connections = new Set<Connection>()
   /** Peers with larger ids that do not list this one. They do not dial, so this peer does. */
   readonly #guestOf = new Set<PeerId>()
+  readonly #relayDialler = new RelayDialler((proved) => this.#trackRelay(proved))
+  /** The connections between relays, which must end with the identity that they have proved. */
+  readonly #relays = new Set<ProvedConnection>()
+  #listed: readonly PeerAddress[] = []
   #identity: Identity
   #counter = 0
   #closing: Promise<void> | null = null
@@ -166,7 +179,11 @@ class TcpTransport implements ListeningTransport {
       onPair: (pair) => this.#onPair(pair),
       onKnock: (remote) => this.#onKnock(remote),
       onProbe: (connection) => this.#onProbe(connection),
-      onClient: (connection) => this.#onClient(connection),
+      onClient: (connection, purpose) => this.#onClient(connection, purpose),
+      onRelay: (proved) => {
+        this.#trackRelay(proved)
+        this.#passToRelay(proved.remote.hello.from, proved.connection)
+      },
       onRefused: (facts, address) => this.#onRefused(facts, address),
     })
     this.#prober = new Prober({ ...options, clock: this.#clock, random: this.#random })
@@ -202,6 +219,15 @@ class TcpTransport implements ListeningTransport {
     return this.#prober.probe(address, announce(), this.listening)
   }
 
+  roster(): ReturnType<Transport['roster']> {
+    return rosterOf(this.#identity, this.#listed)
+  }
+
+  dialRelay(peer: PeerId): Promise<Stream | DialFailure> {
+    const addresses = this.#closing === null ? this.#listed.filter(({ id }) => id === peer) : []
+    return this.#relayDialler.dial(addresses, this.#attemptOptions(peer))
+  }
+
   send(to: PeerId, messages: readonly Message[]): void {
     const link = this.#neighbours.get(to)?.link
     // Drop the messages until `onLinkUp` has announced this link: they were meant for the previous one.
@@ -219,6 +245,10 @@ class TcpTransport implements ListeningTransport {
       for (const { link } of this.#neighbours.values()) link?.break('we have another number')
     }
     this.#identity = identity
+    for (const { connection, remote } of this.#relays) {
+      const { to, ensembleId } = remote.hello
+      if (to !== identity.id || !sameEnsemble(identity.ensembleId, ensembleId)) connection.destroy()
+    }
     this.#notices.forgetRefusals()
     for (const [peer, { link, dialler }] of this.#neighbours) {
       if (link === null) {
@@ -233,6 +263,7 @@ class TcpTransport implements ListeningTransport {
   setPeers(peers: readonly PeerAddress[]): void {
     if (this.#closing !== null) return
     this.#notices.forgetRefusals()
+    this.#listed = peers
     const listed = new Map<PeerId, PeerAddresses>()
     for (const peer of peers) {
       if (peer.id === this.#identity.id) continue
@@ -263,6 +294,7 @@ class TcpTransport implements ListeningTransport {
     })
     this.#reception.close()
     this.#prober.close()
+    this.#relayDialler.close()
     this.#secretTrials.close()
     for (const { dialler, link } of this.#neighbours.values()) {
       dialler?.stop()
@@ -314,8 +346,19 @@ class TcpTransport implements ListeningTransport {
     const dials = (): boolean => this.#identity.id > peer || this.#guestOf.has(peer)
     return new Dialler(addresses, {
       purposes: () => (dials() ? ['liveness', 'data'] : ['knock']),
-      clock: this.#clock,
+      ...this.#attemptOptions(peer),
       random: this.#random,
+      onProved: (proved) => {
+        this.#secretTrials.onProved(peer, '')
+        this.#onDialled(proved)
+      },
+      onRefused: (facts, at) => this.#onRefused(facts, at),
+    })
+  }
+
+  #attemptOptions(peer: PeerId): Omit<AttemptOptions, 'purposes'> {
+    return {
+      clock: this.#clock,
       limits: this.#limits,
       tls: this.#options.tls ?? null,
       lookups: this.#options.announce === undefined ? null : hostLookups,
@@ -327,12 +370,21 @@ class TcpTransport implements ListeningTransport {
       },
       factsOf: (code, from) => this.#factsOf(code, from),
       onConnection: (connection) => this.#track(connection),
-      onProved: (proved) => {
-        this.#secretTrials.onProved(peer, '')
-        this.#onDialled(proved)
-      },
-      onRefused: (facts, at) => this.#onRefused(facts, at),
-    })
+    }
+  }
+
+  #trackRelay(proved: ProvedConnection): void {
+    this.#relays.add(proved)
+    void proved.connection.gone.then(() => this.#relays.delete(proved))
+  }
+
+  #passToRelay(peer: PeerId, connection: Connection): void {
+    const socket = connection.detach()
+    if (socket === null) return
+    const stream = socketStream(socket)
+    this.#notices.add((one) =>
+      one.onRelayStream ? one.onRelayStream(peer, stream) : stream.destroy(),
+    )
   }
 
   #track(connection: Connection): void {
@@ -392,10 +444,11 @@ class TcpTransport implements ListeningTransport {
     })
   }
 
-  #onClient(connection: Connection): void {
+  #onClient(connection: Connection, purpose: Purpose): void {
     const { announce, onClient } = this.#options
     if (announce === undefined || onClient === undefined) return connection.destroy()
     sendAnnouncement(connection, announce())
+    if (purpose === 'relay-client') return this.#passToRelay(0, connection)
     const socket = connection.detach()
     if (socket !== null) onClient(socket)
   }

@@ -11,13 +11,21 @@ const overhead = { message: 256, link: 48 }
 /** Why a listener may have missed messages: as for a topic, or `overflow` if the listener was too slow. */
 export type ChannelGapReason = GapReason | 'overflow'
 
-/** An encoded envelope, with the number of backlogs that hold it. */
+/**
+ * Why a listener of direct channels may have missed messages. `disconnected`: a connection has broken. `reconnected`: it is
+ * back, and messages may have been published meanwhile. `overflow`: the listener, its process or its replica was too slow.
+ */
+export type DirectGapReason = 'disconnected' | 'reconnected' | 'overflow'
+
+/** An encoded message, with the number of backlogs that hold it. */
 export interface WaitingMessage {
   readonly bytes: Uint8Array
+  readonly channel: string
+  readonly decode: (bytes: Uint8Array) => unknown
   holderCount: number
 }
 
-export type Waiting = WaitingMessage | ChannelGapReason
+export type Waiting = WaitingMessage | ChannelGapReason | DirectGapReason
 
 interface Link {
   readonly item: Waiting
@@ -71,9 +79,11 @@ export class Backlog {
 export class BacklogBudget {
   readonly #filled = new Set<Backlog>()
   readonly #onOverflow: (name: string) => void
+  readonly #maxBytes: number
   #bytes = 0
 
-  constructor(onOverflow: (name: string) => void) {
+  constructor(onOverflow: (name: string) => void, maxBytes = maxWaitingBytes) {
+    this.#maxBytes = maxBytes
     this.#onOverflow = onOverflow
   }
 
@@ -85,10 +95,10 @@ export class BacklogBudget {
 
   /** If the budget is exceeded, replaces the longest backlogs with gaps. It frees a quarter, so that it seldom sorts. */
   maybeShed(): void {
-    if (this.#bytes <= maxWaitingBytes) return
+    if (this.#bytes <= this.#maxBytes) return
     const names = new Set<string>()
     for (const backlog of [...this.#filled].sort((a, b) => b.bytes - a.bytes)) {
-      if (this.#bytes <= maxWaitingBytes * 0.75) break
+      if (this.#bytes <= this.#maxBytes * 0.75) break
       backlog.clear()
       backlog.push('overflow')
       names.add(backlog.name)

@@ -1,29 +1,24 @@
 /** `Channels`: the public API of many channels over one topic. Validates arguments, and delegates to router.ts. */
-import { CoordinationError, type Call } from '@conclave/core'
-import { showType } from '@conclave/core/internal'
-import { badOption, callKeys, checkCallOptions, isRecord } from '@conclave/runtime'
-import { checkFunction } from '../support/option-checks.ts'
+import type { Call } from '@conclave/core'
 import type { Topic } from '../topic/topic.ts'
+import { checkChannel, checkSubscription } from './arguments.ts'
 import type { ChannelGapReason } from './backlog.ts'
 import { envelopeOf, type Envelope } from './envelope.ts'
 import type { ChannelSubscription } from './router.ts'
 import type { Routers } from './routers.ts'
-import type { Route } from './routes.ts'
 
 /** Options of a listener. */
-export interface ListenerOptions {
+export interface ListenerOptions<Reason = ChannelGapReason> {
   /**
    * Called in place of messages that may be missing. Reload any state derived from them. Default: the gap is reported
    * to `onError` of the app.
    */
-  readonly onGap?: ((reason: ChannelGapReason) => unknown) | undefined
+  readonly onGap?: ((reason: Reason) => unknown) | undefined
   /** Cancels the wait, and later ends the subscription. Default: none. */
   readonly signal?: AbortSignal | undefined
   /** Limits the wait until the subscription has begun, in ms. Default: no limit. */
   readonly timeoutMs?: number | undefined
 }
-
-const listenerKeys = ['onGap', ...callKeys]
 
 /**
  * Any number of channels, such as one for each user. Get it from `app.channels`. It holds no resources, so it needs no
@@ -46,7 +41,7 @@ export class Channels<T = unknown> {
    * and errors are those of `Topic.publish`.
    */
   async publish(channel: string, message: T, call?: Call): Promise<void> {
-    if (typeof channel !== 'string') throw this.#badChannel(channel, 'a string')
+    checkChannel(this.#name, channel)
     await this.#topic.publish(envelopeOf(channel, message), call)
   }
 
@@ -64,30 +59,13 @@ export class Channels<T = unknown> {
   ): Promise<ChannelSubscription> {
     // Not `async`: behind another promise, the first message could come before the handle.
     try {
-      const route = this.#routeOf(channel)
-      checkFunction(listener, `subscribe to ${this.#name}`)
-      checkCallOptions(options, listenerKeys, ['prefix', 'since'])
+      const route = checkSubscription(this.#name, channel, listener, options)
       const { onGap } = options
-      if (onGap !== undefined && typeof onGap !== 'function') {
-        throw badOption('onGap', onGap, 'expected a function')
-      }
       const router = this.#routers.use(this.#name, this.#topic)
       return router.subscribe(route, { onMessage: listener, onGap }, options)
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       return Promise.reject(error)
     }
-  }
-
-  #routeOf(channel: unknown): Route {
-    if (typeof channel === 'string') return channel
-    const prefix = isRecord(channel) ? channel['prefix'] : undefined
-    if (typeof prefix === 'string') return { prefix }
-    throw this.#badChannel(channel, 'a string, or { prefix } with a string')
-  }
-
-  #badChannel(channel: unknown, expected: string): CoordinationError {
-    const message = `the channel for ${this.#name} is ${showType(channel)}: expected ${expected} as the first argument`
-    return new CoordinationError('BAD_ARGUMENT', message)
   }
 }

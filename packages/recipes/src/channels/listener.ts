@@ -1,12 +1,10 @@
 /** Calls the callbacks of one subscriber: one call at a time, in order, and in the async context of its `subscribe`. */
 import { AsyncResource } from 'node:async_hooks'
-import { unpackValue } from '../support/encoding/message-pack.ts'
-import type { Backlog, ChannelGapReason, Waiting } from './backlog.ts'
-import { channelOf, type Envelope } from './envelope.ts'
+import type { Backlog, Waiting } from './backlog.ts'
 
 export interface Callbacks {
   readonly onMessage: (message: never, channel: string) => unknown
-  readonly onGap: ((reason: ChannelGapReason) => unknown) | undefined
+  readonly onGap: ((reason: never) => unknown) | undefined
 }
 
 export class Listener {
@@ -27,15 +25,25 @@ export class Listener {
   }
 
   /** Passes a message to a listener that is not busy. */
-  deliver(envelope: Envelope): void {
-    this.#call(this.callbacks.onMessage, envelope[1], channelOf(envelope))
+  deliver(message: unknown, channel: string): void {
+    this.#call(this.callbacks.onMessage, message, channel)
+  }
+
+  /** Like `deliver`. If the message cannot be decoded, that error is reported like one of the callback. */
+  deliverEncoded(decode: () => unknown, channel: string): void {
+    try {
+      this.deliver(decode(), channel)
+    } catch (error) {
+      this.#onError(error)
+    }
   }
 
   /** Passes on a gap or a copy of a message, as soon as the listener is not busy. */
   push(item: Waiting): void {
     if (this.#isStopped) return
     if (this.isBusy) this.#backlog.push(item)
-    else if (typeof item === 'object') this.deliver(unpackValue(item.bytes) as Envelope)
+    else if (typeof item === 'object')
+      this.deliverEncoded(() => item.decode(item.bytes), item.channel)
     else if (this.callbacks.onGap) this.#call(this.callbacks.onGap, item)
   }
 

@@ -6,7 +6,8 @@
  */
 import { Buffer } from 'node:buffer'
 import { CoordinationError, type Call } from '@conclave/core'
-import { link } from '../support/abort-signals.ts'
+import { Routes, type Route } from '@conclave/runtime'
+import { link, type LinkedSignal } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { CallTimeouts, PendingCall } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
@@ -15,9 +16,8 @@ import type { GapReason } from '../topic/read-on.ts'
 import type { Subscriber } from '../topic/subscription.ts'
 import type { Topic } from '../topic/topic.ts'
 import { Backlog, type BacklogBudget, type WaitingMessage } from './backlog.ts'
-import { channelOf, type Envelope } from './envelope.ts'
+import { channelOf, messageIn, type Envelope } from './envelope.ts'
 import { Listener, type Callbacks } from './listener.ts'
-import { Routes, type Route } from './routes.ts'
 
 const afterFailure = { fromMs: 1_000, upToMs: 60_000 }
 
@@ -27,6 +27,16 @@ export interface ChannelSubscription extends AsyncDisposable {
   stop(): void
   /** The same as `stop()`. */
   [Symbol.asyncDispose](): Promise<void>
+}
+
+/** Returns the handle of a listener that ends when `over` aborts. */
+export function subscriptionOf(over: LinkedSignal): ChannelSubscription {
+  const stop = (): void => over.abort(undefined)
+  const dispose = (): Promise<void> => {
+    stop()
+    return Promise.resolve()
+  }
+  return { stop, [Symbol.asyncDispose]: dispose }
 }
 
 /** What the routers of an app share. */
@@ -112,12 +122,7 @@ export class Router {
       this.#listeners.delete(listener)
       this.#maybeEnd()
     })
-    const stop = (): void => over.abort(undefined)
-    const dispose = (): Promise<void> => {
-      stop()
-      return Promise.resolve()
-    }
-    call.resolve({ stop, [Symbol.asyncDispose]: dispose })
+    call.resolve(subscriptionOf(over))
     // Let the caller's `await` continue first, because the listener may use its handle.
     void Promise.resolve().then(() => listener.resume())
   }
@@ -153,11 +158,13 @@ export class Router {
     const listeners = this.#routes.find(channel).filter(({ since }) => events.offset > since)
     const [first] = listeners
     if (first === undefined) return
-    if (listeners.length === 1 && !first.isBusy) return first.deliver(envelope)
+    if (listeners.length === 1 && !first.isBusy) return first.deliver(envelope[1], channel)
     // Each listener decodes its own copy. A view of the batch, or of Buffer's pool, would pin more than it counts.
     const { lastBytes } = events
     const message: WaitingMessage = {
       bytes: Buffer.alloc(lastBytes.length, lastBytes),
+      channel,
+      decode: messageIn,
       holderCount: 0,
     }
     for (const listener of listeners) listener.push(message)

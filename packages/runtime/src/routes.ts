@@ -3,6 +3,11 @@
 /** One channel, or all that begin with a prefix. */
 export type Route = string | { readonly prefix: string }
 
+/** Returns a string that only equal routes share. */
+export function routeName(route: Route): string {
+  return typeof route === 'string' ? `=${route}` : `*${route.prefix}`
+}
+
 export class Routes<T> {
   /** Unbounded, because the application decides how many listeners it has. A route leaves with its last listener. */
   readonly #byChannel = new Map<string, Set<T>>()
