@@ -82,6 +82,7 @@ const chapters: Record<string, Record<string, string>> = {
     ValueFormat: 'How a value is stored as text.',
     TopicOptions: 'For `app.topic()` and `app.channels()`.',
     SubscribeOptions: 'For `subscribe()` of a topic.',
+    DirectChannelsOptions: 'For direct channels of `app.channels()`.',
     ListenerOptions: 'For `subscribe()` of channels.',
     CacheOptions: 'For `app.cache()`.',
     MapOptions: 'For `app.map()`.',

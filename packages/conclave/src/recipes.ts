@@ -6,6 +6,7 @@
 export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
 export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export { connectToService } from './client/connect-to-service.ts'
+export { openDirectChannels } from './join/direct-channels.ts'
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'
 export {
   App,
@@ -13,6 +14,7 @@ export {
   Cache,
   Channels,
   Counter,
+  DirectChannels,
   Election,
   encodeName,
   followTopic,
@@ -47,6 +49,8 @@ export {
   type CloseOptions,
   type Contender,
   type CounterOptions,
+  type DirectChannelsOptions,
+  type DirectGapReason,
   type Discovery,
   type DiscoveryOptions,
   type ElectionOptions,

@@ -82,8 +82,14 @@ export type { RetryOptions, RunOptions } from './jobs/runs/run-rules.ts'
 export type { Missed } from './jobs/times/next-run.ts'
 export type { When } from './jobs/times/scheduled-times.ts'
 export { Schedule, type JobOptions, type ScheduleOptions } from './jobs/schedule/schedule.ts'
-export type { ChannelGapReason } from './channels/backlog.ts'
+export type { ChannelGapReason, DirectGapReason } from './channels/backlog.ts'
 export { Channels, type ListenerOptions } from './channels/channels.ts'
+export {
+  DirectChannels,
+  guestChannels,
+  type DirectChannelsOptions,
+} from './channels/direct-channels.ts'
+export type { RelayPlace } from './channels/relay-line.ts'
 export type { ChannelSubscription } from './channels/router.ts'
 export { copyMap, type CopiedKeys } from './map/copy-map.ts'
 export { openMap } from './map/open-map.ts'

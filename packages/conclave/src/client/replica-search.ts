@@ -19,6 +19,8 @@ import { lookupIntervalMs, ReplicaLookup, type LookupResult } from './replica-lo
 export interface SearchOptions {
   readonly discovery: Discovery
   readonly network: Protection
+  /** True to connect to a replica's relay for direct channels, instead of its sessions. */
+  readonly isForRelay?: boolean
 }
 
 export interface SearchListener {
@@ -46,6 +48,7 @@ export class ReplicaSearch {
   readonly #prober: Prober
   readonly #lookup: ReplicaLookup
   readonly #hasSecret: boolean
+  readonly #isForRelay: boolean
   /** By address, only for the current candidates. */
   readonly #trials = new Map<string, Trial>()
   readonly #begunMs = clock.nowMs()
@@ -55,7 +58,7 @@ export class ReplicaSearch {
   #isOver = false
 
   constructor(
-    { discovery, network }: SearchOptions,
+    { discovery, network, isForRelay = false }: SearchOptions,
     known: KnownReplicas,
     listener: SearchListener,
   ) {
@@ -65,6 +68,7 @@ export class ReplicaSearch {
     this.#prober = new Prober({ tls, clock, ...(secret && { secret }) })
     this.#lookup = new ReplicaLookup(discovery)
     this.#hasSecret = secret !== null
+    this.#isForRelay = isForRelay
     this.#step()
   }
 
@@ -120,7 +124,7 @@ export class ReplicaSearch {
     this.#trials.set(at, trial)
     trial.retryAtMs = Infinity
     takeSlot(this, at)
-    const entry = await this.#prober.enter(candidate)
+    const entry = await this.#prober.enter(candidate, this.#isForRelay ? 'relay-client' : 'client')
     freeSlots(this, [at])
     const obstacle = this.#examine(candidate, entry)
     if ('socket' in entry && entry.socket !== null) {
@@ -146,7 +150,8 @@ export class ReplicaSearch {
     const answerer = 'code' in entry ? entry.claimed : entry.announcement
     const isForeign = answerer !== undefined && this.#known.isForeign(candidate, answerer)
     if ('announcement' in entry && !isForeign) this.#known.learn(entry.announcement)
-    return obstacleOf(entry, { address: candidate, isForeign, hasSecret: this.#hasSecret })
+    const own = { hasSecret: this.#hasSecret, isForRelay: this.#isForRelay }
+    return obstacleOf(entry, { address: candidate, isForeign, ...own })
   }
 
   async #maybeLookUp(): Promise<void> {
@@ -165,8 +170,11 @@ export class ReplicaSearch {
     if (this.#lastLookup === undefined) return
     const obstacles = Array.from(this.#trials.values(), ({ obstacle }) => obstacle)
     const refusal = obstacles.find((one) => one?.kind === 'refused')
+    const outdated = obstacles.find((one) => one?.kind === 'outdated')
     if (refusal !== undefined)
       this.#listener.onRefused(new CoordinationError('AUTH_FAILED', refusal.text))
+    else if (outdated !== undefined)
+      this.#listener.onRefused(new CoordinationError('UNIMPLEMENTED', outdated.text))
   }
 }
 

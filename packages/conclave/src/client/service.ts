@@ -1,6 +1,7 @@
 /** A service as its client sees it. What one session has learnt about the replicas also serves the next. */
 import type { Session } from '@conclave/core'
 import { formatAddress } from '@conclave/core/internal'
+import type { RelayAccess } from '@conclave/net'
 import { badOption } from '@conclave/runtime'
 import type { FoundServer } from '@conclave/zookeeper'
 import type { AddressSource } from '../options/discovery-options.ts'
@@ -11,6 +12,7 @@ import type { WaitReason } from '../platform/wait-reports.ts'
 import type { ConnectOptions } from '../session/remote/connect-options.ts'
 import { openRemoteSession, type FoundService } from '../session/remote/connect.ts'
 import { KnownReplicas } from './known-replicas.ts'
+import { serviceRelayAccess } from './relay-search.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
 import { watchForSuccessor } from './successor-watch.ts'
 
@@ -46,6 +48,11 @@ export class Service implements FoundService {
 
   get knowsOthers(): boolean {
     return this.#known.candidates.size > 1
+  }
+
+  /** For the direct channels of `join`. */
+  get relayAccess(): RelayAccess {
+    return serviceRelayAccess(this.#options, this.#known)
   }
 
   connect(options: ConnectOptions = {}): Promise<Session> {

@@ -41,6 +41,7 @@ import {
   closingOnSignals,
   type CloseOnSignalsOptions,
 } from './close-on-signals.ts'
+import { relayOf } from './direct-channels.ts'
 import { isPeerOptions, sharePeer } from './owned-peer.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
@@ -163,6 +164,7 @@ async function start(
     return joinThrough(connectingTo(service, options), path, options, call, {
       peer: undefined,
       source: service.identity,
+      findRelay: () => relayOf(service, path),
     })
   }
   const begunMs = systemClock.nowMs()
@@ -211,7 +213,8 @@ function joinWith(
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
     )
   }
-  return joinThrough(open, path, options, call, { peer, owned, source: identityOf(source) })
+  const host = { peer, owned, source: identityOf(source), findRelay: () => relayOf(source, path) }
+  return joinThrough(open, path, options, call, host)
 }
 
 function joinThrough(

@@ -3,7 +3,8 @@
  * and leaves the work to its backend. With discovery, a `Reopener` can replace the backend. `Peer` documents the methods.
  */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
-import type { Clock } from '@conclave/runtime'
+import type { RelayAccess } from '@conclave/net'
+import { realClock, systemClock, type Clock } from '@conclave/runtime'
 import { resolveCall, type PeerOptions } from '../options/options.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'
@@ -61,6 +62,14 @@ export class ApplicationPeer implements Peer, InspectedPeer {
 
   get lastApplied(): Zxid {
     return this.#backend.lastApplied
+  }
+
+  /** For the direct channels of `join`. */
+  get relayAccess(): RelayAccess {
+    const name = 'direct channels'
+    const dial: RelayAccess['dial'] = async (signal) =>
+      this.#acrossReopening(name, { signal }, (call) => this.#admit(name, call).dialRelay(signal))
+    return { clock: this.#clock === systemClock ? realClock : this.#clock, dial }
   }
 
   status(): Status {

@@ -15,7 +15,13 @@ import {
   type CoreStatus,
 } from '@conclave/core/internal'
 import type { Call, Zxid } from '@conclave/core'
-import type { LinkRefusal, Transport } from '@conclave/net'
+import {
+  MemoryStream,
+  type LinkRefusal,
+  type Relay,
+  type Stream,
+  type Transport,
+} from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { MemberAddresses } from './addresses.ts'
 import { Backups } from './backups.ts'
@@ -48,6 +54,7 @@ export interface PeerParts {
   readonly driver: Driver
   readonly core: PeerCore
   readonly transport: Transport | null
+  readonly relay: Relay
   readonly hostname?: string | undefined
   /** Closes the store and releases the data directory. */
   readonly closeStore: () => Promise<void>
@@ -247,6 +254,12 @@ export class LocalBackend implements PeerBackend, DriverListener {
     yield* this.#backups.take({ ...this.#requireParts(), id, over: () => this.refusal }, call)
   }
 
+  dialRelay(): Promise<Stream> {
+    const [ours, theirs] = MemoryStream.pair({ schedule: (task) => this.#clock.soon(task) })
+    this.#requireParts().relay.serve(ours)
+    return Promise.resolve(theirs)
+  }
+
   renewCertificates(given: RenewedCertificates): void {
     renewCertificates(given, {
       zookeeper: this.#requireParts().driver.clients.renew,
@@ -384,7 +397,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   #shutDownGracefully(budget: CloseBudget): Promise<void> {
     const { signal, timeoutMs, overtimeMs } = budget
     if (signal?.aborted === true) return Promise.resolve()
-    const { driver } = this.#requireParts()
+    const { driver, relay } = this.#requireParts()
     return new Promise((resolve) => {
       let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
         const { formation, archive } = this.#view()
@@ -399,6 +412,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       )
       // Even during an election, since these clients can continue on another replica.
       const dismissing = driver.clients.dismissPeerPort?.(budget.stepMs)
+      const leaving = relay.leave()
       const handOver = async (): Promise<void> => {
         const stays = hasDeparture(this.#options) && (await this.#hasStandbyProcess())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
@@ -406,6 +420,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
         // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
         await driver.handOver(stays, withinMs, overtimeMs)
+        if (leaving !== undefined) await leaving
         release?.()
         resolve()
       }
@@ -430,6 +445,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     this.#lastConfigurationZxid = this.#configurationZxid()
     this.#finalError = error
     this.#others.end()
+    this.#parts?.relay.close()
     this.#readyWaits.rejectAll(error)
     this.#backups.rejectAll(error)
   }

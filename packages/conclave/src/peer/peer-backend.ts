@@ -4,6 +4,7 @@
  */
 import type { EventEmitter } from 'node:events'
 import type { Call, CoordinationError } from '@conclave/core'
+import type { Stream } from '@conclave/net'
 import type { SessionOpener } from '../session/local/session-opening.ts'
 import type { CloseBudget } from './close-budget.ts'
 import type { InspectedPeer } from './monitoring/inspection.ts'
@@ -26,6 +27,8 @@ export interface PeerBackend
   ready(call: Call): Promise<void>
   handOver(to: number | undefined, call: Call): Promise<void>
   backup(call: Call): BackupChunks
+  /** Connects to the relay for direct channels. */
+  dialRelay(signal: AbortSignal): Promise<Stream>
 }
 
 export type BackupChunks = AsyncGenerator<Uint8Array, void, undefined>

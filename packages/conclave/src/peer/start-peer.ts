@@ -23,7 +23,7 @@ import {
   type Reopening,
   type WatchRecord,
 } from '@conclave/core/internal'
-import type { Identity, Transport, TransportListener } from '@conclave/net'
+import { Relay, type Identity, type Transport, type TransportListener } from '@conclave/net'
 import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
@@ -91,6 +91,7 @@ export interface StartedPeer<S extends Store<Replica> = Store<Replica>> {
   readonly backend: LocalBackend
   readonly driver: Driver
   readonly core: PeerCore
+  readonly relay: Relay
   readonly store: S
 }
 
@@ -135,7 +136,7 @@ export async function startPeer<S extends Store<Replica>>(
     ;(recovered.history as Page[]).length = 0
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
     const announce = formation && (() => core.announce(clock.nowMs()))
-    const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
+    const { transport, relay } = await openNetwork(dependencies, driver, identity, announce)
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
     const registrar = formation && registrarOf(options, dependencies, formation.directoryId)
     const form = formationWork({
@@ -149,14 +150,46 @@ export async function startPeer<S extends Store<Replica>>(
     const openReader = () => driver.snapshot.openReader()
     const archive = archiveWork(options, dependencies, { core, log, openReader, registrar })
     const outages = outageWatch(options, dependencies, backend, archive)
-    backend.start({ driver, core, transport, hostname, outages, closeStore: () => store.close() })
+    const closeStore = (): Promise<void> => store.close()
+    backend.start({ driver, core, transport, relay, hostname, outages, closeStore })
     driver.start({ core, log, snapshot, transport, form, archive, warn: dependencies.warn })
-    return { peer, backend, driver, core, store }
+    return { peer, backend, driver, core, relay, store }
   } catch (error) {
     // Report the first error, not one from closing the store.
     await store.close().catch(() => undefined)
     throw error
   }
+}
+
+/** Opens the transport, and the relay for direct channels on top of it. */
+async function openNetwork(
+  dependencies: Dependencies,
+  driver: Driver,
+  identity: Identity,
+  announce: (() => Announcement) | undefined,
+): Promise<{ readonly transport: Transport | null; readonly relay: Relay }> {
+  let transport: Transport | null = null
+  const relay = new Relay({
+    clock: dependencies.clock,
+    network: () => transport,
+    onOutdated: (peer) =>
+      dependencies.warn?.(
+        'CONCLAVE_NO_RELAY',
+        `direct channels do not reach peer ${String(peer)}, because it runs Conclave 0.9.0 or older. Upgrade it`,
+      ),
+  })
+  driver.measured.relay = relay
+  const listener: TransportListener = {
+    ...driver.transportListener,
+    onRelayStream(peer, stream) {
+      // The port opens before the transport is returned. The other side tries again.
+      if (transport === null) stream.destroy()
+      else if (peer === 0) relay.serve(stream)
+      else relay.accept(peer, stream)
+    },
+  }
+  transport = await dependencies.openTransport(identity, listener, announce)
+  return { transport, relay }
 }
 
 /**

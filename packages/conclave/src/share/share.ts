@@ -6,6 +6,7 @@
  */
 import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
+import type { RelayAccess } from '@conclave/net'
 import { assertOwner } from '@conclave/storage'
 import { declareMemoryLimit, checkCall, onAbort, systemClock, warn } from '@conclave/runtime'
 import { warningIfAlone } from '../open.ts'
@@ -33,6 +34,7 @@ import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-b
 import { noteSession } from '../peer/ports/sharer-sessions.ts'
 import { explainedTimeout, waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
+import { localRelayAccess } from '../platform/relay-socket.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
@@ -160,6 +162,19 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
   /** Lets `join` recognize two handles of one peer. */
   get sharedDir(): string {
     return this.#options.dir
+  }
+
+  /** For the direct channels of `join`. */
+  get relayAccess(): RelayAccess {
+    const access = localRelayAccess(this.#options.dir)
+    const dial: RelayAccess['dial'] = async (signal) => {
+      // The start may yet find that this is the peer of another service.
+      await this.#starting
+      this.#closed.signal.throwIfAborted()
+      this.#keeper.fatal.throwIfAborted()
+      return access.dial(signal)
+    }
+    return { ...access, dial }
   }
 
   /** Withholds sessions until a start that is still in progress has ended. If it fails, closes with its error. */

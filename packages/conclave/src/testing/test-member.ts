@@ -276,7 +276,8 @@ export class TestMember {
     const lastingPeer = lifecycle
       ? new ApplicationPeer(lifecycle, this.#options, clock, dependencies.entropy)
       : started.peer
-    const testPeer = new TestPeer(lastingPeer, time, recorder)
+    const appClock = new PeerClock(time, new Random(seed, 'step', stream))
+    const testPeer = new TestPeer(lastingPeer, time, recorder, appClock)
     this.#run = { ...started, clock, lastingPeer, testPeer }
     this.#isRunning = true
     void lastingPeer.closed.then(() => {

@@ -1,5 +1,7 @@
 /** Wraps a peer of a test ensemble. Lets virtual time pass while its calls wait. */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
+import type { RelayAccess } from '@conclave/net'
+import type { Clock } from '@conclave/runtime'
 import type { ApplicationPeer } from '../peer/application-peer.ts'
 import { wrapChunkWaits, type BackupChunks } from '../peer/peer-backend.ts'
 import type { SessionOptions } from '../options/session-options.ts'
@@ -17,11 +19,19 @@ export class TestPeer implements Peer, InspectedPeer {
   readonly closed: Promise<CoordinationError | undefined>
   /** For `join`, which warns if it gets no clock. */
   readonly hasVirtualTime = true
+  /** For the direct channels of `join`. */
+  readonly relayAccess: RelayAccess
   readonly #peer: ApplicationPeer
   readonly #time: VirtualTime
   readonly #recorder: Recorder
 
-  constructor(peer: ApplicationPeer, time: VirtualTime, recorder: Recorder) {
+  /** `appClock` continues while the peer is paused, and after it has stopped. */
+  constructor(peer: ApplicationPeer, time: VirtualTime, recorder: Recorder, appClock: Clock) {
+    this.relayAccess = {
+      ...peer.relayAccess,
+      clock: appClock,
+      during: (promise) => this.#awaited('a call of direct channels', promise, undefined),
+    }
     this.closed = peer.closed
     this.#peer = peer
     this.#time = time

@@ -3,7 +3,7 @@
  * and sessions are the real ones.
  */
 import { noPage, PeerCore, Replica, type LogRecord, type Page } from '@conclave/core/internal'
-import type { Transport } from '@conclave/net'
+import { Relay, type Transport } from '@conclave/net'
 import { pageCodec, type Log, type Snapshot } from '@conclave/storage'
 import { Driver } from '../../src/peer/driver/driver.ts'
 import { systemEntropy } from '../../src/platform/entropy.ts'
@@ -52,7 +52,9 @@ export class HeldWorld {
       this.isStoreClosed = true
       if (this.closeFailure !== undefined) throw this.closeFailure
     }
-    backend.start({ driver: this.driver, core, transport, closeStore })
+    const { clock } = this.driver
+    const relay = new Relay({ clock, network: () => transport, onOutdated: () => undefined })
+    backend.start({ driver: this.driver, core, transport, relay, closeStore })
     this.driver.start({ core, log: this.#log(), snapshot: this.snapshot, transport })
   }
 

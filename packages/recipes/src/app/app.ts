@@ -8,6 +8,14 @@ import { checkOptions, maybeWarnOfDurable } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Channels } from '../channels/channels.ts'
+import {
+  DirectChannels,
+  isDirect,
+  retentionIn,
+  type DirectChannelsOptions,
+} from '../channels/direct-channels.ts'
+import { DirectRouter } from '../channels/direct-router.ts'
+import type { RelayPlace } from '../channels/relay-line.ts'
 import { Routers } from '../channels/routers.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
@@ -97,6 +105,8 @@ export interface AppPeer<Peer> {
   readonly owned?: OwnedPeer | undefined
   /** Equal for apps that have joined through the same peer, directory or address. */
   readonly source?: unknown
+  /** @internal Returns the relay for direct channels, if the source has one. */
+  readonly findRelay?: () => RelayPlace | undefined
 }
 
 /**
@@ -119,6 +129,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #localLimiters: LocalLimiters
   #topics: Topics | undefined
   #routers: Routers | undefined
+  #directRouter: DirectRouter | undefined
 
   /** @internal Call `join`. */
   constructor(
@@ -459,14 +470,30 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
+   * Returns channels whose messages go straight from replica to replica, and are never stored. They need no quorum, and
+   * deliver at most once. Throws `UNIMPLEMENTED` if the app has joined through `zk://` or a function.
+   */
+  channels<T = unknown>(name: string, options: DirectChannelsOptions): DirectChannels<T>
+  /**
    * Returns a channel for each string, such as a user's id: `await app.channels('users').subscribe('ada', listener)`.
    * They share the topic `channels/NAME`, whose retention `options` set.
    */
-  channels<T = unknown>(name: string, options?: TopicOptions): Channels<T> {
+  channels<T = unknown>(
+    name: string,
+    options?: TopicOptions & { readonly direct?: false | undefined },
+  ): Channels<T>
+  channels<T>(
+    name: string,
+    options?: TopicOptions | DirectChannelsOptions,
+  ): Channels<T> | DirectChannels<T> {
     // The topic's own check would accept `channels/undefined`.
     encodeName(name, 'the channels')
+    if (isDirect(options)) {
+      this.#directRouter ??= new DirectRouter(this.#reconnecting, this.#host.findRelay?.())
+      return new DirectChannels(this.#directRouter, name)
+    }
     this.#routers ??= new Routers(this.#reconnecting)
-    return new Channels(this.#routers, name, this.topic(`channels/${name}`, options))
+    return new Channels(this.#routers, name, this.topic(`channels/${name}`, retentionIn(options)))
   }
 
   /**

@@ -72,6 +72,8 @@ export class ReconnectingSession {
   readonly interruptions = new CloseInterruptions(this.closing)
   /** Callbacks that run right before `closing` aborts, so the writes that they begin are flushed. They never throw. */
   readonly beforeClosing = new Set<() => void>()
+  /** Set when `drained` aborts, by direct channels that still send their last messages. It never rejects. */
+  lastMessages: Promise<void> | undefined
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
@@ -300,6 +302,7 @@ export class ReconnectingSession {
       // Otherwise the peer may have ended meanwhile, and the session with it.
       else if (!isEnding(error)) throw error
     })
+    if (this.lastMessages !== undefined) await this.lastMessages
   }
 
   #outageReason(): string {

@@ -3,6 +3,7 @@
  * moment, so measuring allocates nothing and does not slow writes down.
  */
 import type { LogRecord, Zxid } from '@conclave/core/internal'
+import type { Relay } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { Histogram } from './histogram.ts'
 import { RecentMaximum } from './recent-maximum.ts'
@@ -34,6 +35,7 @@ export class Measurements {
   /** The container's memory at the last poll; `undefined` without a limit. See memory-watch.ts. */
   memory: MeasuredMemory | undefined
   diskFreeBytes: number | undefined
+  relay: Pick<Relay, 'counts' | 'connectedCount'> | undefined
   #readyEpoch = 0
   #electionCount = 0
   /** The sequence number of the append that is being timed, and when it began. */

@@ -291,7 +291,46 @@ const ofClients: readonly ReadMetric[] = [
   ),
 ]
 
-const metrics: readonly ReadMetric[] = [...ofEnsemble, ...ofData, ...ofTime, ...ofClients]
+const ofDirectChannels: readonly ReadMetric[] = [
+  counter(
+    'conclave.direct.published.messages',
+    '{message}',
+    'Messages of direct channels that were published through this peer.',
+    ({ driver }) => driver.measured.relay?.counts.published.messages,
+  ),
+  counter(
+    'conclave.direct.published',
+    'By',
+    'Size of those messages, with their channels.',
+    ({ driver }) => driver.measured.relay?.counts.published.bytes,
+  ),
+  counter(
+    'conclave.direct.received.messages',
+    '{message}',
+    'Messages of direct channels from other peers.',
+    ({ driver }) => driver.measured.relay?.counts.received.messages,
+  ),
+  counter(
+    'conclave.direct.received',
+    'By',
+    'Size of those messages, with their channels.',
+    ({ driver }) => driver.measured.relay?.counts.received.bytes,
+  ),
+  counter(
+    'conclave.direct.gaps',
+    '{gap}',
+    'Gaps that this peer has reported to apps that listen to direct channels.',
+    ({ driver }) => driver.measured.relay?.counts.gaps,
+  ),
+  gauge(
+    'conclave.direct.peers',
+    '{peer}',
+    'Other peers that this one exchanges such messages with. 0 until direct channels are used.',
+    ({ driver }) => driver.measured.relay?.connectedCount,
+  ),
+]
+
+const metrics = [...ofEnsemble, ...ofData, ...ofTime, ...ofClients, ...ofDirectChannels]
 
 /** The application's thread reads this metric and the next one: see lock-waits.ts. */
 export const lockWaits: MetricDefinition = {

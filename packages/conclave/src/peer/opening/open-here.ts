@@ -115,7 +115,8 @@ export async function openHere(
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
     clients.open(endpoint, started)
     const answerAdmin = adminHandler(started.peer, options.discovery === null ? undefined : recover)
-    await openSocketFiles(dir, started.driver.clients, endpoint, withSettings(answerAdmin, options))
+    const { driver, relay } = started
+    await openSocketFiles(dir, driver.clients, endpoint, withSettings(answerAdmin, options), relay)
     return started
   } catch (error) {
     await started.peer.close({ timeoutMs: 1 }).catch(() => undefined)

@@ -3,7 +3,7 @@
  * them, even if it has no port:
  *
  *   clients.address   the protocol of ZooKeeper's clients, for `connect('unix:DIR')`
- *   admin.address     HTTP, for the operator's tools
+ *   admin.address     HTTP, for the operator's tools and the relay of direct channels
  *
  * The peer opens even if the sockets cannot be created. `status().socketFailure` then has the reason.
  */
@@ -11,8 +11,10 @@ import { createServer, type RequestListener } from 'node:http'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
+import type { Relay } from '@conclave/net'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
 import type { ClientSessions } from '../driver/client-sessions.ts'
+import { acceptRelayClients } from '../../platform/relay-socket.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../../platform/socket-file.ts'
 
 /** The HTTP route through which `recover` reaches a running peer. It is served only on the socket file. */
@@ -24,8 +26,10 @@ export async function openSocketFiles(
   clients: ClientSessions,
   endpoint: Endpoint,
   answerAdmin: RequestListener,
+  relay: Relay,
 ): Promise<void> {
   const admin = createServer(answerAdmin)
+  acceptRelayClients(admin, (stream) => relay.serve(stream))
   const connections = new Set<Socket>()
   admin.on('connection', (socket) => {
     connections.add(socket)

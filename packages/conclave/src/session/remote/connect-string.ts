@@ -15,6 +15,8 @@ import { clientsSocket, connectToFile } from '../../platform/socket-file.ts'
 export interface Ensemble {
   readonly servers: readonly Server[]
   readonly chroot: Chroot
+  /** The directory of a `unix:` address. */
+  readonly dir?: string
 }
 
 const defaultPort = 2181
@@ -56,7 +58,7 @@ function localPeer(place: string, given: unknown): Ensemble {
   }
   const dir = resolve(found)
   const connect = (): Socket => connectToFile(join(dir, clientsSocket))
-  return { servers: [{ name: dir, connect }], chroot: chrootAt(withoutLastSlash(path), given) }
+  return { servers: [{ name: dir, connect }], chroot: chrootAt(withoutLastSlash(path), given), dir }
 }
 
 interface Part {

@@ -1,11 +1,13 @@
 /** The backend of a peer that runs in a worker thread. Forwards the application's calls, and relays the peer's events. */
 import { CoordinationError, isError } from '@conclave/core/internal'
 import type { Call, Zxid } from '@conclave/core'
+import type { Stream } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { warn } from '@conclave/runtime'
 import { createEmitter } from '../../platform/emitter.ts'
 import { peerChannel } from '../../platform/diagnostics.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
+import { dialLocalRelay } from '../../platform/relay-socket.ts'
 import { onCancelled } from '../../platform/cancellation.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { healthOfEnded, type QueryResults, type Query } from '../../peer/monitoring/inspection.ts'
@@ -131,6 +133,13 @@ export class ThreadBackend implements PeerBackend {
       // The thread may have ended, and the backup with it.
       await this.#thread.ask({ type: 'end-backup', backup }).catch(() => undefined)
     }
+  }
+
+  dialRelay(signal: AbortSignal): Promise<Stream> {
+    const { socketFailure } = this.#status
+    if (socketFailure === undefined) return dialLocalRelay(this.#options.dir, signal)
+    const message = `direct channels need the peer's socket, which cannot be created: ${socketFailure}; correct that, or open the peer with thread: 'inline'`
+    return Promise.reject(new CoordinationError('UNIMPLEMENTED', message))
   }
 
   renewCertificates(renewed: RenewedCertificates): void {

@@ -24,6 +24,11 @@ export function packView(value: unknown, what: string): Uint8Array {
   return pack(value, what, 0)
 }
 
+/** Like `packView`, but the next call of any of these functions overwrites the view. */
+export function packScratch(value: unknown, what: string): Uint8Array {
+  return pack(value, what, reusingMode)
+}
+
 function pack(value: unknown, what: string, mode: number): Uint8Array {
   try {
     return packr.pack(plain(value, 0), mode)
