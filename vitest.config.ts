@@ -57,6 +57,7 @@ const slow = [
   'packages/net/test/codec/{codec,forwarded-requests}',
   'packages/net/test/handshake/handshake',
   'packages/net/test/memory/memory-transport',
+  'packages/net/test/relay/frames',
   'packages/net/test/tcp/{dialling,tcp-hostile,tcp-suite,tcp-tls,tcp-transport}',
   'packages/recipes/test/{election,overview}',
   'packages/recipes/test/app/{call-options,costs,join,prompt-errors,read-timeouts,thrown-values}',
@@ -69,7 +70,7 @@ const slow = [
   'packages/recipes/test/partitions/partitions',
   'packages/recipes/test/shutdown/{deploys,shutdown-times,stopping,unanswered-close}',
   'packages/recipes/test/table/{full-tables,limiter,map,map-eviction,map-keys,table-upkeep}',
-  'packages/recipes/test/topic/{channels,retention,topic}',
+  'packages/recipes/test/topic/{channels,direct-channels,retention,topic}',
   'packages/recipes/test/value/{fair-writes,large-value,value}',
   'packages/sim/test/faults/overlapping-faults',
   'packages/sim/test/histories/{black-box-properties,replay-properties}',
@@ -136,7 +137,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,final-head,log,saves,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{discovery-commands,salvage-command,text}',
+  'test/system/{direct-channels,discovery-commands,salvage-command,text}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []

@@ -11,6 +11,7 @@ import { databaseMutants } from './catalogue/databases.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
+import { directChannelMutants } from './catalogue/direct-channels.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { mutantsFoundBySeeds } from './catalogue/found-by-seeds.ts'
@@ -82,6 +83,7 @@ export const allMutants: readonly Mutant[] = [
   ...memoryMutants,
   ...smallReplicaMutants,
   ...channelAndKeyMutants,
+  ...directChannelMutants,
 ]
 
 function byId(a: Mutant, b: Mutant): number {
