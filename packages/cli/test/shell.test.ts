@@ -96,6 +96,7 @@ test('completes commands, flags and paths', async () => {
     reader: async () => session,
     newSession: async () => session,
     rootSession: async () => session,
+    relaySource: async () => '',
     tls: async () => undefined,
     within: () => ensemble,
   }

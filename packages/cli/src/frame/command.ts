@@ -3,6 +3,7 @@
  * command files import only types from `conclave`, and load the rest lazily in `run`.
  */
 import type { Session } from 'conclave'
+import type { ServiceOptions } from 'conclave/recipes'
 import type { ConnectionOptions } from 'node:tls'
 import type { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
@@ -45,6 +46,8 @@ export interface Ensemble {
   reader(): Promise<ZnodeReader>
   /** Returns a session that ignores the chroot path in `--to`, for reading `/zookeeper`. */
   rootSession(): Promise<Session>
+  /** Where direct channels find a relay, as `openDirectChannels` takes it. Opens no session. */
+  relaySource(): Promise<string | ServiceOptions>
   /** The options for connections to the servers; `undefined` without TLS. */
   tls(): Promise<ConnectionOptions | undefined>
   /** Returns a view with the same sessions and different limits, for one command in `conclave shell`. */

@@ -71,6 +71,13 @@ export class Connection implements Ensemble {
     return this.#sessionOn(this.#target.rootServers ?? this.#target.servers)
   }
 
+  async relaySource(): Promise<string | ServiceOptions> {
+    const { type, servers, waitsForPeer } = this.#target
+    if (type !== 'servers') return this.#serviceAt(servers.replace(/^zk:\/\//, ''))
+    if (!waitsForPeer) await this.directory?.assertRunning()
+    return servers
+  }
+
   async tls(): Promise<ConnectionOptions | undefined> {
     const { 'tls-ca': ca, 'tls-cert': cert, 'tls-key': key } = this.#flags
     if (ca === undefined && cert === undefined && key === undefined) return undefined
