@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { open } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { createAdapter } from 'conclave/socket.io'
+import { createAdapter, type SocketIoOptions } from 'conclave/socket.io'
 import { Server, type ServerOptions } from 'socket.io'
 import { io as connect, type Socket } from 'socket.io-client'
 import { expect, onTestFinished } from 'vitest'
@@ -34,7 +34,7 @@ export interface Replicas {
 }
 
 /** Opens the peer. Everything ends with the test. */
-export async function socketIoReplicas(): Promise<Replicas> {
+export async function socketIoReplicas(adapterOptions?: SocketIoOptions): Promise<Replicas> {
   const dir = mkdtempSync(`${tmpdir()}/socket-io-`)
   const peer = await open({ id: 1, dir, ensemble: 'standalone', thread: 'inline' })
   const endings: (() => unknown)[] = [() => rmSync(dir, { recursive: true }), () => peer.close()]
@@ -49,7 +49,7 @@ export async function socketIoReplicas(): Promise<Replicas> {
     endings.push(() => app.close())
     const http = isWorker ? undefined : createServer().listen(0, '127.0.0.1')
     if (http !== undefined) await once(http, 'listening')
-    const io = new Server(http, { ...options, adapter: version.createAdapter(app) })
+    const io = new Server(http, { ...options, adapter: version.createAdapter(app, adapterOptions) })
     if (http !== undefined) endings.push(() => io.close())
     const client: Replica['client'] = async (own, namespace = '/') => {
       const url = `http://127.0.0.1:${(http?.address() as AddressInfo).port}${namespace}`

@@ -23,6 +23,7 @@ interface Replica {
 const patiently = { timeout: 50_000, interval: 5 }
 let peer: Peer
 let endings: (() => unknown)[]
+let isDirect = false
 
 beforeEach(async () => {
   peer = await open({
@@ -46,7 +47,7 @@ async function replica(options?: Partial<ServerOptions>): Promise<Replica> {
   })
   const http = createServer().listen(0, '127.0.0.1')
   await once(http, 'listening')
-  const io = new Server(http, { ...options, adapter: createAdapter(app) })
+  const io = new Server(http, { ...options, adapter: createAdapter(app, { direct: isDirect }) })
   const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`
   endings.push(
     () => app.close(),
@@ -76,7 +77,12 @@ async function three(options?: Partial<ServerOptions>): Promise<[Replica, Replic
   return all
 }
 
-describe('the adapter for Socket.IO', () => {
+describe.each([false, true])('the adapter for Socket.IO, with direct: %s,', (direct) => {
+  beforeEach(() => {
+    isDirect = direct
+    return () => (isDirect = false)
+  })
+
   test('keeps the order of a sender over broadcasts, rooms and acknowledgements, on every server', async () => {
     const [a, b, c] = await three()
     const [near, far, outside] = [await a.client(), await b.client(), await c.client()]
@@ -173,7 +179,8 @@ describe('the adapter for Socket.IO', () => {
     })
     a.io.serverSideEmit('cycle', cycle)
     a.io.serverSideEmit('fail')
-    await a.app.topic('socket.io').publish(17)
+    if (direct) await a.app.channels('socket.io/socket.io', { direct }).publish('', 17)
+    else await a.app.topic('socket.io').publish(17)
     a.io.emit('fine')
 
     await expect.poll(() => far.got, patiently).toEqual([['fine']])
@@ -183,14 +190,20 @@ describe('the adapter for Socket.IO', () => {
   })
 
   test('misses nothing while its session is replaced, and makes clients reconnect after a gap', async () => {
-    const [a, b] = await three()
+    const [a, b, c] = await three()
     const far = await b.client()
     await (await b.app.session()).close()
     a.io.emit('meanwhile')
     await expect.poll(() => far.got, patiently).toEqual([['meanwhile']])
 
     const reconnected = new Promise<void>((resolve) => far.once('connect', resolve))
-    await (await a.app.session()).delete('/chat/topics/socket.io', { recursive: true })
+    // Three of the largest messages in one turn are more than a connection queues.
+    const large = new Uint8Array(16 * 1024 * 1024)
+    const others = [a, b, c].map(({ app }) => app.channels('other', { direct: true }))
+    if (direct) await others[1]?.subscribe('large', () => undefined, { onGap: () => undefined })
+    if (direct) await Promise.all(others.map((one) => one.subscriberCount('large')))
+    if (direct) await Promise.all(others.map((one) => one.publish('large', large)))
+    else await (await a.app.session()).delete('/chat/topics/socket.io', { recursive: true })
     await reconnected
     expect(b.errors.join()).toContain('has missed messages')
   })
@@ -205,7 +218,7 @@ describe('the adapter for Socket.IO', () => {
     await expect.poll(() => b.io.of('/').adapter.serverCount(), patiently).toBe(2)
     await expect
       .poll(() => a.app.health().works.map(({ name }) => name), patiently)
-      .toEqual(['topics'])
+      .toEqual(direct ? [] : ['topics'])
   })
 })
 
@@ -221,6 +234,33 @@ test('the app of a server closes without a quorum', async () => {
   await Promise.all([app.close(), other.close()])
 
   expect(errors.join()).toContain('the app has closed without an answer')
+})
+
+test('direct broadcasts need no quorum, and a crash disconnects nobody', async () => {
+  await using group = await ensemble({ peers: 5 })
+  const [options, errors] = [{ clock: group.clock }, [] as unknown[]]
+  const onError = (error: unknown): number => errors.push(error)
+  const apps = await Promise.all(
+    [1, 2].map((id) => join(group.peer(id), '/chat', { ...options, onError })),
+  )
+  const [a, b] = apps.map((app) => new Server({ adapter: createAdapter(app, { direct: true }) }))
+  const heard = new Promise((resolve) => b!.on('news', resolve))
+  while ((await a!.of('/').adapter.serverCount()) < 2) await group.advance(100)
+  for (const id of [3, 4, 5]) group.crash(id)
+  await group.advance(3_000)
+  a!.serverSideEmit('news', 7)
+  await group.advance(10)
+
+  expect([await heard, group.leader]).toEqual([7, undefined])
+  expect(errors.join()).not.toContain('has missed messages')
+})
+
+test('direct refuses what needs stored messages', async () => {
+  const { app } = await replica()
+  const adapter = createAdapter(app, { direct: true })
+
+  expect(() => createAdapter(app, { direct: true, maxBytes: 1e6 })).toThrow(/keep no messages/)
+  expect(() => new Server({ adapter, connectionStateRecovery: {} })).toThrow(/keep no messages/)
 })
 
 test('the adapter keeps no AsyncLocalStorage on, which would slow every promise', async () => {

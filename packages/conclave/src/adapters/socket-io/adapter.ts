@@ -1,12 +1,12 @@
 /**
- * The Socket.IO adapter, which relays broadcasts and requests between servers over a topic. Each namespace has one
+ * The Socket.IO adapter, which relays broadcasts and requests between servers over a topic or direct channels. Each namespace has one
  * adapter. The adapters of a server share a `ServerHub`, whose `Link` carries the messages.
  */
 import type { EventEmitter } from 'node:events'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
-import { checkOptions, nextMicrotask } from '@conclave/runtime'
+import { badOption, checkOptions, flagOption, nextMicrotask } from '@conclave/runtime'
 import {
   ClusterAdapter,
   MessageType,
@@ -26,6 +26,11 @@ import { defaultRequestMs, noAnswer, ServerHub, type Receiver } from './server-h
 export interface SocketIoOptions {
   /** The name of the topic. Servers with different names do not hear each other. Default: `socket.io`. */
   readonly name?: string | undefined
+  /**
+   * Uses direct channels in place of a topic: broadcasts are faster, need no quorum and are never stored, but there is no
+   * `connectionStateRecovery`. All servers must have the same value. Default: false.
+   */
+  readonly direct?: boolean | undefined
   /**
    * How long a server can be cut off without missing a broadcast, in ms; at least 1,000. Default: 60,000, or as long as
    * `connectionStateRecovery` needs.
@@ -75,13 +80,21 @@ export function createAdapter(
     const message = `createAdapter() got ${show(app)}: expected the app that join() resolves with`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  checkOptions(options, ['name', 'maxAgeMs', 'maxBytes'], 'createAdapter()')
+  checkOptions(options, ['name', 'direct', 'maxAgeMs', 'maxBytes'], 'createAdapter()')
   checkHostVersion('socket.io-adapter')
   const { name = 'socket.io', maxAgeMs, maxBytes } = options
-  const topicOf = (neededMs = 60_000) =>
-    app.topic<Part>(name, { maxAgeMs: maxAgeMs ?? neededMs, maxBytes })
+  const isDirect = flagOption(options.direct ?? false, 'direct')
+  const carrierOf = (neededMs?: number) => {
+    if (!isDirect)
+      return app.topic<Part>(name, { maxAgeMs: maxAgeMs ?? neededMs ?? 60_000, maxBytes })
+    if ((neededMs ?? maxAgeMs ?? maxBytes) === undefined)
+      return app.channels<Part>(`socket.io/${name}`, { direct: true })
+    const advice =
+      'direct channels keep no messages; leave out direct, or else connectionStateRecovery, maxAgeMs and maxBytes'
+    throw badOption('direct', true, advice)
+  }
   // Validate the options early.
-  topicOf()
+  carrierOf()
   const hubs = new WeakMap<object, ServerHub>()
   const hubOf = (server: Namespace['server']): ServerHub => {
     let hub = hubs.get(server)
@@ -95,7 +108,7 @@ export function createAdapter(
         ? { maxAgeMs: ageMs, maxBytes: maxBytes ?? defaultLogBytes }
         : undefined
       hub = new ServerHub(
-        (listener) => new Link(app, name, topicOf(ageMs), hasParser, listener),
+        (listener) => new Link(app, name, carrierOf(ageMs), hasParser, listener),
         retention,
       )
       hubs.set(server, hub)

@@ -1,5 +1,5 @@
 /**
- * Connects one Socket.IO server with the others, for all its namespaces. A topic carries the messages, and a group
+ * Connects one Socket.IO server with the others, for all its namespaces. A topic or direct channels carry the messages, and a group
  * tracks which servers are alive. So a namespace costs nothing in the ensemble, and there are no heartbeats.
  *
  * With Socket.IO's connection state recovery, a starting server first *replays* the topic's history, to learn what
@@ -10,6 +10,7 @@ import { CoordinationError, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
 import {
   Deadline,
+  DirectChannels,
   encodeName,
   Group,
   systemClock,
@@ -20,6 +21,7 @@ import {
   type Topic,
   type Work,
 } from '@conclave/recipes'
+import { DirectCarrier } from './direct-carrier.ts'
 import { Seal, type Sealed } from './seal.ts'
 import { decode, encode } from './wire.ts'
 
@@ -96,7 +98,7 @@ export class Link {
   readonly id = randomBytes(8).toString('hex')
   readonly #app: App
   readonly #name: string
-  readonly #topic: Topic<Part>
+  readonly #carrier: Topic<Part> | DirectCarrier<Part>
   readonly hasParser: boolean
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
@@ -121,13 +123,13 @@ export class Link {
   constructor(
     app: App,
     name: string,
-    topic: Topic<Part>,
+    carrier: Topic<Part> | DirectChannels<Part>,
     hasParser: boolean,
     listener: LinkListener,
   ) {
     this.#app = app
     this.#name = name
-    this.#topic = topic
+    this.#carrier = carrier instanceof DirectChannels ? this.#listenTo(carrier) : carrier
     this.hasParser = hasParser
     this.#listener = listener
     let onStarted = (): void => undefined
@@ -191,32 +193,48 @@ export class Link {
     const stopped = this.#lastSent.then(() => this.#work.stop())
     await withMaxWait(stopped.then(() => this.#leaving?.catch(() => undefined)))
     void this.#work.stop()
+    if (this.#carrier instanceof DirectCarrier) this.#carrier.close()
     this.#onServers([])
   }
 
+  #listenTo(channels: DirectChannels<Part>): DirectCarrier<Part> {
+    const carrier = new DirectCarrier(channels, this.id, {
+      onMessage: (part) => this.#onPart(part, ''),
+      onGap: (reason) => this.#onGap(reason),
+    })
+    // Do not wait for a session. `#run` reports a failure.
+    void carrier.listen()
+    return carrier
+  }
+
   #publish(bytes: Buffer, to: string | null): Promise<boolean> {
+    const carrier = this.#carrier
+    if (carrier instanceof DirectCarrier)
+      return carrier.publish([this.id, to, 0, 1, bytes], to).then(this.#onSent, this.#onFailed)
     const count = Math.ceil(bytes.length / partBytes)
     const sent: Promise<boolean>[] = []
     for (let index = 0; index < count; index += 1) {
       const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
       const message: Part = [this.id, to, index, count, part]
       const publishing =
-        to === recoveryAddress ? this.#publishForRecovery(message) : this.#topic.publish(message)
+        to === recoveryAddress
+          ? this.#publishForRecovery(carrier, message)
+          : carrier.publish(message)
       sent[index] = publishing.then(this.#onSent, this.#onFailed)
     }
     return sent.reduce(async (earlier, last) => (await last) && earlier)
   }
 
   /** Publishes within a backlog of its own, so that recovery never takes the room of a broadcast. */
-  async #publishForRecovery(message: Part): Promise<string> {
+  async #publishForRecovery(topic: Topic<Part>, message: Part): Promise<string> {
     const bytes = message[4].length + pendingPartBytes
     if (this.#recoveryBytes + bytes > maxRecoveryBytes) {
       const text = `${this.#recoveryBytes} bytes for Socket.IO's connection state recovery wait for the ensemble, and the limit is ${maxRecoveryBytes}: a client that loses its connection now may not recover; emit less to single sockets, or as volatile`
-      throw new CoordinationError('BUSY', text, { path: this.#topic.path })
+      throw new CoordinationError('BUSY', text, { path: topic.path })
     }
     this.#recoveryBytes += bytes
     try {
-      return await this.#topic.publishUnmetered(message)
+      return await topic.publishUnmetered(message)
     } finally {
       this.#recoveryBytes -= bytes
     }
@@ -224,6 +242,13 @@ export class Link {
 
   /** Reads the topic and tracks the other servers for the duration of one session. Resumes at the last offset. */
   async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
+    const carrier = this.#carrier
+    if (carrier instanceof DirectCarrier) {
+      this.sessionTimeoutMs = session.timeoutMs
+      await new Deadline({ signal }, systemClock, 'the adapter').awaitAtMost(carrier.listen())
+      signal.throwIfAborted()
+      return this.#trackServers(session, signal, onStarted)
+    }
     const failed = new AbortController()
     const either = AbortSignal.any([signal, failed.signal])
     // Subscribe before joining the group, so that other servers only wait for a server that receives their requests.
@@ -232,7 +257,7 @@ export class Link {
       since = 'oldest'
       this.#replayed = new Promise((resolve) => (this.#endReplay = resolve))
     }
-    const events = await this.#topic.subscribe({ since, signal: either, timeoutMs: Infinity })
+    const events = await carrier.subscribe({ since, signal: either, timeoutMs: Infinity })
     this.#events = events
     this.sessionTimeoutMs = session.timeoutMs
     const loops = [this.#listen(events), this.#trackServers(session, either, onStarted)]
@@ -248,8 +273,8 @@ export class Link {
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
     // Without a quorum these writes block. Stop waiting on abort, or `app.close()` would see a hung callback.
     const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
-    if (this.#endReplay !== undefined) {
-      await this.#topic.publish([this.id, recoveryAddress, 0, 1, mark], {
+    if (this.#endReplay !== undefined && !(this.#carrier instanceof DirectCarrier)) {
+      await this.#carrier.publish([this.id, recoveryAddress, 0, 1, mark], {
         signal,
         timeoutMs: Infinity,
       })
@@ -333,8 +358,14 @@ export class Link {
       void this.#publish(mark, recoveryAddress)
       return this.#listener.onGap()
     }
-    const message = `this server has missed messages of Socket.IO (${reason}), so it makes its clients reconnect; if it was cut off or too slow, raise maxAgeMs or maxBytes`
-    this.report(new CoordinationError('LIMIT_EXCEEDED', message, { path: this.#topic.path }))
+    const message = `this server has missed messages of Socket.IO (${reason}), so it makes its clients reconnect`
+    const carrier = this.#carrier
+    const advice = 'if it was cut off or too slow, raise maxAgeMs or maxBytes'
+    this.report(
+      carrier instanceof DirectCarrier
+        ? new CoordinationError('RESULT_LOST', message)
+        : new CoordinationError('LIMIT_EXCEEDED', `${message}; ${advice}`, { path: carrier.path }),
+    )
     this.#listener.onGap()
   }
 

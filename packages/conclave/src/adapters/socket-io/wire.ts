@@ -29,7 +29,20 @@ const revivers = {
 
 /** Encodes a message, or throws if that is impossible. `hasParser` is true if this server uses a custom parser. */
 export function encode(message: object, hasParser: boolean): Buffer {
-  return encodeValue(message, hasParser && isForClients(message), 0)
+  const keepsTypes = hasParser && isForClients(message)
+  // Most messages need neither attachments nor originals, and so no copy.
+  if (!keepsTypes && isPlain(message, 0)) return Buffer.from(`[${JSON.stringify(message)},[],[]]\n`)
+  return encodeValue(message, keepsTypes, 0)
+}
+
+/** Returns true for primitives, and for arrays and object literals of such values. */
+function isPlain(item: unknown, depth: number): boolean {
+  if (typeof item !== 'object' || item === null) return true
+  if (depth === maxDepth || 'toJSON' in item) return false
+  if (!Array.isArray(item) && Object.getPrototypeOf(item) !== Object.prototype) return false
+  for (const child of Array.isArray(item) ? item : Object.values(item))
+    if (!isPlain(child, depth + 1)) return false
+  return true
 }
 
 /** Decodes a message. Binary data becomes `Buffer`s, as it does from a client. */
