@@ -31,7 +31,7 @@ const http = createServer((_, response) => {
   response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page)
 })
 const io = new Server<FromClient, ToClient, { presenceChanged(): void }, { name: string }>(http, {
-  adapter: createAdapter(app),
+  adapter: createAdapter(app, { direct: true }),
   // Long polling would need sticky sessions.
   transports: ['websocket'],
 })

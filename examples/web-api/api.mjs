@@ -20,7 +20,7 @@ const app = await join(options, '/shop', {
   closeOnSignals: { drain: () => server.close() },
   waitForSession: false, // so that /livez answers while this replica looks for the others
 })
-const users = app.channels('users')
+const users = app.channels('users', { direct: true })
 let isMigrated = false
 
 web.use(httpHandler(app.peer, { routes: ['/livez'] }))

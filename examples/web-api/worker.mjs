@@ -8,7 +8,8 @@ const app = await join({ ...options, replica: false }, '/shop', {
 
 async function sendStatements() {
   const { rows } = await database.query('SELECT buyer, count(*)::int FROM orders GROUP BY buyer')
-  for (const { buyer, count } of rows) await app.channels('users').publish(buyer, { orders: count })
+  const users = app.channels('users', { direct: true })
+  for (const { buyer, count } of rows) await users.publish(buyer, { orders: count })
 }
 
 app.schedule('statements', '0 3 * * *', sendStatements, {
