@@ -67,6 +67,11 @@ export async function buildProgram(
     external: [
       ...cloudSdks,
       'level',
+      '@fastify/csrf-protection',
+      'connect-flash',
+      'csrf-sync',
+      'passport',
+      'passport-local',
       'msgpackr',
       'pg',
       'bullmq',

@@ -62,7 +62,7 @@ export class ApplicationSession implements Session {
     this.#backend = backend
   }
 
-  /** For the ensemble of `conclave/testing`, which must know its own sessions. */
+  /** For the ensemble of `conclave/testing`, which must know its own sessions, and for the session stores. */
   get backend(): SessionBackend {
     return this.#backend
   }

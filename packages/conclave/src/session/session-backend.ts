@@ -19,6 +19,7 @@ import type {
   Watch,
 } from '@conclave/core'
 import type { CheckedWatch } from '../options/watch-options.ts'
+import type { Propagation } from './propagation.ts'
 import type { SessionLife } from './session-life.ts'
 
 /** The reads, named after the methods of `Session`, with their answers. */
@@ -74,6 +75,7 @@ export interface SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
+  readonly propagation: Propagation
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with
    * `peek`, `undefined` does not mean that the znode is missing.

@@ -10,6 +10,7 @@ import type { CallResult } from '@conclave/sim'
 import type { LocalSession } from '../session/local/local-session.ts'
 import type { CheckedWatch } from '../options/watch-options.ts'
 import { attempt } from '../session/attempt.ts'
+import type { Propagation } from '../session/propagation.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session/session-backend.ts'
 import type { SessionLife } from '../session/session-life.ts'
 import { entryOperations, entryStat, entryValue } from './entry-values.ts'
@@ -25,6 +26,7 @@ export class RecordedSession implements SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
+  readonly propagation: Propagation
   /** The wrapped session and its peer, for `TestEnsemble`. */
   readonly local: LocalSession
   readonly host: TestPeer
@@ -38,6 +40,13 @@ export class RecordedSession implements SessionBackend {
     this.readOnly = local.readOnly
     this.limits = local.limits
     this.life = local.life
+    this.propagation = {
+      isPending: (path) => local.propagation.isPending(path),
+      spread: () => {
+        const spreading = local.propagation.spread()
+        return spreading && time.whileAwaited(`a write of session ${this.id}`, spreading)
+      },
+    }
     this.local = local
     this.host = host
     this.#time = time

@@ -17,16 +17,19 @@ import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import { isSaveMessage, type SaveMessage } from '../step/messages.ts'
+import { isSaveMessage, isSpreadMessage, type SaveMessage } from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
+import type { Page } from '../state/page.ts'
+import type { Txn } from '../state/txn.ts'
 import type { Replica } from '../state/replica.ts'
 import { RequestRouter } from './request-router.ts'
 import type { LostSession } from '../state/lost-sessions.ts'
 import type { RecentChanges } from '../session/recent-changes.ts'
 import type { WireWatches } from '../session/wire-watches.ts'
 import { Checkpoints } from '../zab/checkpoints.ts'
+import { Spread } from '../zab/spread.ts'
 import { ZabState } from '../zab/state.ts'
 import { Zab } from '../zab/zab.ts'
 import type { Zxid } from '../zxid.ts'
@@ -67,6 +70,7 @@ export class PeerCore {
   readonly #state: ZabState
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
+  readonly #spread: Spread
   readonly #formation: Formation | null
   readonly #archiver: Archiver | null
   #status: CoreStatus | null = null
@@ -79,6 +83,7 @@ export class PeerCore {
     this.#zab = new Zab(this.#state, random.identifier())
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
+    this.#spread = new Spread(this.#state, this.#zab)
     const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
     const archiver =
       archive &&
@@ -118,6 +123,20 @@ export class PeerCore {
   /** The state for local reads. Changes only during `step`. */
   get replica(): Replica {
     return this.#router.replica
+  }
+
+  /** The pages that this peer has received and not applied. They need not be committed. */
+  get unappliedPages(): readonly Page[] {
+    return this.#state.history.pagesAfter(this.replica.lastApplied) ?? []
+  }
+
+  txnsOf(page: Page): readonly Txn[] {
+    return this.#state.options.codec.decode(page)
+  }
+
+  /** Every peer in contact with the leader has received the log up to here; `undefined` until `spread-requested`. */
+  get spreadUpTo(): Zxid | undefined {
+    return this.#spread.isWanted ? this.#spread.upTo : undefined
   }
 
   /** The last zxid that the snapshot on disk contains. */
@@ -195,6 +214,7 @@ export class PeerCore {
     const wasPaused = this.#router.isPaused()
     this.#router.flush()
     this.#zab.endStep()
+    this.#spread.endStep()
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
@@ -251,11 +271,13 @@ export class PeerCore {
         return
       case 'link-up':
         this.#archiver?.onLinkUp(event.peer, event.protocolVersion)
+        this.#spread.onLinkUp(event.peer, event.protocolVersion)
         return this.#zab.onLinkUp(event.peer, event.directoryId)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':
         if (isSaveMessage(event.message)) return this.#onSaveMessage(event.from, event.message)
+        if (isSpreadMessage(event.message)) return this.#spread.onMessage(event.from, event.message)
         return this.#zab.onMessage(event.from, event.message)
       case 'log-synced':
         return this.#zab.onSynced(event.seq)
@@ -292,6 +314,9 @@ export class PeerCore {
         return
       case 'snapshot-failed':
         return this.#zab.onSnapshotFailed(event.transfer, event.reason)
+      case 'spread-requested':
+        this.#spread.isWanted = true
+        return
       case 'hand-over-requested':
         return this.#zab.handOver(event.to)
       case 'close-requested':

@@ -201,6 +201,8 @@ export type Event =
       readonly withinMs?: number
       readonly overtimeMs?: number
     }
+  /** A session wants to know how far the log has spread, from now on. */
+  | { readonly type: 'spread-requested' }
   | FormationEvent
   | ArchiveEvent
   | SaveEvent

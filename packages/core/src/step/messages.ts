@@ -247,10 +247,24 @@ export function isSaveMessage(message: Message): message is SaveMessage {
   return saveTypes.has(message.type)
 }
 
-export type Message = LivenessMessage | DataMessage | SaveMessage
+/** The messages of zab/spread.ts. They use the data lane. */
+export type SpreadMessage =
+  /** Learner to leader: send me `spread` from now on. */
+  | { readonly type: 'spread-request' }
+  /** Leader to learner, whenever it changes: every peer in contact with me has received the log up to `upTo`. */
+  | { readonly type: 'spread'; readonly upTo: Zxid }
+
+/** Peers with an earlier version know no `SpreadMessage`. */
+export const spreadProtocolVersion = 9
+
+export function isSpreadMessage(message: Message): message is SpreadMessage {
+  return message.type === 'spread' || message.type === 'spread-request'
+}
+
+export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage
 
 /** The messages that Zab handles. */
-export type ZabMessage = Exclude<Message, SaveMessage | { type: 'report' }>
+export type ZabMessage = Exclude<Message, SaveMessage | SpreadMessage | { type: 'report' }>
 
 const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'notification',

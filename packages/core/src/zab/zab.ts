@@ -20,7 +20,7 @@ import { Following } from './following.ts'
 import type { FollowerInfo, Learner } from './learner.ts'
 import type { LearnerSync } from './learner-sync.ts'
 import { Leading } from './leading.ts'
-import { isSaveMessage, type Message, type Role } from '../step/messages.ts'
+import { isSaveMessage, isSpreadMessage, type Message, type Role } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
@@ -195,6 +195,7 @@ export class Zab implements Agreement {
   onMessage(from: PeerId, message: Message): void {
     // Ignore messages from a link that this peer has already broken.
     if (!this.#state.isLinked(from) || message.type === 'report' || isSaveMessage(message)) return
+    if (isSpreadMessage(message)) return
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)
     else if (message.type === 'follower-info') this.#onFollowerInfo(from, message)

@@ -260,6 +260,12 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     'relief-request': { number: 36, write: () => [], read: () => ({ type: 'relief-request' }) },
     'relief-offer': { number: 37, write: () => [], read: () => ({ type: 'relief-offer' }) },
     'save-refusal': { number: 38, write: () => [], read: () => ({ type: 'save-refusal' }) },
+    'spread-request': { number: 45, write: () => [], read: () => ({ type: 'spread-request' }) },
+    spread: {
+      number: 46,
+      write: (m) => [m.upTo],
+      read: (tuple) => ({ type: 'spread', upTo: tuple.zxid('upTo') }),
+    },
     'leader-ack': {
       number: 33,
       write: (m) => [m.upTo],

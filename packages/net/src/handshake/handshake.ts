@@ -38,9 +38,9 @@ import type { Identity } from '../transport.ts'
  * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
  * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
  * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients. Since version 8, a `report`
- * has the sender's host name.
+ * has the sender's host name. Since version 9, there are the messages of `SpreadMessage`.
  */
-export const protocolVersions: VersionRange = { min: 1, max: 8 }
+export const protocolVersions: VersionRange = { min: 1, max: 9 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {

@@ -61,9 +61,14 @@ export class MapView<T> {
     return this.#clock.latestMs
   }
 
+  /** The app's session, if it has one. */
+  get session(): Session | undefined {
+    return this.#sessions.currentSession
+  }
+
   /** The app's session, unless the ensemble seems not to answer it. */
   get answeredSession(): Session | undefined {
-    const session = this.#isSilent ? undefined : this.#sessions.currentSession
+    const session = this.#isSilent ? undefined : this.session
     return session?.state === 'connected' ? session : undefined
   }
 

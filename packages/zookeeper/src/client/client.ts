@@ -13,7 +13,7 @@
 import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
-import { opcodes, wireErrors } from '../messages/headers.ts'
+import { opcodes, wireErrors, xids } from '../messages/headers.ts'
 import type { SaveRequest } from '../messages/saves.ts'
 import type { WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
@@ -171,6 +171,16 @@ export class Client implements ConnectionListener {
       this.#save = { request, resolve }
       if (this.isConnected) this.#connection?.savePing(request)
     })
+  }
+
+  /** Resolves with true if the server may have received a write of this znode that it has not applied. */
+  async isPending(path: string): Promise<boolean> {
+    return !this.isConnected || (await this.#connection?.inquire(xids.pendingPing, path)) !== false
+  }
+
+  /** Sends a spread ping, and resolves with its answer or with the end of the connection. Await it before the next one. */
+  async spread(): Promise<void> {
+    if (this.isConnected) await this.#connection?.inquire(xids.spreadPing)
   }
 
   /** Sends credentials now, and again on each new connection. */

@@ -99,8 +99,10 @@ export class ServerConnection implements WireListener {
   #lastXid = 0
   /** Number of unanswered requests that restore watches. */
   #restoringCount = 0
-  /** The xids of the unanswered pings, oldest first: at most one heartbeat and one save ping. */
-  #pings: number[] = []
+  /** The unanswered pings, oldest first: one for each local read in flight, and at most one of each other kind. */
+  readonly #pings: SentPing[] = []
+  /** False once the server has answered an `inquire` without a result. */
+  #answersInquiries = true
   #isGreeted = false
   /** Holds the handshake response until SASL has succeeded. */
   #pendingSasl: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
@@ -174,15 +176,25 @@ export class ServerConnection implements WireListener {
   }
 
   ping(xid: number): void {
-    this.#pings.push(xid)
+    this.#pings.push({ xid })
     this.#wire.write(frameOf(xid, opcodes.ping))
   }
 
   savePing(request: SaveRequest): void {
-    this.#pings.push(xids.savePing)
+    this.#pings.push({ xid: xids.savePing })
     this.#wire.write(
       frameOf(xids.savePing, opcodes.ping, (writer) => writeSaveRequest(writer, request)),
     )
+  }
+
+  /** Sends a `pendingPing` or a `spreadPing`. Resolves with its result, false if the server has none, or `lost`. */
+  inquire(xid: number, path?: string): Promise<boolean | 'lost'> {
+    if (!this.#answersInquiries) return Promise.resolve(false)
+    const write = path === undefined ? undefined : (writer: JuteWriter) => writer.string(path)
+    return new Promise((resolve) => {
+      this.#pings.push({ xid, resolve })
+      this.#wire.write(frameOf(xid, opcodes.ping, write))
+    })
   }
 
   authenticate(write: (writer: JuteWriter) => void): void {
@@ -210,6 +222,7 @@ export class ServerConnection implements WireListener {
   /** Removes and returns the calls that were sent and not answered, in order. */
   takeUnanswered(): ClientCall[] {
     const calls = [...this.#sent].map(({ call }) => call)
+    for (const { resolve } of this.#pings.splice(0)) resolve?.('lost')
     this.#sent.clear()
     this.#sentBytes = 0
     return calls
@@ -313,15 +326,21 @@ export class ServerConnection implements WireListener {
         return
       case xids.ping:
         // ZooKeeper answers all pings with this xid, in their order.
-        if (this.#pings.shift() === xids.savePing) this.#listener.onSaveAnswer(null)
-        else this.#listener.onPong(undefined)
+        this.#onPlainPong(this.#pings.shift())
         break
+      case xids.pendingPing:
+      case xids.spreadPing:
+        this.#onInquired(
+          this.#takePing(header.xid),
+          reader.remaining > 0 ? reader.bool() : undefined,
+        )
+        return
       case xids.savePing:
-        this.#pings = this.#pings.filter((xid) => xid !== xids.savePing)
+        this.#takePing(xids.savePing)
         this.#listener.onSaveAnswer(reader.remaining > 0 ? readSaveProgress(reader) : 'older-peer')
         return
       case xids.leasePing:
-        this.#pings = this.#pings.filter((xid) => xid !== xids.leasePing)
+        this.#takePing(xids.leasePing)
         this.#listener.onPong(reader.remaining > 0 ? reader.int() : undefined)
         break
       case xids.auth:
@@ -346,6 +365,22 @@ export class ServerConnection implements WireListener {
         return
     }
     if (zxid !== undefined) this.#listener.onZxid(zxid)
+  }
+
+  #takePing(xid: number): SentPing | undefined {
+    const at = this.#pings.findIndex((ping) => ping.xid === xid)
+    return at < 0 ? undefined : this.#pings.splice(at, 1)[0]
+  }
+
+  #onPlainPong(ping: SentPing | undefined): void {
+    if (ping?.resolve !== undefined) this.#onInquired(ping, undefined)
+    else if (ping?.xid === xids.savePing) this.#listener.onSaveAnswer(null)
+    else this.#listener.onPong(undefined)
+  }
+
+  #onInquired(ping: SentPing | undefined, result: boolean | undefined): void {
+    this.#answersInquiries = result !== undefined
+    ping?.resolve?.(result ?? false)
   }
 
   /** Fails all in-flight calls with "authentication required". The server replies only once, but has processed none. */
@@ -402,6 +437,11 @@ export class ServerConnection implements WireListener {
     call?.fail(reason)
     this.#listener.onBroken(this, why)
   }
+}
+
+interface SentPing {
+  readonly xid: number
+  readonly resolve?: (result: boolean | 'lost') => void
 }
 
 interface SentCall {

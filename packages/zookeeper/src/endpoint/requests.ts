@@ -35,6 +35,7 @@ import { handleAuth, handleSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 import type { PeerRequest } from './open-requests.ts'
+import { answerPendingPing, answerSpreadPing } from './propagation-pings.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
 import { answerSavePing } from './save-pings.ts'
@@ -62,6 +63,8 @@ export function handleRequest(
   if (opcode === opcodes.ping) {
     connection.tellReplicas?.()
     if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
+    else if (xid === xids.pendingPing) answerPendingPing(session, connection, reader.string() ?? '')
+    else if (xid === xids.spreadPing) answerSpreadPing(session, connection)
     else answerPing(session, connection, xid)
     return
   }

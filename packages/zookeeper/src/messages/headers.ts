@@ -32,6 +32,13 @@ export const xids = {
   savePing: -102,
   /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
   announcement: -103,
+  /**
+   * A ping with a path. The reply has a bool: whether the peer has received a write of that znode that it has not
+   * applied. Peers up to 0.9.0 reply without it, and ZooKeeper as to any ping.
+   */
+  pendingPing: -110,
+  /** A ping that is answered once all that the peer has applied has reached the others. Its reply has a bool likewise. */
+  spreadPing: -111,
 } as const
 
 export interface RequestHeader {

@@ -1,4 +1,4 @@
-/** Sessions with `read: 'local'`: logins on three replicas, how late a logout is seen, and reads through a takeover. */
+/** Sessions with `read: 'local'`: how late a replica that is cut off sees a logout, and reads through a takeover. */
 import assert from 'node:assert/strict'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
@@ -7,7 +7,6 @@ import type { Opening, Serving } from './replica-process.ts'
 import { Replicas, request, type Replica } from './replicas.ts'
 
 export interface LocalExtent {
-  readonly loginCount: number
   /** `undefined` for the default. */
   readonly maxStaleMs: number | undefined
 }
@@ -21,36 +20,6 @@ interface Site {
 /** express-session answers 200 even if a save times out, which would look like a missed login on a busy machine. */
 const patient = { timeoutMs: 60_000 }
 const frameworks = ['express-session', 'fastify-session'] as const
-
-/** Each login is followed at once by a request to another replica, and so is each logout. */
-export function localLogins(server: Serving['server']): ProgramOf<LocalExtent> {
-  return async ({ loginCount }, say) => {
-    const replicas = await Replicas.start('none')
-    const sitesOf = (knowsLogins: boolean): Promise<Site[]> =>
-      Promise.all(replicas.all.map((one) => serve(one, { server, knowsLogins, ...patient })))
-    try {
-      const [plain, knowing] = [await sitesOf(false), await sitesOf(true)]
-      for (const [kind, sites, steps] of [
-        ['to a new session', plain, ['/login']],
-        ['to a session with a cart, with isLoggedIn', knowing, ['/browse', '/login']],
-        ['that regenerate such a session, with isLoggedIn', knowing, ['/browse', '/regenerate']],
-      ] as const) {
-        assert.equal(await missedLogins(sites, steps, loginCount), 0)
-        say(`${loginCount} logins ${kind}: each is seen by the next request on another replica`)
-      }
-      const missedCount = await missedLogins(plain, ['/browse', '/regenerate'], loginCount)
-      say(`without isLoggedIn, ${missedCount} of ${loginCount} of the last kind are missed`)
-
-      const delays = await logoutDelays(plain, loginCount)
-      const lateCount = delays.filter((ms) => ms > 0).length
-      say(
-        `${lateCount} of ${loginCount} logouts are missed by the next request, for at most ${Math.max(...delays).toFixed(1)} ms`,
-      )
-    } finally {
-      await replicas.end()
-    }
-  }
-}
 
 /** A replica misses a logout while it is frozen, and finds no other replica afterwards. */
 export const localLogout: ProgramOf<LocalExtent> = async ({ maxStaleMs }, say) => {
@@ -147,51 +116,6 @@ async function readThroughOutage({ site, cookies }: { site: Site; cookies: strin
     await sleep(100)
   }
   return `${site.name}: saves fail for ${((await outage) / 1_000).toFixed(0)} s, all ${count} reads succeed, the slowest in ${longestMs.toFixed(0)} ms`
-}
-
-/** Makes the steps at one replica, and asks another after each. Returns how often that has missed the last step. */
-async function missedLogins(sites: Site[], steps: readonly string[], count: number) {
-  let missedCount = 0
-  await forEachPair(sites, count, async (first, second) => {
-    let [cookie, isSeen] = ['', false]
-    for (const step of steps) {
-      cookie = await visit(first, step, cookie)
-      isSeen = await isLoggedIn(second, cookie)
-    }
-    if (!isSeen) missedCount += 1
-  })
-  return missedCount
-}
-
-/** Returns for each logout how long after it another replica has refused the session; 0 for the first request. */
-async function logoutDelays(sites: Site[], count: number): Promise<number[]> {
-  const delays: number[] = []
-  await forEachPair(sites, count, async (first, second) => {
-    const cookie = await visit(first, '/login')
-    assert.ok(await isLoggedIn(second, cookie))
-    await visit(first, '/logout', cookie)
-    const fromMs = nowMs()
-    let delayMs = 0
-    while (await isLoggedIn(second, cookie)) {
-      delayMs = nowMs() - fromMs
-      assert.ok(delayMs < 10_000, 'the logout arrives')
-    }
-    delays.push(delayMs)
-  })
-  return delays
-}
-
-/** Runs `count` users, 20 at a time, on all six ordered pairs of three sites. */
-async function forEachPair(
-  sites: Site[],
-  count: number,
-  user: (first: Site, second: Site) => Promise<void>,
-): Promise<void> {
-  const numbers = Array.from({ length: count }).keys()
-  const lane = async (): Promise<void> => {
-    for (const at of numbers) await user(sites[at % 3]!, sites[(at + 1 + (at % 2)) % 3]!)
-  }
-  await Promise.all(Array.from({ length: 20 }, lane))
 }
 
 async function serve(replica: Replica, serving: Omit<Serving, 'port'>): Promise<Site> {

@@ -23,8 +23,6 @@ export interface Serving {
   readonly port: number
   /** Its app: that of the process, one that shares the peer without hosting it, or a client of either kind. */
   readonly via?: 'own' | 'sharer' | 'client' | 'zk'
-  /** Sets `isLoggedIn`. */
-  readonly knowsLogins?: boolean
   readonly maxStaleMs?: number | undefined
   readonly timeoutMs?: number
 }
@@ -41,18 +39,16 @@ const app = await join(peer ?? options, '/shop')
 process.once('SIGTERM', () => void app.close().then(() => process.exit(0)))
 await servers[server](app, Number(port))
 
-async function serve({ via = 'own', knowsLogins, maxStaleMs, ...site }: Serving): Promise<void> {
+async function serve({ via = 'own', maxStaleMs, ...site }: Serving): Promise<void> {
   const sources = {
     sharer: options,
     client: { ...options, replica: false },
     zk: `zk://127.0.0.1:${options.zookeeper?.port}`,
   }
-  const isLoggedIn = knowsLogins ? (one: { visits?: number }) => 'visits' in one : undefined
   const own = via === 'own' ? app : await join(sources[via], '/shop')
   await sessionServers[site.server](own, site.port, {
     read: 'local',
     maxStaleMs,
-    isLoggedIn,
     timeoutMs: site.timeoutMs,
   })
 }

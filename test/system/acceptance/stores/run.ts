@@ -7,7 +7,8 @@ import assert from 'node:assert/strict'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { comparison } from './differential/comparison.ts'
 import { hostSets } from './differential/hosts.ts'
-import { localLogins, localLogout, localOutage, type LocalExtent } from './local-sessions.ts'
+import { failuresAt, shopOf, type Version } from './flows/trial.ts'
+import { localLogout, localOutage, type LocalExtent } from './local-sessions.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Replicas } from './replicas.ts'
 import type { Scanned } from './scan.ts'
@@ -15,6 +16,7 @@ import { sessions } from './sessions.ts'
 
 interface Extent extends LocalExtent {
   readonly addressCount: number
+  readonly flowCount: number
 }
 
 /** With a limit of 5, each take is worth telling, so only the pause between messages bounds the writes. */
@@ -36,14 +38,43 @@ const scan: ProgramOf<Extent> = async ({ addressCount: count }, say) => {
   }
 }
 
+/** Of five replicas, two are observers. */
+const flows: ProgramOf<Extent> = async ({ flowCount }, say) => {
+  for (const count of [2, 3, 5]) {
+    await using shop = await shopOf(Array<Version>(count).fill('current'), 5)
+    for (const framework of ['express', 'fastify'] as const) {
+      for (const via of ['own', 'sharer', 'client'] as const)
+        assert.deepEqual(await failuresAt(shop, framework, via, flowCount), [], via)
+    }
+    say(`${count} replicas: none of ${6 * flowCount} flows has lost a change`)
+  }
+}
+
+/** A replica of 0.9.0 can read stale data, so each version only serves its own users. */
+const mixed: ProgramOf<Extent> = async ({ flowCount }, say) => {
+  const orders: Version[][] = [
+    ['0.9.0', 'current', 'current'],
+    ['current', 'current', '0.9.0'],
+  ]
+  for (const versions of orders) {
+    await using shop = await shopOf(versions, 5)
+    for (const replica of shop.replicas)
+      assert.deepEqual(await failuresAt({ replicas: [replica] }, 'express', 'own', flowCount), [])
+    const replicas = shop.replicas.filter((_, at) => versions[at] === 'current')
+    if (versions[0] === 'current')
+      assert.deepEqual(await failuresAt({ replicas }, 'express', 'own', flowCount), [])
+    say(`${versions.join(', ')}: every replica serves its flows`)
+  }
+}
+
 const cases: Record<string, ProgramOf<Extent>> = {
   'express-rate-limit': rateLimits('express-rate-limit'),
   'fastify-rate-limit': rateLimits('fastify-rate-limit'),
   'nestjs-throttler': rateLimits('nestjs-throttler'),
   'express-session': sessions('express-session'),
   'fastify-session': sessions('fastify-session'),
-  'local-express': localLogins('express-session'),
-  'local-fastify': localLogins('fastify-session'),
+  'local-flows': flows,
+  'local-mixed': mixed,
   'local-logout': localLogout,
   'local-outage-share': localOutage('share'),
   'local-outage-worker': localOutage('worker'),
@@ -57,8 +88,8 @@ const cases: Record<string, ProgramOf<Extent>> = {
 
 const runner = new Runner(
   cases,
-  { addressCount: 10_000_000, loginCount: 1_000, maxStaleMs: undefined },
-  { addressCount: 500_000, loginCount: 100, maxStaleMs: 15_000 },
+  { addressCount: 10_000_000, flowCount: 200, maxStaleMs: undefined },
+  { addressCount: 500_000, flowCount: 25, maxStaleMs: 15_000 },
 )
 await runner.run(runner.named.length > 0 ? runner.named : Object.keys(cases))
 runner.finish()

@@ -1,7 +1,6 @@
 /**
  * A server of each framework with sessions. `/login` and `/logout` do that, and `/visit` counts the visits of a session.
- * `/user` only reads that count, `/browse` fills a cart without a login, `/regenerate` logs in with a new id, and `/save`
- * answers after a write.
+ * `/user` only reads that count, and `/save` answers after a write.
  */
 import { once } from 'node:events'
 import { promisify } from 'node:util'
@@ -17,19 +16,18 @@ const options = {
 
 /** Answers with the number of visits, which is 0 without a login. */
 async function answer(route: string, request: { readonly session: object }): Promise<string> {
-  const call = (method: 'destroy' | 'regenerate' | 'save'): Promise<void> => {
+  const call = (method: 'destroy' | 'save'): Promise<void> => {
     const session = request.session as Record<
       typeof method,
       (done: (error?: Error) => void) => void
     >
     return promisify(session[method].bind(session))()
   }
-  if (route === 'regenerate') await call('regenerate')
   const data = request.session as { visits?: number; cart?: number }
   if (route === 'user') return String(data.visits ?? 0)
-  if (route === 'browse' || route === 'save') data.cart = 1
+  if (route === 'save') data.cart = 1
   if (route === 'save') await call('save')
-  if (route === 'login' || route === 'regenerate') data.visits = 0
+  if (route === 'login') data.visits = 0
   if (route === 'logout') await call('destroy')
   if (route === 'logout' || data.visits === undefined) return '0'
   return String((data.visits += 1))

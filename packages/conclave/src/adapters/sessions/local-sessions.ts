@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Only a quorum says that a session does not exist.
+ * - C12: a save or a removal is answered only once it has spread to the replicas that are in contact with the leader.
  * - No read is more than `maxStaleMs` behind the ensemble.
  * - A renewal changes only the expiry and the cookie of the entry that exists at its commit.
  */
@@ -107,16 +108,18 @@ export class LocalSessions {
     return this.#save(id, session, this.#sessions.compareAndSet(id, generation, session), Boolean)
   }
 
-  remove(id: string): Promise<void> {
+  async remove(id: string): Promise<void> {
     const removing = this.#sessions.remove(id)
-    return this.#pending.track(
+    await this.#pending.track(
       id,
       removing.finally(() => this.#onRemoved(id)),
     )
+    await this.#replica.spread()
   }
 
-  clear(): Promise<void> {
-    return this.#sessions.clear().finally(() => this.#onRemoved())
+  async clear(): Promise<void> {
+    await this.#sessions.clear().finally(() => this.#onRemoved())
+    await this.#replica.spread()
   }
 
   /**
@@ -129,7 +132,7 @@ export class LocalSessions {
     // A field that is no JSON value is equal only in the copy.
     if (loaded === undefined || !(isSame(fields) || isSame(copyOfCookie(session)))) {
       const renewing = this.#startRenewal(id, copyOfCookie(session), loaded)
-      return this.#view.answeredSession && this.#view.briefly(renewing).then(() => undefined)
+      return this.#view.answeredSession && this.#awaitRenewal(renewing)
     }
     const leftMs = loaded.expiresMs - this.#view.nowMs
     if (this.#sessions.lastsAsAsked(fields, leftMs) || this.#renewing.has(id)) return undefined
@@ -161,7 +164,7 @@ export class LocalSessions {
     const local = view.isFresh() ? await this.#findOnReplica(id) : undefined
     if (local === undefined) return this.#findOnQuorum(id)
     if (local.isLoggedIn) return local
-    // Its user may just have logged in on another replica. Wait the full time, because a slow replica is the one that lags.
+    // Its user may just have logged in on a replica of 0.9.0, or while this one lags too far to be awaited.
     return this.#findOnQuorum(id).catch((error: unknown) => {
       if (view.isFresh(local.currentMs)) return local
       throw error
@@ -216,6 +219,7 @@ export class LocalSessions {
     const isCurrent = isStored(result) && removalCount === this.#copies.removalCount
     if (isCurrent) this.#copies.set(id, copy)
     else this.#copies.drop(id)
+    await this.#replica.spread()
     return result
   }
 
@@ -234,6 +238,10 @@ export class LocalSessions {
     this.#copies.remove(key)
     // A peer that reopens must catch up with this removal before it is read.
     this.#view.confirm()
+  }
+
+  async #awaitRenewal(renewing: Promise<void>): Promise<void> {
+    if ((await this.#view.briefly(renewing)) !== 'unanswered') await this.#replica.spread()
   }
 
   #startRenewal(id: string, cookie: Cookie | undefined, loaded: Loaded | undefined): Promise<void> {

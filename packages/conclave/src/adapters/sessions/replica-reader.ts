@@ -4,13 +4,16 @@
  * 2. The app's session, while the ensemble answers it.
  * 3. A query to the peer, which needs no session. A client has no peer.
  *
- * Invariant: a peer that has reopened is not read before it has caught up, so it cannot undo a logout.
+ * Invariants:
+ * - A peer that has reopened is not read before it has caught up, so it cannot undo a logout.
+ * - C12: while the ensemble answers, a read sees every write that the replica has received, if that is committed.
  */
 import type { Session } from '@conclave/core'
 import type { SharedMap } from '@conclave/recipes'
 import { onAbort } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
 import type { InspectedPeer } from '../../peer/monitoring/inspection.ts'
+import type { Propagation } from '../../session/propagation.ts'
 
 /** The limit of a read from the peer, whose thread can hang. */
 const ofPeer = { timeoutMs: 2_000 }
@@ -45,8 +48,10 @@ export class ReplicaReader {
 
   /** Returns true if it can tell at once that the znode still has this version. */
   isUnchanged(path: string, mzxid: number): boolean {
+    const session = this.#readOnly
+    if (session === undefined || propagationOf(session)?.isPending(path) === true) return false
     try {
-      return this.#readOnly?.peek(path)?.stat.mzxid === mzxid
+      return session.peek(path)?.stat.mzxid === mzxid
     } catch {
       return false
     }
@@ -55,14 +60,14 @@ export class ReplicaReader {
   /** Returns the znode, or `undefined` if it does not exist. Never rejects. */
   async find(path: string): Promise<Znode | undefined | 'unanswered'> {
     try {
-      if (this.#readOnly !== undefined) return await this.#readOnly.find(path, ofPeer)
+      if (this.#readOnly !== undefined) return await this.#findHere(this.#readOnly, path)
     } catch (error) {
       this.#isRefused = (error as { code?: string }).code === 'NO_AUTH'
       this.#dropReadOnly()
     }
     this.#maybeOpen()
     const session = this.#view.answeredSession
-    const znode = session ? await this.#view.briefly(session.find(path)) : 'unanswered'
+    const znode = session ? await this.#view.briefly(findRemotely(session, path)) : 'unanswered'
     return znode === 'unanswered' ? this.#view.briefly(this.#query(path), ofPeer.timeoutMs) : znode
   }
 
@@ -77,6 +82,21 @@ export class ReplicaReader {
       if (znode !== 'unanswered') return znode
     }
     return 'unanswered'
+  }
+
+  /** Waits briefly until the other replicas have received this process's writes. Never rejects. */
+  async spread(): Promise<void> {
+    const session = this.#readOnly?.alive.aborted === false ? this.#readOnly : this.#view.session
+    const spreading = session && propagationOf(session)?.spread()
+    if (spreading !== undefined) await this.#view.briefly(spreading, ofPeer.timeoutMs)
+  }
+
+  async #findHere(session: Session, path: string): Promise<Znode | undefined> {
+    // Only the leader knows whether a pending write has been answered.
+    const isPending = propagationOf(session)?.isPending(path) === true
+    if (isPending && this.#view.answeredSession !== undefined)
+      await this.#view.briefly(session.sync(ofPeer))
+    return session.find(path, ofPeer)
   }
 
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
@@ -101,6 +121,8 @@ export class ReplicaReader {
   async #open(peer: Peer): Promise<void> {
     const session = await peer.session({ readOnly: true })
     try {
+      // The first question makes a peer's thread track its pending writes.
+      void propagationOf(session)?.isPending('/')
       await session.sync({ signal: this.#view.closed })
       this.#view.closed.throwIfAborted()
       this.#readOnly = session
@@ -113,4 +135,19 @@ export class ReplicaReader {
     this.#readOnly?.close().catch(() => undefined)
     this.#readOnly = undefined
   }
+}
+
+/** The question and the read share one round trip. */
+async function findRemotely(session: Session, path: string): Promise<Znode | undefined> {
+  const [isPending, znode] = await Promise.all([
+    propagationOf(session)?.isPending(path),
+    session.find(path),
+  ])
+  return isPending === true ? session.find(path, { read: 'linearizable' }) : znode
+}
+
+/** Returns `undefined` for a session that an older copy of the package has opened. */
+function propagationOf(session: Session): Propagation | undefined {
+  return (session as { readonly backend?: { readonly propagation?: Propagation } }).backend
+    ?.propagation
 }

@@ -32,8 +32,8 @@ export interface SessionStoreOptions extends MapOptions {
   /** For express-session: a request that does not change its session does not renew it either. Default: false. */
   readonly disableTouch?: boolean | undefined
   /**
-   * `linearizable` asks a quorum, and sees every login and logout at once. `local` uses a session that the replica has,
-   * even during an outage, but can see a logout or a change on another replica late. Default: `linearizable`.
+   * `linearizable` asks a quorum. `local` uses a session that the replica has, even during an outage. Both see every
+   * save and logout that has been answered, except on a replica that is cut off. Default: `linearizable`.
    */
   readonly read?: 'linearizable' | 'local' | undefined
   /**

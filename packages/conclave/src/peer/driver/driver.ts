@@ -39,6 +39,7 @@ import { FlightRecorder } from './flight-recorder.ts'
 import type { FormationWork, Warn } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
+import { PeerPropagation } from './peer-propagation.ts'
 import { SaveRequests } from './save-requests.ts'
 import { SessionRegistry } from './session-registry.ts'
 import type { LocalSession } from '../../session/local/local-session.ts'
@@ -70,6 +71,7 @@ export class Driver implements SessionHost {
   readonly #recorder = new FlightRecorder()
   readonly measured = new Measurements()
   readonly saves: SaveRequests = new SaveRequests(this, (event) => this.#enqueue(event))
+  readonly propagation: PeerPropagation = new PeerPropagation(this, (event) => this.#enqueue(event))
   #world: DriverWorld | undefined
   #snapshot: SnapshotRepair | undefined
   #storeWork: StoreWork | undefined
@@ -282,6 +284,7 @@ export class Driver implements SessionHost {
     this.#sessions.endAll(error, unsent)
     this.#guests?.onGone(error, unsent)
     this.saves.stop()
+    this.propagation.stop()
     this.#onHandedOver?.()
     this.#onMayExit?.()
   }
@@ -398,6 +401,8 @@ export class Driver implements SessionHost {
    * Performs a step's effects. Replies go first, so that an application in another thread need not wait for the I/O.
    */
   #perform(effects: readonly Effect[]): void {
+    this.propagation.onStepped()
+    this.#guests?.onStepped()
     // A step can open a session and already deliver to it.
     for (const effect of effects)
       if (effect.type === 'open-session') this.#sessions.onOpened(effect)

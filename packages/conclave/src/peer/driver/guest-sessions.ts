@@ -17,6 +17,8 @@ export interface GuestSessions {
   deliver(to: SessionId, items: readonly Delivery[]): boolean
   /** Called before each step. */
   onTime(nowMs: number, wallMs: number): void
+  /** Called after each step, before any of its effects. */
+  onStepped(): void
   /** Called after all deliveries of a step, with the state after it. */
   onDelivered(replica: Replica): void
   /** The driver has stopped because of `error`. `unsent` calls never left this peer. */

@@ -30,6 +30,7 @@ import type {
   Watch,
 } from '@conclave/core'
 import type { CheckedWatch } from '../../options/watch-options.ts'
+import type { Propagation } from '../propagation.ts'
 import { describeWrite, readOnlyError } from '../refusals.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
 import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
@@ -83,6 +84,10 @@ export class LocalSession implements SessionBackend, SessionListener {
 
   get limits(): Limits {
     return this.#host.limits
+  }
+
+  get propagation(): Propagation {
+    return this.#host.propagation
   }
 
   get readOnly(): boolean {

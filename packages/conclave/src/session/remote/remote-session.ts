@@ -20,6 +20,7 @@ import { SessionSaves } from '../session-saves.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
 import { RemoteCredentials } from './remote-credentials.ts'
+import { RemotePropagation } from './remote-propagation.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
 import { RemoteReads } from './remote-reads.ts'
 import { RemoteSaves } from './remote-saves.ts'
@@ -44,6 +45,7 @@ export class RemoteSession implements SessionBackend {
   readonly readOnly = false
   readonly limits: Limits
   readonly life: SessionLife
+  readonly propagation: RemotePropagation
   readonly #client: Client
   readonly #clock: Clock
   readonly #proofs: RemoteCredentials
@@ -77,6 +79,7 @@ export class RemoteSession implements SessionBackend {
     this.#writes = new RemoteWrites(calls, chroot)
     this.#quotas = new RemoteQuotas(calls, chroot)
     this.#saves = new SessionSaves(new RemoteSaves(client, calls), this.life, clock)
+    this.propagation = new RemotePropagation(client, chroot, clock)
     this.#scans = new RemoteScans(client, calls, this.#reads, this.life, chroot)
     this.#watches = new RemoteWatches(client, calls, this.life, order, chroot)
     this.#ended = new Promise((resolve) => {

@@ -16,6 +16,7 @@ import type { UnseenEvents } from '../../session/session-life.ts'
 import { pulseMs, SharedSessionState } from '../messages/shared-state.ts'
 import { costOf } from '../messages/messages.ts'
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
+import { ThreadPropagation } from './thread-propagation.ts'
 import { ThreadState } from './thread-state.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
@@ -23,6 +24,7 @@ export class ThreadHost implements SessionHost {
   readonly limits: Limits
   readonly clock: Clock
   readonly state: AppliedState
+  readonly propagation: ThreadPropagation
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
   readonly #sharedStates = new Map<SessionId, SharedSessionState>()
@@ -38,6 +40,7 @@ export class ThreadHost implements SessionHost {
     this.limits = limits
     this.clock = clock
     this.state = new ThreadState(thread)
+    this.propagation = new ThreadPropagation(thread)
     this.#thread = thread
     this.#onBeat = onBeat
     this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))

@@ -4,6 +4,8 @@
  */
 import type { Zxid } from '@conclave/core/internal'
 import type { Role } from '../../peer/api/peer.ts'
+import { slotCount, slotOf } from './path-slots.ts'
+import { SharedPropagation, sharedPropagationBytes } from './shared-propagation.ts'
 
 /** Time between two updates of `appSeenMs`, while the application's event loop runs. */
 export const pulseMs = 100
@@ -16,25 +18,23 @@ const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4 } as const
 const long = { appSeen: 0, wallAhead: 1, lastApplied: 2 } as const
 const wordBytes = 24
 const sharedStateBytes = wordBytes + 24
-
-/**
- * Number of version counters for cache invalidation. Paths are hashed to them, so about one in 4,096 changes of
- * unrelated znodes causes a needless cache miss.
- */
-const versionCount = 4_096
+const propagationOffset = sharedStateBytes + 4 * slotCount
 
 /** The values of a peer. */
 export class SharedPeerState {
   readonly memory: SharedArrayBuffer
+  readonly propagation: SharedPropagation
   readonly #words: Int32Array
   readonly #longs: BigInt64Array
+  /** A counter for each slot of paths, which invalidates cached reads. */
   readonly #versions: Int32Array
 
-  constructor(memory = new SharedArrayBuffer(sharedStateBytes + 4 * versionCount)) {
+  constructor(memory = new SharedArrayBuffer(propagationOffset + sharedPropagationBytes)) {
     this.memory = memory
     this.#words = new Int32Array(memory, 0, 5)
     this.#longs = new BigInt64Array(memory, wordBytes, 3)
-    this.#versions = new Int32Array(memory, sharedStateBytes)
+    this.#versions = new Int32Array(memory, sharedStateBytes, slotCount)
+    this.propagation = new SharedPropagation(memory, propagationOffset)
   }
 
   get role(): Role {
@@ -128,7 +128,7 @@ export class SharedPeerState {
 
   /** Changes all counters, because a snapshot has replaced the whole tree. */
   noteChanges(): void {
-    for (let slot = 0; slot < versionCount; slot += 1) Atomics.add(this.#versions, slot, 1)
+    for (let slot = 0; slot < slotCount; slot += 1) Atomics.add(this.#versions, slot, 1)
   }
 }
 
@@ -145,15 +145,6 @@ function storeMs(longs: BigInt64Array, slot: number, ms: number): void {
 function loadMs(longs: BigInt64Array, slot: number): number {
   const ms = Number(Atomics.load(longs, slot)) / perMs
   return Math.abs(ms) >= farMs ? Math.sign(ms) * Infinity : ms
-}
-
-/** Returns the index of a path's counter: FNV-1a over its UTF-16 units. */
-function slotOf(path: string): number {
-  let hash = 0x811c9dc5
-  for (let index = 0; index < path.length; index += 1) {
-    hash = Math.imul(hash ^ path.charCodeAt(index), 0x01000193)
-  }
-  return (hash ^ (hash >>> 15)) & (versionCount - 1)
 }
 
 /** The values of one session. */

@@ -13,6 +13,7 @@ import {
   type CallId,
   type Delivery,
   type Effect,
+  type Page,
   type Replica,
   type SessionEvent,
   type SessionId,
@@ -45,6 +46,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #keepsStalled: boolean
   readonly #guests = new Map<SessionId, Guest>()
   readonly #callIds = new CallNames()
+  readonly #notedPages = new WeakSet<Page>()
   #driver: Driver | undefined
   #nextPollMs = 0
   /** Bytes of all watch events sent, modulo 2 ** 32. The application counts those it has read in the shared `taken`. */
@@ -154,6 +156,21 @@ export class ApplicationSessions implements GuestSessions {
     // must not combine the old deadlines with the new offset.
     this.#sharedState.wallAheadMs = aheadMs
     if (isDue && this.#unreadBytes < this.#maxUnreadBytes / 2) this.tellAllGaps()
+  }
+
+  /** Publishes what the peer has received, before it acknowledges that to anybody (C12). */
+  onStepped(): void {
+    if (this.#driver === undefined) return
+    const { core, propagation } = this.#driver
+    const shared = this.#sharedState.propagation
+    shared.isSpread = propagation.isSpread
+    if (!shared.isTrackingWanted) return
+    for (const page of core.unappliedPages) {
+      if (this.#notedPages.has(page)) continue
+      this.#notedPages.add(page)
+      shared.noteReceived(propagation.pathsOf(page), page.last)
+    }
+    shared.noteTracking()
   }
 
   /** Runs after a step's deliveries: sends them, and publishes the applied zxid in shared memory. */

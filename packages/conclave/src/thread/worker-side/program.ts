@@ -183,6 +183,8 @@ class PeerService {
         return Promise.resolve()
       case 'save':
         return this.#started.driver.save(request)
+      case 'spread':
+        return Promise.resolve(this.#started.driver.propagation.spread())
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':

@@ -1,0 +1,22 @@
+/** `Propagation` for a peer in another thread. It answers from shared memory, unless it has to wait. */
+import type { Propagation } from '../../session/propagation.ts'
+import type { WorkerChannel } from './worker-channel.ts'
+
+export class ThreadPropagation implements Propagation {
+  readonly #thread: WorkerChannel
+
+  constructor(thread: WorkerChannel) {
+    this.#thread = thread
+  }
+
+  isPending(path: string): boolean {
+    const { sharedState } = this.#thread
+    return sharedState.propagation.lastReceivedOf(path) > sharedState.lastApplied
+  }
+
+  spread(): Promise<void> | undefined {
+    if (this.#thread.sharedState.propagation.isSpread) return undefined
+    // A peer that has closed or failed has nobody to wait for.
+    return this.#thread.ask({ type: 'spread' }).catch(() => undefined) as Promise<void>
+  }
+}
