@@ -78,7 +78,7 @@ const slow = [
   'packages/storage/test/codec/page-codec',
   'packages/storage/test/wal/{crash,recovery}',
   'packages/zookeeper/test/records',
-  'test/package/adapters/{fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
+  'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
   'test/package/async-context',
   'test/package/examples/recipes/{documents,members,once-and-schedule,session-stores,takeover}',
   'test/repository/{ci-inputs,imports,monitoring-doc,printed-pages}',

@@ -23,6 +23,10 @@ export {
   type ThrottlerHits,
 } from './adapters/rate-limits/throttler-storage.ts'
 export {
+  destroySessions,
+  type DestroySessionsOptions,
+} from './adapters/sessions/destroy-sessions.ts'
+export {
   expressSessionStore,
   type AwaitableSessionStore,
   type ExpressSessionStore,

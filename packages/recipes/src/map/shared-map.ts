@@ -88,7 +88,7 @@ export class SharedMap<T = unknown> {
   readonly #tables: Tables
   readonly #name: string
   readonly #path: string
-  readonly #capacity: Capacity
+  #capacity: Capacity
   readonly #ttlMs: number | undefined
 
   /** @internal Call `app.map`. */
@@ -279,6 +279,14 @@ export class SharedMap<T = unknown> {
       return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
     }
     return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
+  }
+
+  /** @internal Makes this object's writes to a full map evict such values first, even without `evict`. */
+  expend(isExpendable: (value: T) => boolean): void {
+    this.#capacity = {
+      ...this.#capacity,
+      isExpendable: ({ payload }) => isExpendable(unpackValue(payload) as T),
+    }
   }
 
   /** @internal Returns the gate that says whether all processes of the app support hashed keys. */

@@ -14,6 +14,7 @@ import type { Lane } from '../support/writes/write-queue.ts'
 import { Turn } from '../support/writes/turns.ts'
 import { keyOverheadBytes, memoryOf } from './evictable-sizes.ts'
 import { fullSampleSize, maxVictims } from './evictor.ts'
+import type { Entry } from './layout.ts'
 import {
   answer,
   WriteSet,
@@ -108,11 +109,8 @@ export class Batch {
     let needsRoom = this.#memory !== 'free'
     for (let hasProbedClock = false; ;) {
       const pending = this.#withVictims()
-      const reading = await this.#reader.read(
-        session,
-        [...pending.keys()],
-        capacityOf(this.pending),
-      )
+      const capacity = capacityOf(this.pending)
+      const reading = await this.#reader.read(session, [...pending.keys()], capacity)
       const { provenMs, earliestMs, latestMs } = clock
       const uncertainTimes: number[] = []
       const hasPassed = (ms: number): boolean => {
@@ -127,6 +125,9 @@ export class Batch {
         needsRoom = false
         if (await this.#maybeMakeRoom(session, writeSet)) continue
       }
+      const isSpent = writeSet.shortfall !== undefined && this.#victims.size < maxVictims
+      if (isSpent && capacity.isExpendable !== undefined)
+        writeSet = new WriteSet(name, pending, { ...reading, lacksExpendable: true }, time)
       // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
       if (writeSet.shortfall?.spared.length === 1) {
         writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
@@ -152,12 +153,17 @@ export class Batch {
   /** Selects more entries to evict. Returns false if there are none, or no more fit into one write. */
   async #maybeEvict(session: Session, shortfall: Shortfall): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
-    const { evictor, chunkSize } = this.#reader
+    const { evictor, chunkSize, clock } = this.#reader
+    const { evicts, isExpendable } = capacityOf(this.pending)
+    const preference = isExpendable && {
+      accepts: (entry: Entry) => entry.expiresMs <= clock.provenMs || isExpendable(entry),
+      isBinding: evicts !== true,
+    }
     // With full memory, there is no room for the garbage of a full sample of large values.
     const sampleSize = this.#memory === 'free' ? fullSampleSize : chunkSize
     const chosen =
       maxCount > 0
-        ? await evictor.choose(session, shortfall, maxCount, { sampleSize, chunkSize })
+        ? await evictor.choose(session, shortfall, maxCount, { sampleSize, chunkSize, preference })
         : []
     for (const { path, change } of chosen) {
       this.#victims.set(path, new Set([{ change, call: undefined }]))
@@ -301,14 +307,19 @@ function onlyEvictingAdditions(pending: MutationsByPath): boolean {
   return evicts
 }
 
-/** Returns the lowest limits of these changes. */
+/** Returns the lowest limits of these changes, and what any of them may evict. */
 function capacityOf(pending: MutationsByPath): Capacity {
-  const lowest = { maxKeys: Infinity, maxBytes: Infinity }
+  let [maxKeys, maxBytes, evicts] = [Infinity, Infinity, false]
+  let isExpendable: Capacity['isExpendable']
   for (const ofKey of pending.values()) {
     for (const { change } of ofKey) {
-      lowest.maxKeys = Math.min(lowest.maxKeys, change.adds?.capacity.maxKeys ?? Infinity)
-      lowest.maxBytes = Math.min(lowest.maxBytes, change.adds?.capacity.maxBytes ?? Infinity)
+      if (change.adds === undefined) continue
+      const { capacity } = change.adds
+      maxKeys = Math.min(maxKeys, capacity.maxKeys)
+      maxBytes = Math.min(maxBytes, capacity.maxBytes)
+      evicts ||= capacity.evicts === true
+      isExpendable ??= capacity.isExpendable
     }
   }
-  return lowest
+  return { maxKeys, maxBytes, evicts, isExpendable }
 }

@@ -6,7 +6,7 @@
 import type { Session } from '@conclave/core'
 import type { Entropy } from '../support/entropy.ts'
 import { Cursor, type Found } from './cursor.ts'
-import type { Layout } from './layout.ts'
+import type { Entry, Layout } from './layout.ts'
 import { sizeOf, type Mutation, type Shortfall } from './write-set.ts'
 
 /** A table with up to this many keys is evicted in exact order. */
@@ -17,6 +17,9 @@ export const fullSampleSize = 256
 const droppedShare = 1 / 5
 /** The most evictions that fit into one transaction. Making room for a large value can take several. */
 export const maxVictims = 256
+
+/** The most samples that one search for preferred entries reads. */
+const maxSampleCount = 8
 
 export interface Victim {
   readonly path: string
@@ -29,12 +32,15 @@ export interface Victim {
 interface Sampled extends Victim {
   readonly expiresMs: number
   readonly mzxid: number
+  readonly isPreferred: boolean
 }
 
 /** How many entries are ranked together, and how many of them are read at once. */
 interface Sampling {
   readonly sampleSize: number
   readonly chunkSize: number
+  /** Selects the entries that go before all others. If it is binding, no others are evicted. */
+  readonly preference?: { accepts(entry: Entry): boolean; readonly isBinding: boolean } | undefined
 }
 
 export class Evictor {
@@ -43,6 +49,8 @@ export class Evictor {
   /** The unused candidates of the last sample, by path, in eviction order. */
   #candidates = new Map<string, Victim>()
   #cursor: Cursor | undefined
+  /** False after a search that has found no preferred entry. The next one then reads only one sample. */
+  #hadPreferred = true
 
   constructor(layout: Layout, entropy: Entropy) {
     this.#layout = layout
@@ -71,11 +79,7 @@ export class Evictor {
         const isEnough = chosen.length >= shortfall.keyCount && bytes >= shortfall.bytes
         if (isEnough || chosen.length >= maxCount) return chosen
       }
-      this.#candidates = candidatesOf(
-        await this.#sample(session, spared, sampling),
-        shortfall.keyCount,
-        sampling.sampleSize,
-      )
+      this.#candidates = await this.#search(session, spared, shortfall.keyCount, sampling)
     } while (this.#candidates.size > 0)
     return chosen
   }
@@ -85,11 +89,34 @@ export class Evictor {
     this.#candidates.delete(path)
   }
 
+  async #search(
+    session: Session,
+    spared: ReadonlySet<string>,
+    neededCount: number,
+    sampling: Sampling,
+  ): Promise<Map<string, Victim>> {
+    const { sampleSize, preference } = sampling
+    for (let count = 1; ; count += 1) {
+      const sample = await this.#sample(session, spared, sampling)
+      if (preference === undefined) return candidatesOf(sample, neededCount, sampleSize)
+      const preferred = sample.filter(({ isPreferred }) => isPreferred)
+      const mayContinue =
+        this.#hadPreferred && count < maxSampleCount && sample.length >= sampleSize
+      if (preferred.length === 0 && mayContinue) continue
+      this.#hadPreferred = preferred.length > 0
+      if (this.#hadPreferred || preference.isBinding)
+        return candidatesOf(preferred, neededCount, sampleSize)
+      // Keep none for later, when there may be preferred entries again.
+      const ranked = [...candidatesOf(sample, neededCount, sampleSize)]
+      return new Map(ranked.slice(0, Math.max(neededCount, 1)))
+    }
+  }
+
   /** Reads the next sample. Resumes where the last one ended, so that all entries are sampled equally often. */
   async #sample(
     session: Session,
     spared: ReadonlySet<string>,
-    { sampleSize, chunkSize }: Sampling,
+    { sampleSize, chunkSize, preference }: Sampling,
   ): Promise<Sampled[]> {
     const sample = new Map<string, Sampled>()
     for (let hasRestarted = false; sample.size < sampleSize;) {
@@ -102,7 +129,8 @@ export class Evictor {
         })
       }
       for (const found of await this.#cursor.next(session, chunkSize)) {
-        if (!spared.has(found.path)) sample.set(found.path, sampledOf(found))
+        if (spared.has(found.path)) continue
+        sample.set(found.path, sampledOf(found, preference?.accepts(found.entry) === true))
       }
     }
     return [...sample.values()]
@@ -135,11 +163,15 @@ function candidatesOf(
   return new Map(first.map((victim) => [victim.path, victim]))
 }
 
-function sampledOf({ path, znode, entry: { writtenMs, expiresMs } }: Found): Sampled {
+function sampledOf(
+  { path, znode, entry: { writtenMs, expiresMs } }: Found,
+  isPreferred: boolean,
+): Sampled {
   const apply: Victim['change']['apply'] = (entry) => ({
     entry: entry?.writtenMs === writtenMs ? undefined : entry,
     result: undefined,
   })
   const { bytes } = sizeOf(path, znode.data, 1)
-  return { path, bytes, expiresMs, mzxid: znode.stat.mzxid, change: { isStrict: false, apply } }
+  const { mzxid } = znode.stat
+  return { path, bytes, expiresMs, mzxid, isPreferred, change: { isStrict: false, apply } }
 }

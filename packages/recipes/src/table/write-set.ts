@@ -39,6 +39,8 @@ export interface Capacity {
   readonly maxBytes: number
   /** True if a full table evicts entries instead of rejecting the write. */
   readonly evicts?: boolean
+  /** Tells which entries a full table evicts first, and even without `evicts`. */
+  readonly isExpendable?: ((entry: Entry) => boolean) | undefined
 }
 
 /** How much must be evicted for a batch to fit. */
@@ -91,6 +93,8 @@ export interface Reading {
   readonly buckets: ReadonlyMap<string, Stat | undefined>
   readonly znodes: ReadonlyMap<string, ReadResult | undefined>
   readonly size: Size
+  /** True if a search has found no more expendable entries. */
+  readonly lacksExpendable?: boolean
 }
 
 /** The planned write and results for one key. */
@@ -235,12 +239,13 @@ export class WriteSet {
     const bucket = parentOf(path)
     const createdCount = (this.#createdCounts.get(bucket) ?? 0) + step.keyCount
     if (adds !== undefined) {
-      const { size, buckets } = this.#reading
-      const { maxKeys, maxBytes, evicts = false } = adds.capacity
+      const { size, buckets, lacksExpendable = false } = this.#reading
+      const { maxKeys, maxBytes, evicts = false, isExpendable } = adds.capacity
       const excessKeys = step.keyCount > 0 ? size.keyCount + growth.keyCount - maxKeys : 0
       const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
       const excessBytes = needsBytes ? size.bytes + growth.bytes - maxBytes : 0
-      if (evicts) this.#checkFitsAlone(sizeOf(path, data, 1).bytes, maxBytes)
+      if (evicts || (isExpendable !== undefined && !lacksExpendable))
+        this.#checkFitsAlone(sizeOf(path, data, 1).bytes, maxBytes)
       else if (excessKeys > 0) throw this.#refusal(`${maxKeys} keys (maxKeys)`)
       else if (excessBytes > 0) throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
       const keyCount = (buckets.get(bucket)?.numChildren ?? 0) + createdCount

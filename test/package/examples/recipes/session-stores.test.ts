@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import fastifyCookie from '@fastify/cookie'
 import fastifySession from '@fastify/session'
 import { join, type App } from 'conclave/recipes'
-import { expressSessionStore, fastifySessionStore, type ExpressSessionStore } from 'conclave/stores'
+import { destroySessions, expressSessionStore, fastifySessionStore } from 'conclave/stores'
 import { ensemble } from 'conclave/testing'
 import express from 'express'
 import session from 'express-session'
@@ -14,11 +14,17 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 
 const secret = 'a secret of at least thirty-two characters'
 
+interface Data {
+  user?: string
+}
+
 /** Each route gets the data of its session, and ways to renew its id and to end it. */
 type Route = (
-  data: { user?: string },
+  data: Data,
   renew: () => Promise<void>,
   end: () => Promise<void>,
+  store: object,
+  request: { session: Data },
 ) => unknown
 /** Serves the routes, and returns the port. */
 type Serve = (app: App, routes: Record<string, Route>) => Promise<number>
@@ -32,7 +38,15 @@ const withExpress: Serve = async (app, routes) => {
   server.get('/:route', async (request, response) => {
     const own = request.session
     const [renew, end] = [promisify(own.regenerate.bind(own)), promisify(own.destroy.bind(own))]
-    response.json((await routes[request.params.route]?.(own as object, renew, end)) ?? null)
+    response.json(
+      (await routes[request.params.route]?.(
+        own as object,
+        renew,
+        end,
+        store,
+        request as { session: object },
+      )) ?? null,
+    )
   })
   const http = server.listen(0, '127.0.0.1')
   onTestFinished(() => void http.close())
@@ -46,12 +60,15 @@ const withFastify: Serve = async (app, routes) => {
   const store = fastifySessionStore(app, 'sessions', { hashKeys: true })
   await server.register(fastifyCookie)
   await server.register(fastifySession, { store, secret, saveUninitialized: false })
-  server.get<{ Params: { route: string } }>('/:route', async ({ params, session: own }) => {
+  server.get<{ Params: { route: string } }>('/:route', async (request) => {
+    const { params, session: own } = request
     own.options({ secure: false })
     const result = await routes[params.route]?.(
       own as object,
       () => own.regenerate(),
       () => own.destroy(),
+      store,
+      request as { session: object },
     )
     return JSON.stringify(result ?? null)
   })
@@ -107,6 +124,30 @@ describe.each([
       expect((await visit(b, 'user', cookie)).body).toBeNull()
     },
   )
+
+  test('a user ends their other sessions, and keeps the current one', async () => {
+    await using group = await ensemble({ peers: 1, realTime: true })
+    const port = await serve(await join(group.peer(1), '/shop', { clock: group.clock }), {
+      ada: (data) => (data.user = 'ada'),
+      bob: (data) => (data.user = 'bob'),
+      renew: (_data, renew, _end, _store, request) =>
+        renew().then(() => (request.session.user = 'ada')),
+      user: (data) => data.user,
+      async others(_data, _renew, _end, store, request) {
+        // import { destroySessions } from 'conclave/stores'
+        const { user } = request.session
+        await destroySessions(store, (other: Data) => other.user === user, {
+          except: request.session,
+        })
+      },
+    })
+    const laptop = await visit(port, 'renew', (await visit(port, 'ada')).cookie)
+    const devices = [laptop, await visit(port, 'ada'), await visit(port, 'bob')]
+    await visit(port, 'others', laptop.cookie)
+    const users = devices.map(async ({ cookie }) => (await visit(port, 'user', cookie)).body)
+
+    expect(await Promise.all(users)).toEqual(['ada', null, 'bob'])
+  })
 })
 
 /** Returns a function that calls a method of the store, and resolves with what its callback gets. */
@@ -173,25 +214,4 @@ test('with local reads, a replica that is cut off keeps its users logged in', as
   await group.advance(60_000)
 
   expect(await call('get', 'id')).toEqual({ user: 'ada' })
-})
-
-test('a user ends their other sessions, and keeps the current one', async () => {
-  await using group = await ensemble({ peers: 1 })
-  const app = await join(group.peer(1), '/shop', { clock: group.clock })
-  const store = expressSessionStore(session, app, 'sessions', {
-    hashKeys: true,
-  }) as ExpressSessionStore<{ user: string }> & session.Store
-  const users = { laptop: 'ada', phone: 'ada', other: 'bob' }
-  for (const [id, user] of Object.entries(users)) await store.set(id, { user })
-  const request = { sessionID: 'laptop', session: { user: 'ada' } }
-  for (const { id, user } of await store.all()) {
-    const isCurrent = store.isSameSession(id, request.sessionID)
-    if (user === request.session.user && !isCurrent) await store.destroy(id)
-  }
-
-  expect(await Promise.all(Object.keys(users).map((id) => store.get(id)))).toEqual([
-    { user: 'ada' },
-    null,
-    { user: 'bob' },
-  ])
 })

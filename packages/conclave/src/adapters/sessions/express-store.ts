@@ -5,6 +5,7 @@
 import { CoordinationError, showType } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../../platform/host-versions.ts'
+import { registerStore } from './destroy-sessions.ts'
 import { HeldResponses } from './held-responses.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import {
@@ -87,6 +88,7 @@ export function expressSessionStore<Store extends object>(
   const responses = new HeldResponses()
   const { answer } = sessions
   const writer = local ?? sessions
+  registerStore(store, sessions, writer)
   return Object.assign(store, requestMethods(sessions, local, loaded, responses), {
     createSession(request: unknown, data: object): object {
       const session = createSession(request, data)
@@ -131,10 +133,13 @@ function requestMethods(
     }
     if (before?.text !== undefined) loaded.set(session, { ...before, text: undefined })
     const cookie = copyOfCookie(session)
+    // Such a save stores nothing. express-session takes a number in `cookie.expires` for a date until it answers.
+    const isVoid = before === undefined && sessions.ttlOf(cookie) <= 0
     const saving = before
       ? entries.replace(id, session, before.expiresMs)
       : entries.write(id, session)
-    loaded.set(session, { id, cookie, expiresMs: await responses.whileSaving(session, saving) })
+    const expiresMs = await responses.whileSaving(session, saving)
+    if (!isVoid) loaded.set(session, { id, cookie, expiresMs })
   }
   const touch = async (id: string, session: Session): Promise<void> => {
     if (sessions.touches) await sessions.renew(id, copyOfCookie(session), loadedAs(id, session))

@@ -2,6 +2,7 @@
 import { badOption } from '@conclave/runtime'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../../platform/host-versions.ts'
+import { registerStore } from './destroy-sessions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { generationOf, type Session } from './session-format.ts'
 import type { SessionStoreOptions } from './session-options.ts'
@@ -59,7 +60,7 @@ export function fastifySessionStore(
     if (!(await entries.compareAndSet(id, generation, session))) throw goneError()
   }
   const { answer } = sessions
-  return {
+  const store: FastifySessionStore = {
     get(id, done?: Callback) {
       const known = done && local?.known(id)
       if (!known) return answer(read(id), done)
@@ -78,6 +79,8 @@ export function fastifySessionStore(
     },
     destroy: (id, done) => answer(entries.remove(id), done),
   }
+  registerStore(store, sessions, entries)
+  return store
 }
 
 /** Returns true for the save that the plugin makes at each request, even if the session has not changed. */

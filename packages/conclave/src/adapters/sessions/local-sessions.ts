@@ -51,6 +51,7 @@ export function localSessionsOf(
     throw badOption('isLoggedIn', isLoggedIn, advice)
   }
   const view = sessions.view(durationOption(maxStaleMs ?? defaultMaxStaleMs, 'maxStaleMs', 1_000))
+  if (isLoggedIn !== undefined) sessions.protectLogins(isLoggedIn)
   return new LocalSessions(app, sessions, view, isLoggedIn ?? hasData)
 }
 

@@ -2,7 +2,7 @@
  * The sessions that this process has last read or saved. A copy saves the work of decoding an unchanged entry, and
  * replaces a replica that cannot be reached. local-sessions.ts decides when a copy may be used.
  */
-import { isDigest, isSameSession, type Cookie } from './session-format.ts'
+import { digestOf, type Cookie } from './session-format.ts'
 
 /** Beyond either limit, the oldest copies are dropped. */
 const limits = { count: 10_000, characters: 16 * 1024 * 1024 }
@@ -25,16 +25,20 @@ export interface Copy {
 export class SessionCopies {
   /** Lets a read that was in flight during a removal know that its result may be outdated. */
   removalCount = 0
-  readonly #byId = new Map<string, Copy>()
+  readonly #byId = new Map<string, { readonly copy: Copy; readonly digest: string }>()
+  /** So that ending a session by its digest needs no search. */
+  readonly #idsByDigest = new Map<string, string>()
   #characterCount = 0
 
   get(id: string): Copy | undefined {
-    return this.#byId.get(id)
+    return this.#byId.get(id)?.copy
   }
 
   set(id: string, copy: Copy): void {
+    const digest = this.#byId.get(id)?.digest ?? digestOf(id)
     this.drop(id)
-    this.#byId.set(id, copy)
+    this.#byId.set(id, { copy, digest })
+    this.#idsByDigest.set(digest, id)
     this.#characterCount += copy.text.length
     for (const oldest of this.#byId.keys()) {
       if (this.#byId.size <= limits.count && this.#characterCount <= limits.characters) return
@@ -43,16 +47,17 @@ export class SessionCopies {
   }
 
   drop(id: string): void {
-    this.#characterCount -= this.#byId.get(id)?.text.length ?? 0
+    const kept = this.#byId.get(id)
+    if (kept === undefined) return
+    this.#characterCount -= kept.copy.text.length
+    this.#idsByDigest.delete(kept.digest)
     this.#byId.delete(id)
   }
 
   /** Drops the copy of a destroyed session, which `key` names by its id or its digest. Without a key, drops all. */
   remove(key?: string): void {
     this.removalCount += 1
-    if (key !== undefined && !isDigest(key)) return this.drop(key)
-    for (const id of this.#byId.keys()) {
-      if (key === undefined || isSameSession(key, id)) this.drop(id)
-    }
+    if (key !== undefined) this.drop(this.#idsByDigest.get(key) ?? key)
+    else for (const id of this.#byId.keys()) this.drop(id)
   }
 }

@@ -42,8 +42,9 @@ export interface SessionStoreOptions extends MapOptions {
    */
   readonly maxStaleMs?: number | undefined
   /**
-   * With `read: 'local'`: tells whether a stored session has a user. Other sessions are read from a quorum while there
-   * is one, so that a login to an existing session is never missed. Default: true if it has any data beside its cookie.
+   * With `read: 'local'`: tells whether a stored session has a user. A full store then ends other sessions to make room,
+   * even without `evict`. Those are also read from a quorum while there is one. Default: a full store treats all
+   * sessions alike, and only empty ones are read from a quorum.
    */
   // The type of a session is the application's.
   // oxlint-disable-next-line typescript/no-explicit-any

@@ -101,6 +101,18 @@ export class Sessions {
     return this.#map.view(maxStaleMs)
   }
 
+  /** Lets a full store end the sessions of visitors to make room. */
+  protectLogins(isLoggedIn: (session: Session) => unknown): void {
+    this.#map.expend((text) => {
+      try {
+        return !isLoggedIn(JSON.parse(text) as Session)
+      } catch {
+        // A session that cannot be judged may have a user. Its own requests report the error.
+        return false
+      }
+    })
+  }
+
   async read(id: string): Promise<Found | undefined> {
     return this.#pending.after(id, async () => {
       for (const [at, key] of this.keysOf(id).entries()) {
@@ -204,12 +216,16 @@ export class Sessions {
   }
 
   async all(): Promise<object[]> {
-    await this.#pending.settled()
     const sessions: object[] = []
-    for await (const [id, text] of this.#map.entries({ ...this.#call, read: 'linearizable' })) {
-      sessions.push({ ...(JSON.parse(text) as object), id })
-    }
+    for await (const [id, session] of this.entries()) sessions.push({ ...session, id })
     return sessions
+  }
+
+  /** Reads all sessions, a few hundred at a time. Each comes with its id, or with the digest of that. */
+  async *entries(): AsyncGenerator<[string, Session]> {
+    await this.#pending.settled()
+    for await (const [key, text] of this.#map.entries({ ...this.#call, read: 'linearizable' }))
+      yield [key, JSON.parse(text) as Session]
   }
 
   ids(): Promise<string[]> {
