@@ -4,6 +4,7 @@
  */
 import { AsyncResource } from 'node:async_hooks'
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
+import { show, showType } from '@conclave/core/internal'
 import {
   callKeys,
   checkCallOptions,
@@ -39,13 +40,13 @@ export interface MapOptions extends SizeLimits {
 }
 
 /**
- * Options of `set`, `add` and `update`. Without `timeoutMs`, a call gives up after 4 s without an answer of the
+ * Options of `set`, `add`, `update` and `increment`. Without `timeoutMs`, a call gives up after 4 s without an answer of the
  * ensemble.
  */
 export interface MapWriteOptions extends Call {
   /**
    * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. With `Infinity` it never
-   * does. Default: that of the map; `update` keeps the expiry of an existing key.
+   * does. Default: that of the map; `update` keeps the expiry of an existing key. `increment` always keeps it.
    */
   readonly ttlMs?: number | undefined
 }
@@ -163,10 +164,33 @@ export class SharedMap<T = unknown> {
       )
       if (result === undefined) return { entry: undefined, result }
       const next = this.#entryOf(result, ttlMs)
-      if (old === undefined || ttlMs !== undefined) return { entry: next, result }
-      return { entry: { ...next, expiresMs: old.expiresMs, ttlMs: old.ttlMs }, result }
+      return { entry: ttlMs === undefined ? withExpiryOf(old, next) : next, result }
     }
     return this.#write('update', key, apply, 0, options)
+  }
+
+  /**
+   * Adds `by` to a number, atomically, and returns the sum. An absent key counts as 0, and only such a key gets `ttlMs`,
+   * so the calls share one fixed window. Rejects with `BAD_ARGUMENT` if the value is not a number.
+   */
+  async increment(key: string, by = 1, options?: MapWriteOptions): Promise<number> {
+    const what = `increment of ${this.#name}`
+    if (!Number.isFinite(by)) {
+      const message = `${what} got ${show(by)} as its second argument: expected a finite number`
+      throw new CoordinationError('BAD_ARGUMENT', message)
+    }
+    const ttlMs = writeTtlOf(options)
+    const apply: Mutation<number>['apply'] = (entry, time) => {
+      const old = unexpired(entry, time)
+      const value = old === undefined ? 0 : this.#valueOf(old)
+      if (typeof value !== 'number') {
+        const message = `${what} has found ${showType(value)}: store a number under this key, or delete it`
+        throw new CoordinationError('BAD_ARGUMENT', message)
+      }
+      const result = value + by
+      return { entry: withExpiryOf(old, this.#entryOf(result, ttlMs)), result }
+    }
+    return this.#write('increment', key, apply, 0, options)
   }
 
   /** Removes a key. Returns false if it was absent or had expired. */
@@ -350,6 +374,10 @@ export class SharedMap<T = unknown> {
     const message = `the function of an update of ${this.#name} has returned a promise: make it synchronous, or use app.lock around get and set`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
+}
+
+function withExpiryOf(old: Entry | undefined, next: Entry): Entry {
+  return old === undefined ? next : { ...next, expiresMs: old.expiresMs, ttlMs: old.ttlMs }
 }
 
 function ttlOf({ ttlMs }: MapOptions): number | undefined {

@@ -335,3 +335,29 @@ test('a ttlMs of Infinity overrides the default of the map, and the expiry of th
   expect(left).toEqual([Infinity, Infinity, Infinity, Infinity])
   expect(await session.exists('/znode')).toBeDefined()
 })
+
+test('increments of all processes count once each, and only the first sets the expiry', async () => {
+  await using group = await ensemble()
+  const maps = (await appsOf(group)).map((app) => app.map<number>('hits'))
+  const incrementAll = (): Promise<number[]> =>
+    Promise.all([...maps, ...maps].map((map) => map.increment('ada', 2, { ttlMs: 10_000 })))
+  expect((await incrementAll()).sort((a, b) => a - b)).toEqual([2, 4, 6, 8, 10, 12])
+  await group.advance(6_000)
+  expect(Math.max(...(await incrementAll()))).toBe(24)
+  await group.advance(5_000)
+
+  expect(await maps[0]!.increment('ada')).toBe(1)
+  expect(await maps[0]!.increment('ada', -3, { ttlMs: 10_000 })).toBe(-2)
+  expect(await maps[0]!.ttl('ada')).toBe(Infinity)
+})
+
+test('an increment refuses an amount or a value that is no number', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await appsOf(group))[0]!.map('hits')
+  await map.set('text', '7')
+
+  await expect(map.increment('text')).rejects.toThrow('store a number under this key')
+  for (const by of [NaN, '1', { ttlMs: 1 }])
+    await expect(map.increment('ada', by as number)).rejects.toThrow('expected a finite number')
+  expect(await map.keys()).toEqual(['text'])
+})

@@ -15,7 +15,7 @@ test('a login code is valid for a minute, and attempts are counted', async () =>
   const isValid = (await codes.get(user, { read: 'linearizable' })) === code
 
   const attempts = app.map<number>('attempts', { ttlMs: 900_000 })
-  const count = await attempts.update(user, (old = 0) => old + 1)
+  const count = await attempts.increment(user)
 
   await group.advance(60_000)
   expect([isValid, count, await codes.has(user)]).toEqual([true, 1, false])
