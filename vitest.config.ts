@@ -81,6 +81,7 @@ const slow = [
   'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
   'test/package/async-context',
   'test/package/examples/libraries',
+  'test/package/lazy-engine',
   'test/package/examples/recipes/{documents,members,once-and-schedule,session-stores,takeover}',
   'test/repository/{ci-inputs,imports,monitoring-doc,printed-pages}',
   'test/simulated/recipes/{shared-rounds,wire-sessions,writing-calls}',

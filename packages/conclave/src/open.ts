@@ -1,4 +1,5 @@
 /** Opens a peer, in its own thread or on the application's event loop. */
+import { existsSync } from 'node:fs'
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
@@ -11,9 +12,7 @@ import {
 } from './platform/cancellation.ts'
 import { systemEntropy } from './platform/entropy.ts'
 import { WaitReports } from './platform/wait-reports.ts'
-import { recoverIfOrdered } from './admin/backup/recover.ts'
-import { adminHandler } from './admin/http/routing.ts'
-import { openHere } from './peer/opening/open-here.ts'
+import { recoveryOrderIn } from './admin/backup/recovery-order.ts'
 import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
 import type { Peer } from './peer/api/peer.ts'
 import { BusyDirectory } from './peer/opening/busy-directory.ts'
@@ -86,10 +85,16 @@ export async function openWith(
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = sharing?.readyThread
   const openOne = async (pausedSinceMs?: number): Promise<PeerBackend> => {
-    if (resolved.discovery !== null) await recoverIfOrdered(resolved)
+    // The engine is imported only where it runs. Usually that is the peer's thread, and not this one.
+    if (resolved.discovery !== null && existsSync(recoveryOrderIn(dir))) {
+      const { recoverIfOrdered } = await import('./admin/backup/recover.ts')
+      await recoverIfOrdered(resolved)
+    }
     const next = { ...resolved, pausedSinceMs }
     if (resolved.thread !== 'worker') {
-      return openHere(next, adminHandler).then(({ backend }) => backend)
+      const { openHere } = await import('./peer/opening/open-here.ts')
+      const { adminHandler } = await import('./admin/http/routing.ts')
+      return (await openHere(next, adminHandler)).backend
     }
     // Use a ready thread only once, because a failed attempt terminates it.
     const ready = thread

@@ -67,6 +67,11 @@ export class ByteQueue {
     }
   }
 
+  /** Frees the blocks that are kept for reuse. */
+  dropSpares(): void {
+    this.#spares.length = 0
+  }
+
   #blockAt(offset: number): Uint8Array {
     return this.#blocks.at(Math.floor(offset / blockBytes)) as Uint8Array
   }

@@ -230,6 +230,7 @@ export {
   saveProtocolVersion,
 } from './step/messages.ts'
 export { PageError, type Page, type PageCodec, type PageDraft } from './state/page.ts'
+export { NumberColumn } from './number-column.ts'
 export { noPage, samePageEnd, type PageEnd } from './zxid.ts'
 export {
   advanceZxid,

@@ -18,8 +18,8 @@ export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { beginEpoch, replicaOfBackup } from './backup/loaded-backup.ts'
 export { backupOfReplica, backupOfZnodes } from './backup/made-backup.ts'
+export { epochsSkipped } from './backup/epochs-skipped.ts'
 export {
-  epochsSkipped,
   maxRestoreAttempt,
   restoreStore,
   type RestoredStore,

@@ -46,6 +46,8 @@ interface SessionAnswers {
   dataBytes: number
   /** Number of answers that were dropped before their turn in the eviction queue. */
   droppedCount: number
+  /** The last request that was answered before the last call of `age`. */
+  agedUpTo: number
 }
 
 /** Maximum number of answers of all sessions together. A client has at most 1,024 unanswered requests. */
@@ -54,6 +56,8 @@ const maxAnswers = 16_384
 const maxPackedNumbers = 12 * 65_536
 /** A client sends nothing while its unanswered requests have this size (`maxSentBytes`). */
 const clientWindowBytes = 4 * 1024 * 1024
+/** Twice the number of its unanswered requests, so that one client which writes for hours does not fill the cache. */
+const clientWindowCount = 2_048
 
 export class ReplyCache {
   readonly #sessions = new Map<SessionId, SessionAnswers>()
@@ -65,11 +69,14 @@ export class ReplyCache {
   keep(session: SessionId, requestId: RequestId, answer: KeptAnswer): void {
     let kept = this.#sessions.get(session)
     if (kept === undefined) {
-      kept = { session, answers: new Fifo(), dataBytes: 0, droppedCount: 0 }
+      kept = { session, answers: new Fifo(), dataBytes: 0, droppedCount: 0, agedUpTo: 0 }
       this.#sessions.set(session, kept)
     }
     // The client could not have sent this request without the replies before its window.
-    for (; kept.dataBytes > clientWindowBytes; kept.droppedCount += 1) this.#dropFirst(kept)
+    while (kept.dataBytes > clientWindowBytes || kept.answers.size >= clientWindowCount) {
+      this.#dropFirst(kept)
+      kept.droppedCount += 1
+    }
     const packed = pack(answer)
     if (packed.type === 'packed') kept.dataBytes += packed.dataBytes
     kept.answers.push({ requestId, answer: packed })
@@ -97,6 +104,17 @@ export class ReplyCache {
     for (const { answer } of answers ?? []) this.#packedNumbers -= numberCountOf(answer)
     answers?.clear()
     this.#sessions.delete(session)
+  }
+
+  /** Drops the replies that were already there at the previous call, of the sessions that `applies` selects. */
+  age(applies: (session: SessionId) => boolean): void {
+    for (const kept of this.#sessions.values()) {
+      if (!applies(kept.session)) continue
+      const { answers } = kept
+      for (; (answers.first?.requestId ?? Infinity) <= kept.agedUpTo; kept.droppedCount += 1)
+        this.#dropFirst(kept)
+      kept.agedUpTo = answers.at(Math.max(answers.size - 1, 0))?.requestId ?? 0
+    }
   }
 
   #forgetOldest(): void {

@@ -64,6 +64,9 @@ export interface CoreView {
   readonly archive: ArchiveView | null
 }
 
+/** The buffers that a flood has filled lose their content after one to two of these periods. */
+const agingMs = 300_000
+
 export class PeerCore {
   readonly #outbox = new Outbox()
   readonly #router: RequestRouter
@@ -74,6 +77,7 @@ export class PeerCore {
   readonly #formation: Formation | null
   readonly #archiver: Archiver | null
   #status: CoreStatus | null = null
+  #agedMs = 0
 
   constructor(options: PeerCoreOptions, recovered: RecoveredState) {
     const { id, codec, limits, formation, archive } = options
@@ -219,6 +223,7 @@ export class PeerCore {
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
     this.#router.endStep()
+    this.#maybeAge()
     this.#report()
     return this.#outbox.take()
   }
@@ -352,6 +357,14 @@ export class PeerCore {
         // Only events about sessions are left; otherwise this would not compile.
         this.#router.handle(event)
     }
+  }
+
+  #maybeAge(): void {
+    const { nowMs, history } = this.#state
+    if (nowMs < this.#agedMs + agingMs) return
+    this.#agedMs = nowMs
+    history.age()
+    this.#router.age(agingMs)
   }
 
   #onSaveMessage(from: PeerId, message: SaveMessage): void {

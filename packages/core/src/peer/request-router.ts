@@ -160,6 +160,15 @@ export class RequestRouter implements StateMachine {
     else this.#outbox.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
   }
 
+  /** Frees what only a flood needed. Call it every `periodMs`. */
+  age(periodMs: number): void {
+    this.recent.age()
+    // A client asks for a lost reply before its session ends.
+    this.#hosting.sessions.kept.age(
+      (session) => 2 * (this.#replica.sessions.get(session)?.timeoutMs ?? 0) < periodMs,
+    )
+  }
+
   endStep(): void {
     this.#hosting.sessions.readings.endStep()
   }

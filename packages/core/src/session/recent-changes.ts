@@ -92,6 +92,11 @@ export class RecentChanges implements DataKeeper {
     this.#capacity = 0
   }
 
+  /** Frees what only a flood needed. The changes stay, because a watch may resume from them at any time. */
+  age(): void {
+    this.#data.dropSpares()
+  }
+
   /** Records a change that was just applied. Call this in the order of the changes. */
   note(type: WatchEvent['type'], znode: Znode, zxid: Zxid): void {
     const hasData = type !== 'deleted' && znode.place !== null

@@ -7,6 +7,7 @@
  * always holds every page that is not yet applied.
  */
 import { assert } from '../assert.ts'
+import { NumberColumn } from '../number-column.ts'
 import { epochOf, formatZxid, makeZxid, maxCounter, type Zxid } from '../zxid.ts'
 import { type Page } from '../state/page.ts'
 import { noPage, samePageEnd, type PageEnd } from '../zxid.ts'
@@ -16,22 +17,19 @@ import { PageArchive } from './page-archive.ts'
 const maxEpochEnds = 64
 
 /**
- * Each page of the log takes about 130 bytes of memory, here and in the log's index, and the page of a lock is no
+ * Each page of the log takes about 50 bytes of memory, here and in the log's index, and the page of a lock is not much
  * larger. So the number of retained pages has a limit too.
  */
 const bytesPerKeptPage = 1_024
 const minKeptPages = 65_536
 
-interface Entry extends PageEnd {
-  /** Bytes of all pages appended since this object was created, up to and including this one. */
-  readonly totalBytes: number
-}
-
 export class History {
-  /**
-   * First the page end at which the log starts, then the end of each page. Never empty; zxids rise.
-   */
-  #entries: Entry[]
+  /** First the page end at which the log starts, then the end of each page. Never empty; zxids rise. */
+  readonly #lasts = new NumberColumn(Float64Array)
+  readonly #crcs = new NumberColumn(Float64Array)
+  /** Bytes of all pages appended since this object was created, up to and including each one. */
+  readonly #totals = new NumberColumn(Float64Array)
+  #end = noPage
   /** The pages of the window that precede `#window`. */
   readonly #archive = new PageArchive()
   /** The newest pages, up to `end`, without gaps. */
@@ -50,10 +48,9 @@ export class History {
     pages: readonly Page[],
     pageBytes: number,
   ) {
-    this.#entries = [start, ...pageEnds].map(({ last, crc }, index) => {
-      const totalBytes = index === 0 ? 0 : (pageBytes * index) / pageEnds.length
-      return { last, crc, totalBytes }
-    })
+    this.#push(start, 0)
+    for (const [index, end] of pageEnds.entries())
+      this.#push(end, (pageBytes * (index + 1)) / pageEnds.length)
     this.#window = [...pages]
     for (const page of pages) this.#windowBytes += page.bytes.length
     this.#durable = this.end
@@ -66,9 +63,7 @@ export class History {
 
   /** The last page end handed to the log. */
   get end(): PageEnd {
-    const entry = this.#entries.at(-1)
-    assert(entry !== undefined, 'Z17: a history has an end')
-    return entry
+    return this.#end
   }
 
   /** The last page end that the disk has confirmed. All earlier ones are durable too. */
@@ -78,9 +73,7 @@ export class History {
 
   /** The page end at which this log starts: it has only pages after it. */
   get start(): PageEnd {
-    const entry = this.#entries[0]
-    assert(entry !== undefined, 'Z17: a history has a start')
-    return entry
+    return this.#endAt(0)
   }
 
   /** True if no page was ever logged here and no snapshot was received. */
@@ -90,7 +83,7 @@ export class History {
 
   /** Bytes of all pages that the log was opened with or that were appended since. */
   get totalBytes(): number {
-    return this.#entries.at(-1)?.totalBytes ?? 0
+    return this.#totals.at(this.#totals.size - 1)
   }
 
   /**
@@ -109,8 +102,7 @@ export class History {
   /** Notes a page that is handed to the log as part of append `seq`. */
   append(page: Page, seq: number): void {
     assert(this.refuses(page) === null, 'Z5: a page follows the end of the history')
-    const totalBytes = this.totalBytes + page.bytes.length
-    this.#entries.push({ last: page.last, crc: page.crc, totalBytes })
+    this.#push(page, this.totalBytes + page.bytes.length)
     this.#window.push(page)
     this.#windowBytes += page.bytes.length
     this.#unsynced.push({ seq, end: this.end })
@@ -120,7 +112,8 @@ export class History {
   truncate(to: PageEnd, seq: number): void {
     const at = this.#indexOf(to.last)
     assert(at >= 0, 'Z13: a truncate goes to a page end of the history')
-    this.#entries.length = at + 1
+    for (const column of this.#columns) column.keepFirst(at + 1)
+    this.#end = this.#endAt(at)
     const archived = this.#archive.takeAll()
     this.#window = [...archived, ...this.#window]
     for (const page of archived) this.#windowBytes += page.bytes.length
@@ -134,7 +127,9 @@ export class History {
 
   /** Notes that append `seq` replaces the whole history by a snapshot at `at`. */
   install(at: PageEnd, seq: number): void {
-    this.#entries = [{ ...at, totalBytes: this.totalBytes }]
+    const { totalBytes } = this
+    for (const column of this.#columns) column.dropFirst(column.size)
+    this.#push(at, totalBytes)
     this.#archive.trim(0)
     this.#window = []
     this.#windowBytes = 0
@@ -156,18 +151,19 @@ export class History {
   /** Returns the page end at exactly this zxid, if the log still contains it. */
   find(zxid: Zxid): PageEnd | undefined {
     const at = this.#indexOf(zxid)
-    return at < 0 ? undefined : this.#entries[at]
+    return at < 0 ? undefined : this.#endAt(at)
   }
 
   /** Returns true for a page end of this history, and for any zxid before the start of the log. */
   reaches(zxid: Zxid): boolean {
-    return zxid <= this.start.last || this.#indexOf(zxid) >= 0
+    return zxid <= this.#lasts.at(0) || this.#indexOf(zxid) >= 0
   }
 
   /** Returns the last page end of an epoch in this log, if it has one. */
   lastOfEpoch(epoch: number): PageEnd | undefined {
-    const entry = this.#entries[this.#upperBound(makeZxid(epoch, maxCounter)) - 1]
-    return entry !== undefined && epochOf(entry.last) === epoch ? entry : undefined
+    const count = this.#lasts.countUpTo(makeZxid(epoch, maxCounter))
+    const end = count === 0 ? undefined : this.#endAt(count - 1)
+    return end !== undefined && epochOf(end.last) === epoch ? end : undefined
   }
 
   /**
@@ -176,12 +172,11 @@ export class History {
    */
   epochEnds(): PageEnd[] {
     const ends: PageEnd[] = []
-    let upTo = this.#entries.length
+    let upTo = this.#lasts.size
     while (upTo > 0 && ends.length < maxEpochEnds) {
-      const entry = this.#entries[upTo - 1]
-      if (entry === undefined) break
-      ends.push({ last: entry.last, crc: entry.crc })
-      upTo = this.#upperBound((makeZxid(epochOf(entry.last), 0) - 1) as Zxid)
+      const end = this.#endAt(upTo - 1)
+      ends.push(end)
+      upTo = this.#lasts.countUpTo(makeZxid(epochOf(end.last), 0) - 1)
     }
     return ends
   }
@@ -224,6 +219,11 @@ export class History {
     this.#archive.trim(maxBytes - this.#windowBytes)
   }
 
+  /** Drops the archived pages that were already there at the previous call. */
+  age(): void {
+    this.#archive.age()
+  }
+
   /**
    * Returns how far the log may be purged: the last page end at or before `limit` that leaves at
    * least `keepBytes` of pages after it, or the most pages that are kept.
@@ -231,46 +231,41 @@ export class History {
   purgeable(limit: Zxid, keepBytes: number): PageEnd {
     const most = this.totalBytes - keepBytes
     const keepPages = Math.max(minKeptPages, Math.ceil(keepBytes / bytesPerKeptPage))
-    const excess = Math.max(
-      this.#countWhile(({ totalBytes }) => totalBytes <= most),
-      this.#entries.length - keepPages,
-    )
-    const count = Math.min(this.#upperBound(limit), excess)
-    return this.#entries[count - 1] ?? this.start
+    const excess = Math.max(this.#totals.countUpTo(most), this.#lasts.size - keepPages)
+    const count = Math.min(this.#lasts.countUpTo(limit), excess)
+    return this.#endAt(Math.max(count - 1, 0))
   }
 
   /** Returns the bytes of all pages after `after`. */
   bytesAfter(after: Zxid): number {
-    const at = this.#upperBound(after) - 1
-    return this.totalBytes - (this.#entries[Math.max(at, 0)]?.totalBytes ?? 0)
+    const at = this.#lasts.countUpTo(after) - 1
+    return this.totalBytes - this.#totals.at(Math.max(at, 0))
   }
 
   /** Notes that the log no longer needs the pages up to `upTo`. */
   purge(upTo: Zxid): void {
     const at = this.#indexOf(upTo)
     assert(at >= 0, 'Z17: a purge goes to a page end of the history')
-    this.#entries.splice(0, at)
+    for (const column of this.#columns) column.dropFirst(at)
   }
 
-  /** Returns the number of page ends at or before `zxid`. */
-  #upperBound(zxid: Zxid): number {
-    return this.#countWhile(({ last }) => last <= zxid)
+  get #columns(): NumberColumn[] {
+    return [this.#lasts, this.#crcs, this.#totals]
   }
 
-  /** Counts the leading entries that satisfy `matches`, by binary search. No later entry may satisfy it. */
-  #countWhile(matches: (entry: Entry) => boolean): number {
-    let low = 0
-    let high = this.#entries.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (matches(this.#entries[middle] as Entry)) low = middle + 1
-      else high = middle
-    }
-    return low
+  #push({ last, crc }: PageEnd, totalBytes: number): void {
+    this.#lasts.push(last)
+    this.#crcs.push(crc)
+    this.#totals.push(totalBytes)
+    this.#end = { last, crc }
+  }
+
+  #endAt(index: number): PageEnd {
+    return { last: this.#lasts.at(index) as Zxid, crc: this.#crcs.at(index) }
   }
 
   #indexOf(zxid: Zxid): number {
-    const at = this.#upperBound(zxid) - 1
-    return this.#entries[at]?.last === zxid ? at : -1
+    const at = this.#lasts.countUpTo(zxid) - 1
+    return at >= 0 && this.#lasts.at(at) === zxid ? at : -1
   }
 }

@@ -12,9 +12,14 @@ interface ArchivedPage extends Omit<Page, 'bytes'> {
   readonly length: number
 }
 
+/** The page of a single write takes as much memory beside its bytes as for them. Older pages come from the log. */
+const maxPages = 2_048
+
 export class PageArchive {
   readonly #pages = new Fifo<ArchivedPage>()
   readonly #bytes = new ByteQueue()
+  /** The end of the bytes at the last call of `age`. */
+  #agedEnd = 0
 
   /** The size of all pages. */
   get bytes(): number {
@@ -35,14 +40,24 @@ export class PageArchive {
       position,
       length,
     })
+    if (this.#pages.size > maxPages) this.#dropFirst()
   }
 
   /** Drops the oldest pages until at most `maxBytes` are left. */
   trim(maxBytes: number): void {
-    while (this.#pages.size > 0 && this.bytes > maxBytes) {
-      const { position, length } = this.#pages.shift() as ArchivedPage
-      this.#bytes.dropBefore(position + length)
-    }
+    while (this.#pages.size > 0 && this.bytes > maxBytes) this.#dropFirst()
+  }
+
+  /** Drops the pages that were already there at the previous call. */
+  age(): void {
+    this.trim(this.#bytes.end - this.#agedEnd)
+    this.#agedEnd = this.#bytes.end
+    this.#bytes.dropSpares()
+  }
+
+  #dropFirst(): void {
+    const { position, length } = this.#pages.shift() as ArchivedPage
+    this.#bytes.dropBefore(position + length)
   }
 
   /** Returns copies of the pages after `after`, or `undefined` unless a page here directly follows it. */

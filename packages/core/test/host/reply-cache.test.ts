@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { Delivery, SessionId, WriteRequest, Zxid } from '../../src/internal.ts'
 import type { OperationResult } from '../../src/state/request.ts'
 import type { Stat } from '../../src/tree/znode.ts'
-import { ReplyCache, type KeptAnswer } from '../../src/host/reply-cache.ts'
+import { ReplyCache, refusedAnswer, type KeptAnswer } from '../../src/host/reply-cache.ts'
 import { create, set } from '../leader/requests.ts'
 import { TestPeers, wordsOf, type TestPeer } from './test-peers.ts'
 
@@ -126,9 +126,16 @@ describe('cached replies', () => {
     kept.keep(busy, 16_384, answer(16_385))
 
     expect(kept.find(quiet, 7)).toBeUndefined()
-    expect(kept.find(busy, 1)).toEqual(answer(2))
     expect(kept.find(busy, 16_384)).toEqual(answer(16_385))
     expect(kept.find(busy, 16_385)).toBeUndefined()
+  })
+
+  test('a session keeps twice as many as its client can have unanswered', () => {
+    const [kept, session] = [new ReplyCache(), 1 as SessionId]
+    for (let id = 1; id <= 20_000; id += 1) kept.keep(session, id, answer(id))
+
+    expect(kept.find(session, 20_000 - 2_048)).toBeUndefined()
+    expect(kept.find(session, 20_000 - 2_047)).toEqual(answer(20_000 - 2_047))
   })
 
   const statOf = (dataLength: number): Stat => {
@@ -191,4 +198,24 @@ describe('cached replies', () => {
     expect(kept.find(1 as SessionId, 1)).toBeUndefined()
     expect(kept.find(1 as SessionId, 5)).toEqual(answer(5))
   })
+})
+
+test('a reply is dropped by the second aging after it, unless its session is exempt', () => {
+  const [kept, aging, exempt] = [new ReplyCache(), 1 as SessionId, 2 as SessionId]
+  const reply = refusedAnswer(
+    0,
+    1 as Zxid,
+    { code: 'NO_NODE', path: '/a', operation: 0, limit: null },
+    null,
+  )
+  for (const id of [1, 2]) {
+    for (const session of [aging, exempt]) kept.keep(session, id, reply)
+    kept.age((session) => session === aging)
+  }
+
+  expect([kept.find(aging, 1), kept.find(aging, 2), kept.find(exempt, 1)]).toEqual([
+    undefined,
+    reply,
+    reply,
+  ])
 })

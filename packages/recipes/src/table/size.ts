@@ -63,8 +63,34 @@ export async function readLedger(session: Session, { writers }: Layout): Promise
     const found = await Promise.all([...paths, writers].map((path) => session.find(path)))
     // Retry if the sweeper has folded receipts into the base during the read.
     if (found.at(-1)?.stat.mzxid !== base?.stat.mzxid) continue
-    const receipts = paths.flatMap((path, at) => (found[at] ? [{ path, ...found[at] }] : []))
-    const size = sumOf(found.map((znode) => (znode ? parseSize(znode.data) : noSize)))
-    return { size, base, receipts }
+    return ledgerOf(base, paths, found)
   }
+}
+
+/**
+ * Reads the size again, in one round trip instead of two. Returns `undefined` if a receipt has come or gone since `known`
+ * was read, in the same session.
+ */
+export async function rereadLedger(
+  find: (path: string) => Promise<ReadResult | undefined>,
+  { writers }: Layout,
+  known: Ledger,
+): Promise<Ledger | undefined> {
+  const paths = known.receipts.map(({ path }) => path)
+  // The base comes last, so that its zxids vouch for the reads before it.
+  const found = await Promise.all([...paths, writers].map(find))
+  const [before, base] = [known.base?.stat, found.at(-1)]
+  const isSame = base?.stat.mzxid === before?.mzxid && base?.stat.pzxid === before?.pzxid
+  return isSame ? ledgerOf(base, paths, found) : undefined
+}
+
+/** `found` has the receipts at `paths`, and then the base. */
+function ledgerOf(
+  base: ReadResult | undefined,
+  paths: readonly string[],
+  found: readonly (ReadResult | undefined)[],
+): Ledger {
+  const receipts = paths.flatMap((path, at) => (found[at] ? [{ path, ...found[at] }] : []))
+  const size = sumOf(found.map((znode) => (znode ? parseSize(znode.data) : noSize)))
+  return { size, base, receipts }
 }

@@ -5,7 +5,7 @@
  * A table has one znode per key (*entry*), hashed into parent znodes (*buckets*). Each writing process also has a
  * *receipt* znode, which it updates with every batch.
  */
-import type { Session, Stat } from '@conclave/core'
+import type { ReadResult, Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/writes/retry.ts'
 import { chunkSizeOf, Cursor } from './cursor.ts'
@@ -17,7 +17,7 @@ import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
 import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
-import { noSize, readLedger, type Ledger, type Size } from './size.ts'
+import { noSize, readLedger, rereadLedger, type Ledger, type Size } from './size.ts'
 
 /** The cached size is reused for `ms`, if the table has at least this much headroom in keys and bytes. */
 const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
@@ -45,6 +45,8 @@ export class TableReader {
   #indexed: { readonly session: Session; readonly index: ExpiryIndex } | undefined
   #receiptPath: string | undefined
   #size = noSize
+  /** The ledger that a batch has last read. Its receipts are probably still all that there are. */
+  #known: { readonly session: Session; readonly ledger: Ledger } | undefined
   #measuredChunkSize = chunkSizeOf(noSize)
   #sizeReadMs = -Infinity
   #cursor: Cursor | undefined
@@ -90,14 +92,15 @@ export class TableReader {
     const bucketPaths = [...new Set(paths.map(parentOf))]
     for (;;) {
       const path = this.#receiptPath
+      const own = path === undefined ? undefined : session.find(path)
       // Read the buckets first, so that their version checks catch any deletion after the entries were read.
       const [buckets, znodes, receipt, keys, tickets, size] = await Promise.all([
         Promise.all(bucketPaths.map((one) => session.exists(one))),
         Promise.all(paths.map((one) => session.find(one))),
-        path === undefined ? undefined : session.find(path),
+        own,
         session.exists(this.layout.keys),
         session.exists(this.layout.turns),
-        this.#readSize(session, capacity),
+        this.#readSize(session, capacity, (one) => (one === path && own ? own : session.find(one))),
       ])
       const dependencies = this.dependenciesOf(session)
       if (keys === undefined) await ensureZnode(dependencies, this.layout.keys)
@@ -147,12 +150,20 @@ export class TableReader {
     return ledger
   }
 
-  async #readSize(session: Session, { maxKeys, maxBytes }: Capacity): Promise<Size> {
+  async #readSize(
+    session: Session,
+    { maxKeys, maxBytes }: Capacity,
+    find: (path: string) => Promise<ReadResult | undefined>,
+  ): Promise<Size> {
     const { localMs } = this.clock
     const { keyCount, bytes } = this.#size
     const hasHeadroom = keyCount + reuse.keyCount < maxKeys && bytes + reuse.bytes < maxBytes
     if (!hasHeadroom || Math.abs(localMs - this.#sizeReadMs) > reuse.ms) {
-      this.#size = (await readLedger(session, this.layout)).size
+      const known = this.#known?.session === session ? this.#known.ledger : undefined
+      const reread = known && (await rereadLedger(find, this.layout, known))
+      const ledger = reread ?? (await readLedger(session, this.layout))
+      this.#known = { session, ledger }
+      this.#size = ledger.size
       this.#sizeReadMs = localMs
       this.#measuredChunkSize = chunkSizeOf(this.#size)
     }

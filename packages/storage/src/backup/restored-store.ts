@@ -60,12 +60,7 @@ import { ChunkPacker, TransferError } from '../snapshot/snapshot-transfer.ts'
 import { openStore, type Store } from '../store/store.ts'
 import type { LogListener } from '../wal/log.ts'
 import type { BackupReader } from './backup-reader.ts'
-
-/**
- * How far a restore advances the epoch, per attempt. The old ensemble, or an earlier restore attempt, would need this
- * many elections to reach the new ensemble's zxids.
- */
-export const epochsSkipped = 10_000
+import { epochsSkipped } from './epochs-skipped.ts'
 
 /** Caps the epochs reserved for earlier attempts, so that the last attempt still fits. Reached at attempt 15. */
 const maxEarlierEpoch = 1_000_000

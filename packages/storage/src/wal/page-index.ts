@@ -1,8 +1,8 @@
 /**
  * An in-memory index from the last zxid of each durable page (a batch of txns) to its segment file and offset. It uses
- * five parallel arrays of numbers instead of objects, since a log can have hundreds of thousands of pages.
+ * five columns of numbers instead of objects, since a log can have hundreds of thousands of pages.
  */
-import { noPage, samePageEnd, type PageEnd, type Zxid } from '@conclave/core/internal'
+import { noPage, NumberColumn, samePageEnd, type PageEnd, type Zxid } from '@conclave/core/internal'
 import type { AppendedRecord } from './log-state.ts'
 
 /** The position of a record. `length` is the size of its body, without the envelope. */
@@ -14,11 +14,11 @@ export interface RecordPosition {
 
 export class PageIndex {
   #start: PageEnd
-  readonly #lasts: number[] = []
-  readonly #crcs: number[] = []
-  readonly #segments: number[] = []
-  readonly #offsets: number[] = []
-  readonly #lengths: number[] = []
+  readonly #lasts = new NumberColumn(Float64Array)
+  readonly #crcs = new NumberColumn(Uint32Array)
+  readonly #segments = new NumberColumn(Uint32Array)
+  readonly #offsets = new NumberColumn(Uint32Array)
+  readonly #lengths = new NumberColumn(Uint32Array)
 
   constructor(start: PageEnd = noPage) {
     this.#start = start
@@ -30,36 +30,38 @@ export class PageIndex {
   }
 
   get size(): number {
-    return this.#lasts.length
+    return this.#lasts.size
   }
 
   /** The size of all pages together. */
   get bytes(): number {
-    return this.#lengths.reduce((sum, length) => sum + length, 0)
+    let sum = 0
+    for (let index = 0; index < this.size; index += 1) sum += this.#lengths.at(index)
+    return sum
   }
 
   /** The ends of all pages, in order. */
   ends(): PageEnd[] {
-    return this.#lasts.map((_, index) => this.endAt(index))
+    return Array.from({ length: this.size }, (_, index) => this.endAt(index))
   }
 
   endAt(index: number): PageEnd {
-    return { last: this.#lasts[index] as Zxid, crc: this.#crcs[index] as number }
+    return { last: this.#lasts.at(index) as Zxid, crc: this.#crcs.at(index) }
   }
 
   positionAt(index: number): RecordPosition {
     return {
-      segment: this.#segments[index] as number,
-      offset: this.#offsets[index] as number,
-      length: this.#lengths[index] as number,
+      segment: this.#segments.at(index),
+      offset: this.#offsets.at(index),
+      length: this.#lengths.at(index),
     }
   }
 
   /** Returns the index of the page after the one that ends at `after`; -1 if no page here ends there. */
   indexAfter(after: Zxid): number {
     if (after === this.#start.last) return 0
-    const index = lowerBound(this.#lasts, after)
-    return this.#lasts[index] === after ? index + 1 : -1
+    const count = this.#lasts.countUpTo(after)
+    return count > 0 && this.#lasts.at(count - 1) === after ? count : -1
   }
 
   /** True if the pages begin exactly at `end`, or one of them ends there. */
@@ -96,42 +98,30 @@ export class PageIndex {
   }
 
   #truncate(to: PageEnd): void {
-    this.#keep(lowerBound(this.#lasts, to.last + 1))
+    this.#keep(this.#lasts.countUpTo(to.last))
     // Earlier pages are already purged, so truncating to before the start moves the start back.
     if (to.last < this.#start.last) this.#start = { last: to.last, crc: to.crc }
   }
 
   #keep(size: number): void {
-    for (const column of this.#columns()) column.length = size
+    for (const column of this.#columns()) column.keepFirst(size)
   }
 
   /** Returns the end of the last page in a segment before `segment`; `null` if there is none. */
   lastBefore(segment: number): PageEnd | null {
-    const count = lowerBound(this.#segments, segment)
+    const count = this.#segments.countUpTo(segment - 1)
     return count === 0 ? null : this.endAt(count - 1)
   }
 
   /** Removes the pages in segments before `segment`. */
   forgetBefore(segment: number): void {
-    const count = lowerBound(this.#segments, segment)
+    const count = this.#segments.countUpTo(segment - 1)
     if (count === 0) return
     this.#start = this.endAt(count - 1)
-    for (const column of this.#columns()) column.splice(0, count)
+    for (const column of this.#columns()) column.dropFirst(count)
   }
 
-  #columns(): number[][] {
+  #columns(): NumberColumn[] {
     return [this.#lasts, this.#crcs, this.#segments, this.#offsets, this.#lengths]
   }
-}
-
-/** Returns how many of the ascending numbers are less than `bound`. */
-function lowerBound(rising: readonly number[], bound: number): number {
-  let low = 0
-  let high = rising.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((rising[middle] as number) < bound) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -4,7 +4,6 @@
  * has the steps.
  */
 import { readFile, rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
 import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
@@ -28,6 +27,7 @@ import {
 } from '../../peer/opening/recovery.ts'
 import { recoveryPath } from '../../peer/ports/socket-files.ts'
 import { HostRequests } from '../http/host-requests.ts'
+import { recoveryOrderIn } from './recovery-order.ts'
 
 /** Options of `recover`. Give `ensemble`, `secret` and `tls` as for `open`, so that it can ask the other replicas. */
 export interface RecoverOptions {
@@ -54,8 +54,6 @@ type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch' |
   readonly force: boolean
 }
 
-/** The file in which `orderRecovery` leaves its request for the peer's next start. */
-const orderName = 'recover-order.json'
 /** A recovery order expires after this time, because the quorum may have returned since. */
 const orderValidMs = 60 * 60 * 1_000
 
@@ -106,13 +104,13 @@ export async function orderRecovery(
   const ensembleId = (await readIdentity(dir))?.ensembleId ?? 0
   if (ensembleId === 0) throw noData(dir)
   const order = { ensembleId, minEpoch, force, untilMs: systemClock.wallMs() + orderValidMs }
-  await replaceFile(join(dir, orderName), `${JSON.stringify(order)}\n`)
+  await replaceFile(recoveryOrderIn(dir), `${JSON.stringify(order)}\n`)
 }
 
 /** Performs a pending `orderRecovery` before the peer opens. Rejects like `open` if the directory cannot be used. */
 export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
   const { dir, onWait } = options
-  const file = join(dir, orderName)
+  const file = recoveryOrderIn(dir)
   const order = await readFile(file, 'utf8')
     .then((text) => Object(JSON.parse(text)) as Bag)
     .catch(() => null)

@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { argv } from 'node:process'
+import { workerData } from 'node:worker_threads'
 import { CoordinationError } from '@conclave/core/internal'
 import { tolerateSdkRejections } from './sdk-rejections.ts'
 import type { BundledSdks, SdkName } from './webpack-sdks.ts'
@@ -11,6 +12,7 @@ declare const __webpack_require__: unknown
 /** Throws `BAD_OPTION` if the package is missing. `user` says what needs it. */
 export function loadSdk(name: SdkName, user: string): unknown {
   tolerateSdkRejections()
+  if (name === 'pg') nameRuntime()
   const file = findFrom(argv[1] ?? '', name) ?? findFrom('package.json', name)
   const sdk: unknown = file === undefined ? loadBeside(name) : createRequire(file)(file)
   if (sdk !== undefined) return sdk
@@ -18,6 +20,16 @@ export function loadSdk(name: SdkName, user: string): unknown {
     'BAD_OPTION',
     `${user} needs the package ${name}: run \`npm install ${name}\``,
   )
+}
+
+/**
+ * Gives a peer's thread the `navigator` of later versions of Node. Without it, `pg` creates a `Response` to find out
+ * whether it runs on Cloudflare, which loads all of `fetch` and compiles its WebAssembly.
+ */
+function nameRuntime(): void {
+  const isPeerThread = workerData === 'peer' || workerData === 'spare'
+  if (isPeerThread && !('navigator' in globalThis))
+    Reflect.set(globalThis, 'navigator', { userAgent: 'Node.js/20' })
 }
 
 function findFrom(origin: string, name: SdkName): string | undefined {

@@ -4,11 +4,12 @@
  */
 import { messageOf } from '@conclave/core/internal'
 import type { PeerOptions } from '../../options/options.ts'
-import { lookUp } from '../../peer/discovery/look-up.ts'
 import type { WorkerChannel } from './worker-channel.ts'
 
 export function answerDiscovery(thread: WorkerChannel, options: PeerOptions): void {
-  void lookUp(options, thread.ended)
+  // A peer with a registry never asks, so its application does not load the places of archives.
+  void import('../../peer/discovery/look-up.ts')
+    .then(({ lookUp }) => lookUp(options, thread.ended))
     .catch(messageOf)
     .then((found) => thread.send({ type: 'discovered', found }))
 }
