@@ -161,6 +161,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     loopDelayMs: durationMs,
     capacityBytes: count,
     hostname: fc.string(),
+    restart: record({ atMs: count, message: fc.string() }),
   }),
   'follower-info': message('follower-info', {
     acceptedEpoch: epoch,

@@ -50,6 +50,12 @@ export class KnownReplicas {
     return new Map(all.map((one) => [formatAddress(one), one]))
   }
 
+  /** One replica can have two addresses, as behind a forwarded port. */
+  get replicaCount(): number {
+    return new Set(Array.from(this.candidates, ([at, { expected }]) => expected?.directoryId ?? at))
+      .size
+  }
+
   /** The address of the last connection. If the client searches again, that connection has failed. */
   get lastAddress(): string | undefined {
     return this.#lastUsed && formatAddress(this.#lastUsed)

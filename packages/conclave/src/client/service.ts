@@ -47,7 +47,7 @@ export class Service implements FoundService {
   }
 
   get knowsOthers(): boolean {
-    return this.#known.candidates.size > 1
+    return this.#known.replicaCount > 1
   }
 
   /** For the direct channels of `join`. */

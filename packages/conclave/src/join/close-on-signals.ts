@@ -13,6 +13,7 @@ import {
   planShutdown,
   refuseUnknownKeys,
   requireBag,
+  warn,
 } from '@conclave/runtime'
 import { Drain } from './drain.ts'
 import { HttpConnections } from './http-servers.ts'
@@ -63,6 +64,17 @@ export function closeLimitsOf(
   return bag
 }
 
+let hasWarned = false
+
+function warnOfMissingDrain(name: string): void {
+  if (hasWarned) return
+  hasWarned = true
+  warn(
+    'CONCLAVE_NO_DRAIN',
+    `${name} was refused, because the app has closed at the stop signal while another listener of that signal still works. To keep the app open for it, set closeOnSignals: { drain: 'listener' }, or pass that work as the function drain`,
+  )
+}
+
 /** Starts an app, and closes it at a stop signal. The signal that `start` gets then aborts, to cancel a pending start. */
 export function closingOnSignals(
   start: (stopping: AbortSignal) => Promise<App>,
@@ -98,6 +110,7 @@ export function closingOnSignals(
     const app = await starting.catch(() => undefined)
     app?.closer().onStopSignal(options, drain)
     if (drain !== undefined) await drain.over
+    else if (hasListener) app?.closer().watchRefusals(warnOfMissingDrain)
     try {
       await app?.close()
     } finally {

@@ -179,6 +179,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       changes: view.formation?.changes ?? [],
       otherEnsembles: view.formation?.otherEnsembles ?? [],
       ...(this.lastRestart === undefined ? {} : { lastRestart: this.lastRestart }),
+      ...(this.#others.reportedRestart && { reportedRestart: this.#others.reportedRestart }),
       ...(view.archive && { backup: backupStatusOf(view.archive, view.formation) }),
       thread: this.#options.thread,
       role: isOver ? 'looking' : roleIn(status),
@@ -478,7 +479,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   #sentReport(): OwnReport {
-    return { ...this.#report(), capacityBytes: this.#parts?.driver.measured.memory?.capacityBytes }
+    const capacityBytes = this.#parts?.driver.measured.memory?.capacityBytes
+    return { ...this.#report(), capacityBytes, lastRestart: this.lastRestart }
   }
 
   #report(): PeerReport {

@@ -30,3 +30,13 @@ test("two copies of the library both surround the application's listener", async
   expect(addedCount).toBeLessThan(1_000)
   expect(names).toEqual(['beginExit', 'beginExit', 'application', 'finishExit', 'finishExit'])
 })
+
+test('the two listeners count as one towards the warning of a leak', async () => {
+  const maximum = process.getMaxListeners()
+  onTestFinished(() => void process.setMaxListeners(maximum))
+  const count = process.listenerCount('exit')
+  process.setMaxListeners(count + 1)
+  await listenInCopy('crowded')
+
+  expect([process.listenerCount('exit'), process.getMaxListeners()]).toEqual([count + 2, count + 2])
+})

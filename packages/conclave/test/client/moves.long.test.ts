@@ -78,3 +78,29 @@ test('a client forgets its replica once the bucket names a successor, and no soo
   await expect.poll(() => onReplaced).toHaveBeenCalledOnce()
   expect(known.candidates.size).toBe(0)
 })
+
+test('a replica shows signs of life while a request arrives slowly', async () => {
+  const { socket } = await enter(await (await newService(inline)).add())
+  await new WireClient(socket).greet({ timeoutMs: 40_000 })
+  const { bytesRead } = socket
+  // The length of a frame of 64 KiB.
+  socket.write(Uint8Array.of(0, 1, 0, 0))
+
+  await vi.waitFor(
+    () => {
+      socket.write(Uint8Array.of(0))
+      expect(socket.bytesRead).toBeGreaterThan(bytesRead)
+    },
+    { timeout: 30_000 },
+  )
+  expect(socket.destroyed).toBe(false)
+})
+
+test('a replica with a forwarded port counts once', async () => {
+  const { announcement } = await enter(await (await newService(inline)).add())
+  const known = new KnownReplicas(undefined)
+  known.learn(announcement)
+  known.onConnected({ host: '127.0.0.1', port: 1 }, announcement)
+
+  expect([known.candidates.size, known.replicaCount]).toEqual([2, 1])
+})

@@ -23,3 +23,13 @@ describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
     expect([await service.ended, service.text]).toEqual([0, `${outcome}\n`])
   })
 })
+
+test('a listener whose call finds the app closed is told of the option drain', async () => {
+  const source = JSON.stringify({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
+  const command = [process.execPath, program, source, 'comes too late']
+  const service = new ServiceProcess({ command, channel: 'text' })
+  onTestFinished(() => service.kill())
+  await service.ended
+
+  expect(service.text).toMatch(/CONCLAVE_NO_DRAIN.* lock a was refused.* drain: 'listener'/)
+})

@@ -108,6 +108,8 @@ export type LivenessMessage =
       readonly capacityBytes?: number
       /** The name of the sender's machine or pod. Since version 8. */
       readonly hostname?: string | undefined
+      /** The latest recovery that the sender has made or heard of. Since version 9. */
+      readonly restart?: { readonly atMs: number; readonly message: string } | undefined
     }
 
 /**

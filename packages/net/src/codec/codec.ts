@@ -114,7 +114,9 @@ export class Codec {
         return writeMessage({ type, role, behind, loopDelayMs })
       }
       if (message.type === 'report' && version < 8)
-        return writeMessage({ ...message, hostname: undefined })
+        return writeMessage({ ...message, hostname: undefined, restart: undefined })
+      if (message.type === 'report' && version < 9)
+        return writeMessage({ ...message, restart: undefined })
       if (laneOf(message) === 'liveness') return writeMessage(message as TupleMessage)
       throw new ProtocolError(
         'MESSAGE_MALFORMED',

@@ -331,19 +331,29 @@ export function readMessage(value: unknown): TupleMessage {
   return message
 }
 
-type LaterReportFields = Pick<Message & { readonly type: 'report' }, 'capacityBytes' | 'hostname'>
+type LaterReportFields = Pick<
+  Message & { readonly type: 'report' },
+  'capacityBytes' | 'hostname' | 'restart'
+>
 
 /** Writes `null` for the capacity only before a host name, because versions before 8 refuse it. */
-function laterReportFields({ capacityBytes, hostname }: LaterReportFields): unknown[] {
-  if (hostname !== undefined) return [capacityBytes ?? null, hostname.slice(0, maxHostLength)]
+function laterReportFields({ capacityBytes, hostname, restart }: LaterReportFields): unknown[] {
+  const first = [capacityBytes ?? null, hostname?.slice(0, maxHostLength) ?? null]
+  if (restart !== undefined)
+    return [...first, restart.atMs, restart.message.slice(0, maxFailureLength)]
+  if (hostname !== undefined) return first
   return capacityBytes === undefined ? [] : [capacityBytes]
 }
 
 function readLaterReportFields(tuple: Tuple): LaterReportFields {
   const capacityBytes = tuple.more ? tuple.countOrNull('capacityBytes') : null
+  const hostname = tuple.more ? tuple.stringOrNull('hostname', maxHostLength) : null
   return {
     ...(capacityBytes !== null && { capacityBytes }),
-    ...(tuple.more && { hostname: tuple.string('hostname', maxHostLength) }),
+    ...(hostname !== null && { hostname }),
+    ...(tuple.more && {
+      restart: { atMs: tuple.count('atMs'), message: tuple.string('message', maxFailureLength) },
+    }),
   }
 }
 

@@ -38,7 +38,8 @@ import type { Identity } from '../transport.ts'
  * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
  * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
  * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients. Since version 8, a `report`
- * has the sender's host name. Since version 9, there are the messages of `SpreadMessage`.
+ * has the sender's host name. Since version 9, there are the messages of `SpreadMessage`, and a
+ * `report` has the last recovery.
  */
 export const protocolVersions: VersionRange = { min: 1, max: 9 }
 

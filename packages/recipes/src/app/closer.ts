@@ -53,6 +53,11 @@ export class Closer {
     this.announce()
   }
 
+  /** Calls `listener` with the name of each call that is refused from now on, because the app has begun to close. */
+  watchRefusals(listener: (name: string) => void): void {
+    this.#app.onRefused = listener
+  }
+
   /** Ends the drain step, if there is one. */
   endDrain(): void {
     this.#drain?.end()

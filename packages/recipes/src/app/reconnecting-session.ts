@@ -74,6 +74,8 @@ export class ReconnectingSession {
   readonly beforeClosing = new Set<() => void>()
   /** Set when `drained` aborts, by direct channels that still send their last messages. It never rejects. */
   lastMessages: Promise<void> | undefined
+  /** Called with the name of each task that is refused, because the app has begun to close. */
+  onRefused: ((name: string) => void) | undefined
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
@@ -262,6 +264,7 @@ export class ReconnectingSession {
   refuseClosed(name: string): void {
     if (!this.isClosing) return
     this.interruptions.onFailure()
+    this.onRefused?.(name)
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 

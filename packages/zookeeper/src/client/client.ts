@@ -31,16 +31,9 @@ import { syncRequest } from './requests.ts'
 import { ServerConnection, type ConnectionListener, type SaveAnswer } from './server-connection.ts'
 import { nameOf, ServerList, type Server } from './server-list.ts'
 import { SessionLease } from './session-lease.ts'
+import { Silence, silentShare } from './silence.ts'
 import { UnsentCalls } from './unsent-calls.ts'
 
-/** A connection is closed after two thirds of the timeout without any bytes. */
-const silentShare = 2 / 3
-/**
- * A client that can move to another replica does so after a quarter of the timeout, in which a live replica answers two pings.
- * By default that is 2.5 s, so the calls in flight are answered before their timeout of 4 s.
- */
-const moveShare = 1 / 4
-const leastMoveMs = 2_500
 /**
  * A silent session has expired after 1.5 timeouts: servers expire it up to one `tickTime` late, and that is at most
  * half a timeout.
@@ -66,6 +59,7 @@ export class Client implements ConnectionListener {
   readonly #servers: ServerList
   readonly #proofs: Authentications
   readonly #lease: SessionLease
+  readonly #silence: Silence
   readonly #unsent = new UnsentCalls()
   #connection: ServerConnection | undefined
   /** The unanswered save ping. It is sent again on each new connection. */
@@ -101,6 +95,7 @@ export class Client implements ConnectionListener {
     this.#servers = new ServerList(options.servers, dependencies.random)
     this.#proofs = new Authentications(options.proofs)
     this.#lease = new SessionLease(dependencies.clock)
+    this.#silence = new Silence(options.finder)
     this.#timeoutMs = options.sessionTimeoutMs
     this.#heardMs = dependencies.clock.nowMs()
     this.watches = new ArmedWatches({
@@ -209,6 +204,7 @@ export class Client implements ConnectionListener {
     this.#isOver = true
     this.#cancelDial?.()
     this.#cancelTick?.()
+    this.#silence.end()
     this.#endSuccessorWatch()
     const unanswered = this.#connection?.takeUnanswered() ?? []
     this.#connection?.close()
@@ -343,6 +339,7 @@ export class Client implements ConnectionListener {
     if (this.#connection !== connection || this.#isOver) return
     const { clock } = this.#dependencies
     this.#connection = undefined
+    this.#silence.end()
     this.#endSuccessorWatch()
     this.trouble = `${nameOf(connection.server)}: ${why}`
     if (connection.isGreeted) {
@@ -463,8 +460,8 @@ export class Client implements ConnectionListener {
       this.#expireWhenSilent(nowMs)
       return
     }
-    const silentMs = nowMs - connection.heardMs
-    if (silentMs >= this.#timeoutMs * silentShare || this.#shouldMove(silentMs)) {
+    if (this.#silence.isFinal(connection, nowMs, this.#timeoutMs, this.#lease.pongWaitMs)) {
+      const silentMs = nowMs - connection.heardMs
       connection.hangUp(`the server was silent for ${String(Math.round(silentMs))} ms`)
       return
     }
@@ -472,13 +469,6 @@ export class Client implements ConnectionListener {
       ping: (xid) => connection.ping(xid),
       sendWrite: (call) => this.#sendFirst(connection, call),
     })
-  }
-
-  /** A process that was blocked or frozen has sent no ping meanwhile, so the server first gets time to answer one. */
-  #shouldMove(silentMs: number): boolean {
-    const moveMs = Math.max(this.#timeoutMs * moveShare, leastMoveMs)
-    if (silentMs < moveMs || this.#lease.pongWaitMs < moveMs / 2) return false
-    return this.#options.finder?.knowsOthers === true
   }
 
   /**

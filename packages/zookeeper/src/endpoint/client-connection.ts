@@ -60,6 +60,8 @@ export interface SharedByConnections {
  */
 type Hold = 'handshake' | 'requests' | 'output' | 'turn' | 'dismissal' | 'end'
 
+const signOfLifeMs = 500
+
 export class ClientConnection implements OutputOwner {
   /** The client's address and port. */
   readonly address: string
@@ -76,8 +78,10 @@ export class ClientConnection implements OutputOwner {
   frameBytes = 0
   /** True if the client numbers its writes, and resends unanswered ones after a reconnect: see messages/connect.ts. */
   hasNumberedWrites = false
-  /** Set if the client has come through the peers' port. Sends it the current replicas, if they have changed. */
-  tellReplicas: (() => void) | undefined
+  /** Set if the client has come through the peers' port. Sends it the current replicas, if they have changed or `isDue`. */
+  tellReplicas: ((isDue?: boolean) => void) | undefined
+  /** When the endpoint last showed a sign of life during a request that arrives slowly. */
+  #shownMs: number | undefined
   /** The nonce of the SASL challenge that the client has not answered yet. */
   saslNonce: string | null = null
   /** How long the client may take to read the last replies: the timeout of its session, once it has one. */
@@ -387,6 +391,15 @@ export class ClientConnection implements OutputOwner {
     this.#listener.onHeard(this)
     this.#splitter.push(chunk)
     this.#readFrames()
+    if (this.#splitter.partial) this.#maybeShowLife()
+  }
+
+  /** The client's ping waits behind its upload, so without this it would take the replica for silent. */
+  #maybeShowLife(): void {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs - (this.#shownMs ?? this.openedMs) < signOfLifeMs || !this.isWritable) return
+    this.#shownMs = nowMs
+    this.tellReplicas?.(true)
   }
 
   #resumeReplies(reason: 'output' | 'turn'): void {

@@ -174,8 +174,9 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     if (this.#isClosed || socket.remoteAddress === undefined) return void socket.destroy()
     const connection = this.onSocket(socket, null)
     let told = this.#host.replica.configuration
-    connection.tellReplicas = () => {
-      if (told === this.#host.replica.configuration) return
+    connection.tellReplicas = (isDue = false) => {
+      const isGreeted = this.#connections.get(connection)?.connection === connection
+      if (!isGreeted || (!isDue && told === this.#host.replica.configuration)) return
       told = this.#host.replica.configuration
       connection.beginReply(xids.announcement, zeroZxid, wireErrors.ok).buffer(announce())
       connection.end()

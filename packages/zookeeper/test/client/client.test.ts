@@ -1,4 +1,5 @@
 /** A client's session across several connections, with scripted servers. */
+import { Socket } from 'node:net'
 import {
   longOf,
   wireErrors,
@@ -327,10 +328,29 @@ describe('a connection', () => {
       world.clock.advance(silentMs - 1)
       expect(world.wire.isClosed).toBe(false)
       world.clock.advance(1)
-      searches[1]?.({ host: 'b', port: 1 } as FoundServer)
+      searches.at(-1)?.({ host: 'b', port: 1 } as FoundServer)
       world.up({ sessionId: 7 })
 
       expect([nameOf(world.wire.server), world.wire.takeNames()]).toEqual(['b:1', ['getData 1']])
+    },
+  )
+
+  test.each([
+    ['stays silent', 0, false, true],
+    ['answers too', 0, true, false],
+    ['may still carry an upload', 100_000, false, false],
+  ])(
+    'the only replica answers a second connection, and the first one %s',
+    (_, bytes, isAnswered, isClosed) => {
+      const { world, searches, answerPings } = foundWorld(false)
+      set(world, `/${'a'.repeat(bytes + 1)}`)
+      world.clock.advance(2_700)
+      searches[1]?.({ host: 'a', port: 1, socket: new Socket() } as FoundServer)
+      const first = world.wire
+      if (isAnswered) answerPings(1_500, 7_000)
+      else world.clock.advance(1_500)
+
+      expect(first.isClosed).toBe(isClosed)
     },
   )
 

@@ -28,6 +28,7 @@ import {
 } from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
+import { mapPage } from './map-page.ts'
 import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage } from './overview-page.ts'
 import { schedulePage, schedulesPage } from './schedules-page.ts'
@@ -244,6 +245,8 @@ class Pages {
     const format = given === 'hex' || given === 'text' ? given : undefined
     try {
       const session = await this.#tree.session()
+      const ofMap = await mapPage(session, path, query)
+      if (ofMap !== undefined) return ofMap
       return await znodePage(session, {
         path,
         parameters: query,

@@ -17,6 +17,7 @@ import { cell, html, moment, visible, type Content, type Markup } from './markup
 import { schedulesRows } from './schedules-page.ts'
 import type { RecentEvent } from './recent-events.ts'
 import { storeRows } from './store-rows.ts'
+import { laterOf, restartShownMs } from '../../peer/monitoring/other-peers.ts'
 import { capitalized, counted, listed, peers } from './words.ts'
 
 /** What the page shows. */
@@ -39,8 +40,6 @@ const maxRows = 25
 const maxChanges = 5
 const maxUnreadable = 5
 const maxTroubledJobs = 5
-/** How long the notice of an ensemble's restart is shown: long enough to outlast a weekend. */
-const restartShownMs = 3 * 24 * 60 * 60 * 1_000
 /** For each list: its title, its query parameter, and its text when empty. */
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
@@ -101,10 +100,12 @@ function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
 }
 
 /** Says what may have been lost at the last restart of the ensemble, if that is recent. */
-function restartNotice({ status: { lastRestart }, nowMs }: OverviewFacts): Content {
-  if (lastRestart === undefined || nowMs - lastRestart.atMs > restartShownMs) return undefined
-  const { atMs, message } = lastRestart
-  return html`<p class="notice bad">${moment(atMs)}: ${capitalized(message)}.</p>`
+function restartNotice({ status, nowMs }: OverviewFacts): Content {
+  const restart = laterOf(status.lastRestart, status.reportedRestart)
+  if (restart === undefined || nowMs - restart.atMs > restartShownMs) return undefined
+  const { atMs, message } = restart
+  const text = restart === status.lastRestart ? message : `another replica reports: ${message}`
+  return html`<p class="notice bad">${moment(atMs)}: ${capitalized(text)}.</p>`
 }
 
 /** Renders the latest automatic membership changes with their causes. */

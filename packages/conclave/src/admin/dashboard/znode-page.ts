@@ -62,7 +62,7 @@ export function missingZnode(path: string, error: unknown): Markup {
     <section><p class="empty">${problem}</p></section>`
 }
 
-function breadcrumbs(path: string): Markup {
+export function breadcrumbs(path: string): Markup {
   const names = path.split('/').filter((name) => name !== '')
   const links = names.map((name, at) => {
     const to = `/${names.slice(0, at + 1).join('/')}`

@@ -176,6 +176,8 @@ export interface Status {
    * ensemble, or a restore from the `backup` that may have lost writes.
    */
   readonly lastRestart?: Restart | undefined
+  /** The latest `lastRestart` of any replica that the others have reported. They do so for three days. */
+  readonly reportedRestart?: Restart | undefined
   /** Since when writes have paused on this peer, in milliseconds since 1970. Set from the warning `CONCLAVE_PAUSED` until they continue. */
   readonly pausedSinceMs?: number | undefined
   /** Set if the peer has the option `backup`. */

@@ -6,18 +6,25 @@ import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { publicSessionId } from '../../session/local/session-results.ts'
-import type { LostSession, Member, PeerReport } from '../api/peer.ts'
+import type { LostSession, Member, PeerReport, Restart } from '../api/peer.ts'
 
 type ReportMessage = Message & { readonly type: 'report' }
 
 /** What a peer reports of itself. */
-export type OwnReport = PeerReport & { readonly capacityBytes?: number | undefined }
+export type OwnReport = PeerReport & {
+  readonly capacityBytes?: number | undefined
+  readonly lastRestart?: Restart | undefined
+}
 
+/** How long a recovery is reported and shown: long enough to outlast a weekend. */
+export const restartShownMs = 3 * 24 * 60 * 60 * 1_000
 const reportMs = 1_000
 /** Older reports are stale, and ignored. */
 const maxAgeMs = 5 * reportMs
 
 export class OtherPeers {
+  /** The latest recovery in any report. Each peer passes it on, so it outlasts the replica that has made it. */
+  reportedRestart: Restart | undefined
   readonly #clock: Clock
   /** The peers with a link, and the last report that arrived on it. */
   readonly #links = new Map<
@@ -44,7 +51,20 @@ export class OtherPeers {
     const { role = 'looking', behind = null, loopDelayMs = 0, capacityBytes = Infinity } = own
     const capacity = capacityBytes === Infinity ? {} : { capacityBytes }
     const { hostname } = own
-    const report = { type: 'report', role, behind, loopDelayMs, ...capacity, hostname } as const
+    const latest = laterOf(own.lastRestart, this.reportedRestart)
+    const isRecent = latest !== undefined && this.#clock.wallMs() - latest.atMs < restartShownMs
+    const restart = isRecent
+      ? { atMs: Math.floor(latest.atMs), message: latest.message }
+      : undefined
+    const report = {
+      type: 'report',
+      role,
+      behind,
+      loopDelayMs,
+      ...capacity,
+      hostname,
+      restart,
+    } as const
     for (const peer of this.#links.keys()) transport.send(peer, [report])
   }
 
@@ -64,6 +84,7 @@ export class OtherPeers {
     if (!this.#links.has(peer)) return
     this.#links.set(peer, { report, atMs: this.#clock.nowMs() })
     if (report.hostname !== undefined) this.#hostnames.set(peer, report.hostname)
+    this.reportedRestart = laterOf(this.reportedRestart, report.restart)
   }
 
   isLinked(peer: number): boolean {
@@ -132,6 +153,11 @@ export class OtherPeers {
     }
     return hostname === undefined ? report : { ...report, hostname }
   }
+}
+
+/** Returns the later of two recoveries, or the first if they are the same. */
+export function laterOf(one: Restart | undefined, other: Restart | undefined): Restart | undefined {
+  return (other?.atMs ?? -Infinity) > (one?.atMs ?? -Infinity) ? other : one
 }
 
 /** Returns the lost sessions with the ids that applications know. */

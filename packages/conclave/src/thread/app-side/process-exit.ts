@@ -16,6 +16,7 @@ const answerMs = 100
 
 const threads = new Set<WorkerChannel>()
 const seenListeners = new WeakSet<object>([beginExit, finishExit])
+let hasRaisedMaximum = false
 let maxDelayMs = delayMs.whole
 /** Set between the two parts of the delay. */
 let unfinished: { readonly untilMs: number; readonly restoreExit: () => void } | undefined
@@ -36,8 +37,8 @@ export function hurryExit(): void {
 }
 
 function listen(): void {
-  process.prependListener('exit', beginExit).on('exit', finishExit)
   process.on('newListener', onNewListener)
+  process.prependListener('exit', beginExit).on('exit', finishExit)
   // Deno emits no `exit` for an uncaught error.
   if ('Deno' in globalThis) process.on('uncaughtExceptionMonitor', onUncaught)
 }
@@ -52,13 +53,26 @@ function stopListening(): void {
  * because its owner may answer with a move of its own, as a second copy of this library does.
  */
 function onNewListener(event: unknown, listener: object): void {
-  if (event !== 'exit' || seenListeners.has(listener)) return
+  if (event !== 'exit') return
+  maybeRaiseMaximum()
+  if (seenListeners.has(listener)) return
   seenListeners.add(listener)
   queueMicrotask(() => {
     if (threads.size === 0) return
     process.off('exit', beginExit).prependListener('exit', beginExit)
     process.off('exit', finishExit).on('exit', finishExit)
   })
+}
+
+/**
+ * Makes the two listeners count as one towards Node's warning of a leak. It waits until that is due, because afterwards the
+ * process no longer follows `EventEmitter.defaultMaxListeners`.
+ */
+function maybeRaiseMaximum(): void {
+  const maximum = process.getMaxListeners()
+  if (hasRaisedMaximum || maximum === 0 || process.listenerCount('exit') !== maximum) return
+  hasRaisedMaximum = true
+  process.setMaxListeners(maximum + 1)
 }
 
 function onUncaught(): void {

@@ -1,0 +1,71 @@
+/**
+ * The dashboard page of a map: its keys and their expiry. It replaces the pages of the map's znodes, because their names
+ * and data can be credentials. So it shows no value, and not the key of a web session.
+ */
+import type { Session } from '@conclave/core'
+import { readMapPage, type MapPage } from '@conclave/recipes'
+import { znodeHref } from './links.ts'
+import { html, moment, type Markup } from './markup.ts'
+import { breadcrumbs } from './znode-page.ts'
+
+const pageSize = 100
+const maxKeyLength = 200
+const timeoutMs = 5_000
+
+/** Returns the page of the map that is at `path`, or that has its entries there; `undefined` if there is none. */
+export async function mapPage(
+  session: Session,
+  path: string,
+  query: URLSearchParams,
+): Promise<Markup | undefined> {
+  const mapPath = /^(.*\/maps\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(path)?.[1]
+  if (mapPath === undefined) return undefined
+  const [, bucket = 0, offset = 0] =
+    /^(\d+)-(\d+)$/.exec(query.get('from') ?? '')?.map(Number) ?? []
+  const page = await readMapPage(session, mapPath, [bucket, offset], pageSize, { timeoutMs })
+  if (page === undefined) return undefined
+  const { entries, next } = page
+  return html`${breadcrumbs(mapPath)}
+    <section>
+      <h2>Keys</h2>
+      ${entries.length === 0 ? html`<p class="empty">This map has no keys.</p>` : keyTable(entries)}
+      ${
+        next &&
+        html`<nav class="pages" aria-label="Pages of keys">
+          <a href="${znodeHref(mapPath, { from: next.join('-') })}">Next →</a>
+        </nav>`
+      }
+    </section>`
+}
+
+function keyTable(entries: MapPage['entries']): Markup {
+  const rows = entries.map(
+    ({ key, expiresMs, value }) =>
+      html`<tr>
+        <td>${isSession(value) ? html`<span class="dim">a session</span>` : shortened(key)}</td>
+        <td data-label="Expires">
+          ${expiresMs === Infinity ? 'never' : moment(expiresMs, 'seconds')}
+        </td>
+      </tr>`,
+  )
+  return html`<table>
+    <thead>
+      <tr>
+        <th>Key</th>
+        <th>Expires</th>
+      </tr>
+    </thead>
+    <tbody>
+      ${rows}
+    </tbody>
+  </table>`
+}
+
+/** Nothing marks the map of a session store, but both frameworks store JSON with a cookie. better-auth has a `session`. */
+function isSession(value: unknown): boolean {
+  return typeof value === 'string' && /"(cookie|session)":\{/.test(value)
+}
+
+function shortened(key: string): string {
+  return key.length <= maxKeyLength ? key : `${key.slice(0, maxKeyLength)}…`
+}
