@@ -1,10 +1,10 @@
 /** A replica of sessions.ts, which times the calls of a store with `read: 'local'`, and those of Redis. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { ReplicaOptions, SharedPeer } from 'conclave'
+import type { ReplicaOptions } from 'conclave'
 import { join } from 'conclave/recipes'
 import { expressSessionStore } from 'conclave/stores'
-import session, { type SessionData } from 'express-session'
+import session from 'express-session'
 import { Redis } from 'ioredis'
 import { answerRequests, tell } from '../test/support/processes/ipc.ts'
 
@@ -20,7 +20,7 @@ const [get, set] = [promisify(store.get.bind(store)), promisify(store.set.bind(s
 const id = `session-${process.pid}`
 const expires = new Date(Date.now() + 86_400_000)
 const first = { cookie: { originalMaxAge: 86_400_000, expires }, user: 'ada' }
-await set(id, first as SessionData)
+await set(id, first)
 let redis: Redis | undefined
 
 /** Times `call`, which gets the result of `prepare`. */
@@ -43,12 +43,12 @@ answerRequests(async (request: TimedRequest) => {
   const pace = (): Promise<void> => sleep(10)
   switch (request.type) {
     case 'status':
-      return (app.peer as SharedPeer).status().peer
+      return app.peer.status().peer
     case 'saves':
       return timesOf(
         request.count,
         () => get(id),
-        (loaded) => set(id, Object.assign(loaded!, { token: Math.random() })),
+        (loaded) => set(id, Object.assign(loaded ?? first, { token: Math.random() })),
       )
     case 'reads':
       return timesOf(request.count, pace, () => get(id))
@@ -56,7 +56,7 @@ answerRequests(async (request: TimedRequest) => {
       const client = (redis ??= new Redis(request.port, '127.0.0.1'))
       await client.set(id, JSON.stringify(first))
       return timesOf(request.count, pace, () =>
-        client.get(id).then((text) => JSON.parse(text!) as unknown),
+        client.get(id).then((text) => JSON.parse(text ?? '') as unknown),
       )
     }
   }

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root } from '../test/support/source-files.ts'
-import { startShop } from '../test/system/acceptance/stores/flows/shop.ts'
+import { startShop, type Shop } from '../test/system/acceptance/stores/flows/shop.ts'
 import { failuresAt, programOf, shopOf } from '../test/system/acceptance/stores/flows/trial.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
 import { benchDirectory, environment, median } from './harness.ts'
@@ -48,6 +48,10 @@ async function timedShop(version: (typeof versions)[number], count: number) {
   return startShop<TimedRequest>(Array<string>(count).fill(program))
 }
 
+function ask(shop: Shop<TimedRequest>, at: number, request: TimedRequest): Promise<number[]> {
+  return shop.replicas[at]?.ask(request) ?? Promise.reject(new Error(`no replica ${at}`))
+}
+
 /** Returns the median time of each column's calls. The columns take turns, and the first three turns only warm up. */
 async function byTurns(columns: readonly (() => Promise<number[]>)[]): Promise<number[]> {
   const all = columns.map((measure) => ({ measure, timesMs: [] as number[] }))
@@ -66,9 +70,9 @@ async function reads(): Promise<void> {
   await using current = await timedShop('current', 2)
   const { port } = await startDurableRedis(endings)
   const [oldMs = NaN, currentMs = NaN, redisMs = NaN] = await byTurns([
-    () => old.replicas[1]!.ask({ type: 'reads', count: 100 }),
-    () => current.replicas[1]!.ask({ type: 'reads', count: 100 }),
-    () => current.replicas[1]!.ask({ type: 'redis-reads', count: 100, port }),
+    () => ask(old, 1, { type: 'reads', count: 100 }),
+    () => ask(current, 1, { type: 'reads', count: 100 }),
+    () => ask(current, 1, { type: 'redis-reads', count: 100, port }),
   ]).finally(() => Promise.all(endings.map((end) => end())))
   const cell = (ms: number): string =>
     `${ms.toFixed(3)} ms, ${(ms / redisMs).toFixed(2)} times Redis`
@@ -83,7 +87,7 @@ async function saves(): Promise<void> {
     await using current = await timedShop('current', count)
     for (const [at, role] of ['leader', 'follower'].entries()) {
       const [oldMs = NaN, currentMs = NaN] = await byTurns(
-        [old, current].map((shop) => () => shop.replicas[at]!.ask({ type: 'saves', count: 200 })),
+        [old, current].map((shop) => () => ask(shop, at, { type: 'saves', count: 200 })),
       )
       console.log(
         `a save on the ${role} of ${count}: 0.9.0 ${oldMs.toFixed(3)} ms, current ${currentMs.toFixed(3)} ms, ratio ${(currentMs / oldMs).toFixed(2)}`,
@@ -125,11 +129,13 @@ const writer = `
 
 async function memory(): Promise<void> {
   const quarters = Array<number>(4).fill(Number(values.writes) / 4)
-  for (const cwd of [root, ...values.beside.map((one) => resolve(one))]) {
+  // These are no timings, so the checkouts run side by side.
+  const runs = [root, ...values.beside.map((one) => resolve(one))].map((cwd) => {
     const dir = mkdtempSync(join(benchDirectory(), 'quiet-'))
     const args = ['--eval', writer, JSON.stringify([dir, 24_000, ...quarters])]
-    await once(spawn(process.execPath, args, { cwd, stdio: 'inherit' }), 'exit')
-  }
+    return once(spawn(process.execPath, args, { cwd, stdio: 'inherit' }), 'exit')
+  })
+  await Promise.all(runs)
 }
 
 const parts: Record<string, () => Promise<void>> = { flows, reads, saves, memory }

@@ -11,6 +11,6 @@ export function authStorage(app: App, name = 'auth') {
     increment: (key: string, seconds: number) => entries.increment(key, 1, lasting(seconds)),
     set: (key: string, value: string, seconds?: number) =>
       entries.set(key, value, lasting(seconds)),
-    delete: async (key: string) => void (await entries.delete(key)),
+    delete: (key: string) => entries.delete(key).then(() => null),
   }
 }

@@ -115,6 +115,7 @@ const chapters: Record<string, Record<string, string>> = {
       'For the plugin of `conclave/fastify`. Also named `ConclavePluginOptions`.',
     KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
     SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
+    DestroySessionsOptions: 'For `destroySessions()` of `conclave/stores`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
     RateLimitStoreOptions: 'For the [rate limiters](frameworks/stores.md) of `conclave/stores`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',

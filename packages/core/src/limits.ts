@@ -101,8 +101,8 @@ export interface Limits {
   /** Size of the pages that a peer applies before other work gets a turn, in bytes. Default: 262,144. */
   readonly maxAppliedBytes: number
   /**
-   * Maximum size of the recent pages that a peer keeps in memory for slower peers, in bytes. Other pages come
-   * from the log. Default: 4,194,304.
+   * Maximum size of the recent pages that a peer keeps in memory for slower peers, in bytes. It keeps at most
+   * 2,048 pages, for up to ten minutes. Other pages come from the log. Default: 4,194,304.
    */
   readonly maxWindowBytes: number
   /**

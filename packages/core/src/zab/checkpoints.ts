@@ -4,7 +4,7 @@
  *
  * The log consists of pages (batches of txns). A `PageEnd` is a position in the log: the last zxid and CRC of a page.
  *
- * A checkpoint begins after a number or size of changed records, a number of log bytes, or some time, or when a backup
+ * A checkpoint begins after a number or size of changed records, a number of log bytes or pages, or some time, or when a backup
  * asks for one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
  * while a checkpoint is due, only durable pages are applied. A corrupt snapshot gets a full checkpoint, and no other
  * one until that has succeeded.
@@ -19,6 +19,8 @@ import type { ZabState } from './state.ts'
 
 /** Changed data after which a checkpoint is due. The store holds a checkpoint in memory, about three times over. */
 const maxDirtyBytes = 1024 * 1024
+/** Pages after which a checkpoint is due. Only a checkpoint purges the log, whose indexes are in memory. */
+const maxNewPages = 16_384
 /** The delay after a full checkpoint has failed. */
 const rebuildRetryMs = 30_000
 
@@ -126,6 +128,7 @@ export class Checkpoints {
     const deferredBytes = this.hasSpareMemory ? 2 * replica.tree.dirty.deletedBytes : 0
     if (replica.dirtyBytes >= maxDirtyBytes + deferredBytes) return true
     if (history.totalBytes - this.#begunBytes >= retention.checkpointLogBytes) return true
+    if (history.countAfter(this.#written.last) >= maxNewPages) return true
     return nowMs - this.#begunMs >= checkpointMs
   }
 

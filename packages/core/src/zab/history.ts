@@ -26,7 +26,7 @@ const minKeptPages = 65_536
 export class History {
   /** First the page end at which the log starts, then the end of each page. Never empty; zxids rise. */
   readonly #lasts = new NumberColumn(Float64Array)
-  readonly #crcs = new NumberColumn(Float64Array)
+  readonly #crcs = new NumberColumn(Uint32Array)
   /** Bytes of all pages appended since this object was created, up to and including each one. */
   readonly #totals = new NumberColumn(Float64Array)
   #end = noPage
@@ -240,6 +240,11 @@ export class History {
   bytesAfter(after: Zxid): number {
     const at = this.#lasts.countUpTo(after) - 1
     return this.totalBytes - this.#totals.at(Math.max(at, 0))
+  }
+
+  /** Returns the number of pages after `after`. */
+  countAfter(after: Zxid): number {
+    return this.#lasts.size - this.#lasts.countUpTo(after)
   }
 
   /** Notes that the log no longer needs the pages up to `upTo`. */

@@ -1,6 +1,6 @@
 /** One replica of shop.ts. Its argument has the options of `join`. */
 import type { AddressInfo } from 'node:net'
-import type { ReplicaOptions, SharedPeer } from 'conclave'
+import type { ReplicaOptions } from 'conclave'
 import { join } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../../support/processes/ipc.ts'
 import { sites, type Framework } from './sites.ts'
@@ -26,7 +26,7 @@ const apps = {
 }
 
 answerRequests(async (request: ShopRequest) => {
-  if (request.type === 'status') return (app.peer as SharedPeer).status().peer
+  if (request.type === 'status') return app.peer.status().peer
   const own = await apps[request.via]()
   return ((await sites[request.framework](own)).address() as AddressInfo).port
 })

@@ -10,7 +10,7 @@ import type { App } from 'conclave/recipes'
 import { expressSessionStore, fastifySessionStore } from 'conclave/stores'
 import flash from 'connect-flash'
 import { csrfSync } from 'csrf-sync'
-import express from 'express'
+import express, { type RequestHandler } from 'express'
 import session from 'express-session'
 import { fastify, type FastifyPluginAsync, type preValidationAsyncHookHandler } from 'fastify'
 import expressPassport from 'passport'
@@ -63,10 +63,12 @@ async function serveExpress(app: App): Promise<Server> {
   const store = expressSessionStore(session, app, 'express', storeOptions)
   const web = express().set('env', 'test')
   web.use(session({ store, secret, resave: false, saveUninitialized: false, cookie: { maxAge } }))
-  web.use(express.json(), flash(), passport.session())
+  web.use(express.json(), flash(), passport.session() as RequestHandler)
   web.get('/form', (request, response) => response.json(generateToken(request, true)))
   web.post('/submit', csrfSynchronisedProtection, (_, response) => response.json(true))
-  web.post('/login', passport.authenticate('local'), (_, response) => response.json(true))
+  web.post('/login', passport.authenticate('local') as RequestHandler, (_, response) =>
+    response.json(true),
+  )
   web.post('/logout', (request, response) => request.logout((error) => response.json(!error)))
   web.get('/user', (request, response) => response.json(request.user ?? null))
   web.post('/notify', (request, response) => response.json(request.flash('info', 'saved')))
