@@ -34,9 +34,15 @@ test("two copies of the library both surround the application's listener", async
 test('the two listeners count as one towards the warning of a leak', async () => {
   const maximum = process.getMaxListeners()
   onTestFinished(() => void process.setMaxListeners(maximum))
-  const count = process.listenerCount('exit')
-  process.setMaxListeners(count + 1)
+  const application = (): void => undefined
+  while (process.listenerCount('exit') < maximum - 1) {
+    process.on('exit', application)
+    onTestFinished(() => void process.off('exit', application))
+  }
   await listenInCopy('crowded')
 
-  expect([process.listenerCount('exit'), process.getMaxListeners()]).toEqual([count + 2, count + 2])
+  expect([process.listenerCount('exit'), process.getMaxListeners()]).toEqual([
+    maximum + 1,
+    maximum + 1,
+  ])
 })

@@ -33,6 +33,16 @@ describe('a checkpoint', () => {
     expect(ensemble.leader().disk.snapshot?.words).toEqual(['a'])
   })
 
+  test('begins after 16,384 pages', () => {
+    const ensemble = new TestEnsemble(1, { limits: { checkpointZnodes: 1e6 } }).start().ready()
+
+    for (let count = 0; count < 16_380; count += 1) ensemble.propose('a')
+    expect(ensemble.leader().disk.snapshot).toBeNull()
+
+    for (let count = 0; count < 4; count += 1) ensemble.propose('a')
+    expect(ensemble.leader().disk.snapshot).not.toBeNull()
+  })
+
   test('begins after 1 MiB of changed data', () => {
     const ensemble = founded()
 
