@@ -53,7 +53,7 @@ answerRequests(async (request: TimedRequest) => {
     case 'reads':
       return timesOf(request.count, pace, () => get(id))
     case 'redis-reads': {
-      const client = (redis ??= new Redis(request.port, '127.0.0.1'))
+      const client = (redis ??= new Redis(request.port, '127.0.0.1').on('error', () => undefined))
       await client.set(id, JSON.stringify(first))
       return timesOf(request.count, pace, () =>
         client.get(id).then((text) => JSON.parse(text ?? '') as unknown),
