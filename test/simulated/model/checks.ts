@@ -18,7 +18,7 @@ interface Model<Setting extends string> {
   readonly isLarge: boolean
   /** All invariants hold in these. */
   readonly settings: Record<Setting, Definitions>
-  /** The risks that docs/production/deploying.md admits. */
+  /** The risks that docs/production/shared-storage.md admits. */
   readonly admitted: Record<string, readonly [Definitions, Invariant]>
   /** For each rule: a setting that needs it, and the invariant that breaks first without it. */
   readonly rules: Record<string, readonly [NoInfer<Setting>, Invariant]>

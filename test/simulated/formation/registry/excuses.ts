@@ -1,5 +1,5 @@
 /**
- * Decides whether docs/production/deploying.md allows two owners to overlap. It knows only what an operator would: which pods ran and
+ * Decides whether docs/production/shared-storage.md allows two owners to overlap. It knows only what an operator would: which pods ran and
  * were ready, which could use the bucket, and when that was written. Each condition is a sentence of that page (U1, U7).
  */
 import type { Bucket } from '../archive/bucket.ts'

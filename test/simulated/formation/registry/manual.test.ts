@@ -4,10 +4,9 @@ import { expect, test } from 'vitest'
 import { sentences } from './excuses.ts'
 import { promises, stated } from './promises.ts'
 
-const page = readFileSync(
-  new URL('../../../../docs/production/deploying.md', import.meta.url),
-  'utf8',
-)
+const read = (name: string): string =>
+  readFileSync(new URL(`../../../../docs/production/${name}.md`, import.meta.url), 'utf8')
+const page = read('deploying') + read('shared-storage')
 
 const [, table = ''] = /^## What survives what$.*?^\|-.*?\n(.*?)\n\n/ms.exec(page) ?? []
 /** The rows by their events. */
@@ -35,6 +34,6 @@ test.each([
   `within about ${stated.lastWrites} s`,
   `writes stop within ${stated.writesStop} s`,
   ...Object.values(sentences),
-])('deploying.md says: %s', (sentence) => {
+])('the manual says: %s', (sentence) => {
   expect(page).toContain(sentence)
 })

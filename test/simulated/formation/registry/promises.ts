@@ -26,7 +26,7 @@ const lastWritesMs = stated.lastWrites * 1_000 + 2_000
 /** The rows that random runs draw from. */
 const drawn = {
   'a rollout, blue/green, scaling, an eviction': rollOut,
-  'all replicas stop in order, as in scaling to zero': stopInOrder,
+  'all replicas shut down gracefully, as in scaling to zero': stopInOrder,
   'an uncaught exception or `process.exit()`': exit,
   'one of three or more replicas is killed': killOne,
   'one of two replicas is killed': killOneOfTwo,
