@@ -29,6 +29,7 @@ export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
   readonly getAll?: NonNullable<ObjectStore['getAll']>
   readonly supplant?: NonNullable<ObjectStore['supplant']>
+  readonly checkRights?: NonNullable<ObjectStore['checkRights']>
   readonly count?: NonNullable<ObjectStore['count']>
   readonly deleteBelow?: NonNullable<ObjectStore['deleteBelow']>
   readonly #place: ObjectStore
@@ -44,12 +45,14 @@ export class TimedObjectStore implements ObjectStore {
     this.#clock = clock
     const getAll = place.getAll?.bind(place)
     const supplant = place.supplant?.bind(place)
+    const checkRights = place.checkRights?.bind(place)
     const count = place.count?.bind(place)
     const deleteBelow = place.deleteBelow?.bind(place)
     if (getAll) this.getAll = (keys) => this.#download(transferMs, (signal) => getAll(keys, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
         this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
+    if (checkRights) this.checkRights = () => this.#within(briefMs, checkRights)
     if (count) this.count = (from, to) => this.#transfer((signal) => count(from, to, signal))
     if (deleteBelow)
       this.deleteBelow = (folder) => this.#transfer((signal) => deleteBelow(folder, signal))

@@ -110,10 +110,9 @@ export class Archive {
     )
   }
 
-  /** Proves that this replica may write. A database checks that even for a swap whose condition fails, which writes no WAL. */
-  async checkRights(): Promise<void> {
-    if (this.place.database === undefined) return this.probe()
-    await this.place.swap(this.#probeKey, new Uint8Array(), 'no version')
+  /** Proves that this replica may write, if possible without a write. */
+  checkRights(): Promise<void> {
+    return this.place.checkRights?.() ?? this.probe()
   }
 
   removeProbe(): Promise<void> {

@@ -56,6 +56,8 @@ export interface ObjectStore {
     keptAs: string,
     signal?: AbortSignal,
   ): Promise<string | null>
+  /** Rejects unless `put` and `swap` are allowed, and writes nothing, if the object store can. */
+  checkRights?(signal?: AbortSignal): Promise<void>
   /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
   list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
   /** Counts the keys from `from` to before `to`, if the object store can. Its `list` then takes any beginning of a key as the folder. */

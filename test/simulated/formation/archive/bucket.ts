@@ -152,6 +152,9 @@ export class Bucket {
         this.#request(pod, key, 'write', () => swap(key, bytes, version)),
       supplant: (key, bytes, version) =>
         this.#request(pod, key, 'write', () => supplant(key, bytes, version)),
+      ...(database && {
+        checkRights: () => this.#request(pod, 'probes/', 'write', () => Promise.resolve()),
+      }),
       close: () => undefined,
     }
   }

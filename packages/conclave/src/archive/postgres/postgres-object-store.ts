@@ -99,6 +99,10 @@ export class PostgresObjectStore implements ObjectStore {
     return row?.['version'] ?? null
   }
 
+  async checkRights(signal?: AbortSignal): Promise<void> {
+    await this.#run('checkRights', [], 'brief', signal)
+  }
+
   async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
     const lane = maxCount === undefined ? 'bulk' : 'brief'
     const rows = await this.#run('list', [folder, maxCount ?? null], lane, signal)

@@ -16,6 +16,7 @@ export type Statements = Readonly<
     | 'insert'
     | 'replace'
     | 'supplant'
+    | 'checkRights'
     | 'list'
     | 'count'
     | 'folders'
@@ -77,6 +78,9 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
       moved AS (UPDATE ${name} SET prefix = $6
         WHERE prefix = $1 AND key <> $2 AND origin <> ${origin} AND EXISTS (SELECT FROM replaced))
       SELECT * FROM replaced`,
+    // Needs the rights of `put`, but has no row, and so writes no WAL.
+    checkRights: `INSERT INTO ${name} (prefix, key, id, origin, bytes) SELECT $1::text, '', '', '', '' WHERE false
+      ON CONFLICT (prefix, key) DO UPDATE SET id = '', origin = '', bytes = ''`,
     list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
     count: `SELECT count(*) FROM ${name} WHERE prefix = $1 AND key >= $2 AND key < $3`,
     // Reads one key of each folder, and skips the rest: '0' is the character after '/'.

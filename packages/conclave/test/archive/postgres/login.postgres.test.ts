@@ -199,9 +199,11 @@ test('a check of the rights notices a revoked right and a read-only database, an
   await archive.checkRights()
   expect(await rows()).toEqual(before)
 
-  await server.query(`REVOKE UPDATE ON conclave.objects FROM ${name}`, name)
-  await expect(archive.checkRights()).rejects.toThrow(/GRANT/)
-  await server.query(`GRANT UPDATE ON conclave.objects TO ${name}`, name)
+  for (const right of ['INSERT', 'UPDATE']) {
+    await server.query(`REVOKE ${right} ON conclave.objects FROM ${name}`, name)
+    await expect(archive.checkRights()).rejects.toThrow(/GRANT/)
+    await server.query(`GRANT ${right} ON conclave.objects TO ${name}`, name)
+  }
   await server.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
   await expect(archiveAt(urlOf(server, name)).checkRights()).rejects.toThrow(/read-only/)
 })
