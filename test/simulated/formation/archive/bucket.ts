@@ -97,6 +97,14 @@ export class Bucket {
     return this.dump().set(headKey, { bytes: encodeHead(foreign), version: '' })
   }
 
+  /** Returns a dump of the same service with another secret, and this lineage. */
+  strangersDump(lineage: readonly number[]): MemoryObjectStore['objects'] {
+    const head = this.head!
+    const profile = { ...head.profile!, fingerprints: ['another'] }
+    const bytes = encodeHead({ ...head, lineage, uploader: lineage.at(-1)!, profile })
+    return this.dump().set(headKey, { bytes, version: '' })
+  }
+
   /** Restores an earlier version of the head. */
   setBack(head: Head): void {
     this.#world.note(`the head is set back to ${head.counter}`)
@@ -116,8 +124,12 @@ export class Bucket {
       const found = place.objects.get(key)
       return found === undefined ? null : mark(found, key)
     }
-    const swap: ObjectStore['swap'] = async (key, bytes, version) => {
-      const before = this.head
+    const swap = async (
+      key: string,
+      bytes: Uint8Array,
+      version: string | null,
+      before = this.head,
+    ): Promise<string | null> => {
       const next = await place.swap(key, bytes, version)
       if (key === headKey && isWatched && next !== null) this.onHead(this.head!, before, pod)
       return next
@@ -127,7 +139,7 @@ export class Bucket {
       for (const [other, stored] of place.objects)
         if (other !== key && inherited.has(stored)) place.objects.delete(other)
       this.#world.covered.push('a supplanted dump')
-      return swap(key, bytes, version)
+      return swap(key, bytes, version, null)
     }
     return {
       database,

@@ -229,6 +229,32 @@ describe("another service's inherited head", () => {
     expect(has(deployment.pods[0]!, '/staging')).toBe(true)
   })
 
+  test('gives way too if the ensemble has begun from an earlier dump of that service', async () => {
+    const deployment = await onDatabase(1)
+    await replaceAll(deployment)
+    const { world, bucket, pods } = deployment
+    await create(pods[0]!, '/staging')
+    await rest(deployment)
+    const { lineage } = bucket.head!
+    deployment.goBack(bucket.strangersDump([lineage[0]!, 7]))
+    await world.until('a new head', () => bucket.head!.lineage.at(-1) === lineage.at(-1), 25_000)
+    await world.advance(3_000)
+    expect(countOf(deployment, 'CONCLAVE_TABLE_REPLACED')).toBe(1)
+    await replaceAll(deployment)
+
+    expect(has(deployment.pods[0]!, '/staging')).toBe(true)
+  })
+
+  test('stays if it is that of a successor with a new secret', async () => {
+    const deployment = await onDatabase(1)
+    const { world, bucket } = deployment
+    await rest(deployment)
+    deployment.goBack(bucket.strangersDump([...bucket.head!.lineage, 7]))
+    await world.advance(30_000)
+
+    expect(bucket.head!.lineage.at(-1)).toBe(7)
+  })
+
   test('stays once its owner has renewed it, even after a further restart', async () => {
     const { deployment, dump, isForeign } = await withDump(1)
     const { world, bucket } = deployment

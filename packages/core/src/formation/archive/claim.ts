@@ -152,6 +152,12 @@ export class Claim {
     return origin === 'drill' || (origin === 'file' && this.#parts.watch.hasSeenOwnerAlive)
   }
 
+  /** Returns true if the head's owner has another secret, and neither descends from the other, as with production and a copy of it. */
+  isOtherBranch(head: Head, { ensembleId, lineage }: OwnData): boolean {
+    const isInLine = head.lineage.includes(ensembleId) || lineage.includes(ownerOf(head))
+    return !isInLine && this.#lacksSecretOf(head)
+  }
+
   #hasOwnClaim({ claimant }: Head, ensembleId: EnsembleId): boolean {
     const stored = this.#parts.watch.record.claimant
     const ownIds = [ensembleId, this.#claimedId, this.#restore?.ensembleId, stored]

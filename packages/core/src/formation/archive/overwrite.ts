@@ -40,7 +40,7 @@ export class Overwrite {
     this.#parts = parts
   }
 
-  /** Returns true if this head of another service has come by a restore. But a restart also makes a head inherited, even one that has long displaced this ensemble. */
+  /** Returns true if this head, should it be another service's, has come by a restore. But a restart also makes a head inherited, even one that has long displaced this ensemble. */
   isDump({ service, counter }: Head, isDisplaced: boolean): boolean {
     const { access, lease } = this.#parts
     const known = this.#dump?.head
