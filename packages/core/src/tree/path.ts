@@ -70,12 +70,12 @@ function illegalCharacter(shown: string, unit: number, index: number): string {
   return `path ${quote(shown)} has the character U+${code} at ${String(index)}: leave it out, control characters, surrogates and private-use characters are not allowed`
 }
 
-/** Quotes a path as JSON, which shows invisible characters, and shortens a long one. */
 /** Shortens an illegal path that is a database's URL, because that may have a password. */
 function withoutLogin(path: string): string {
   return path.replace(/(?<=postgres(?:ql)?:\/\/).*/is, '…')
 }
 
+/** Quotes a path as JSON, which shows invisible characters, and shortens a long one. */
 function quote(given: string): string {
   const path = withoutLogin(given)
   return JSON.stringify(path.length <= 200 ? path : `${path.slice(0, 200)}…`)
