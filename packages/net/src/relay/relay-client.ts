@@ -208,9 +208,9 @@ export class RelayClient {
 
   #onWelcome(): void {
     // The last relay may have lost messages. This gap reaches every listener before the later ones.
+    // It can be lost too, so only a goodbye confirms it.
     if (this.#hasUnconfirmed) this.#send({ type: 'gap', reason: 'disconnected' })
     if (this.#closing.signal.aborted) return this.#send({ type: 'goodbye' })
-    this.#hasUnconfirmed = false
     this.#delayMs = 0
     this.isOpen = true
     this.#listener.onOpened()

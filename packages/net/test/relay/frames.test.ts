@@ -161,6 +161,15 @@ function heldStream(): Stream & { feed(bytes: Uint8Array): void; readonly writte
   }
 }
 
+const ignore = (): false => false
+const deaf = {
+  onOpened: ignore,
+  onClosed: ignore,
+  onRefused: ignore,
+  onMessage: ignore,
+  onGap: ignore,
+}
+
 test('no sequence of frames makes a relay or a client throw, or harms another client', async () => {
   const check = async (input: Uint8Array[], ownId: number): Promise<void> => {
     const turn: (() => void)[] = []
@@ -188,17 +197,9 @@ test('no sequence of frames makes a relay or a client throw, or harms another cl
     good.feed(encodeControl({ type: 'listen', request: 1, count: 1, route: { prefix: '' } }))
     relay.accept(2, asNeighbour)
     asNeighbour.feed(encodeControl({ type: 'hello', boot: 1, position: 0 }))
-    const ignore = (): false => false
-    const listener = {
-      onOpened: ignore,
-      onClosed: ignore,
-      onRefused: ignore,
-      onMessage: ignore,
-      onGap: ignore,
-    }
     const dial = (): Promise<Stream> => Promise.resolve(streams.pop() ?? heldStream())
     const streams = [asRelay]
-    new RelayClient({ clock, dial }, listener).open()
+    new RelayClient({ clock, dial }, deaf).open()
     await Promise.resolve()
     asRelay.feed(encodeControl({ type: 'welcome' }))
     for (const bytes of input) for (const one of [asClient, asNeighbour, asRelay]) one.feed(bytes)
@@ -210,4 +211,34 @@ test('no sequence of frames makes a relay or a client throw, or harms another cl
   }
 
   await fc.assert(fc.asyncProperty(anyInput, fc.constantFrom(1, 3), check), { numRuns })
+})
+
+test('a client announces a gap on each connection, until a goodbye confirms it', async () => {
+  const turn: (() => void)[] = []
+  const clock: Clock = {
+    nowMs: () => 0,
+    wallMs: () => 0,
+    after: () => () => undefined,
+    soon: (task) => turn.push(task),
+  }
+  const streams: ReturnType<typeof heldStream>[] = []
+  const dial = (): Promise<Stream> => Promise.resolve(streams[streams.push(heldStream()) - 1]!)
+  const client = new RelayClient({ clock, dial }, deaf)
+  /** Returns the frames that the client sends on its next connection, which ends with `last`. */
+  const serve = async (last: Uint8Array, work?: () => unknown): Promise<string[]> => {
+    await Promise.resolve()
+    const stream = streams.at(-1)!
+    stream.feed(encodeControl({ type: 'welcome' }))
+    work?.()
+    for (const task of turn.splice(0)) task()
+    stream.feed(last)
+    return decodeAll(Buffer.concat(stream.written), []).map(({ type }) => type)
+  }
+  const [garbage, goodbye] = [Buffer.alloc(4), encodeControl({ type: 'goodbye' })]
+  client.open()
+
+  expect(await serve(garbage, () => client.publish('a', garbage))).toContain('messages')
+  expect(await serve(garbage)).toContain('gap')
+  expect(await serve(goodbye)).toContain('gap')
+  expect(await serve(goodbye)).not.toContain('gap')
 })
