@@ -80,7 +80,7 @@ const slow = [
   'packages/zookeeper/test/records',
   'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
   'test/package/async-context',
-  'test/package/examples/libraries',
+  'test/package/examples/{hocuspocus,libraries}',
   'test/package/lazy-engine',
   'test/package/examples/recipes/{documents,members,once-and-schedule,session-stores,takeover}',
   'test/repository/{ci-inputs,imports,monitoring-doc,printed-pages}',
