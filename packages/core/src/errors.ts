@@ -171,3 +171,14 @@ export class CoordinationError extends Error {
     return { name, code, outcome, retryable, path, message }
   }
 }
+
+// `instanceof` accepts the errors of every copy of this class. An inline peer's engine loads on demand, so it has its
+// own copy if a test has called `jest.resetModules()` since the import.
+const brand = Symbol.for('conclave.CoordinationError')
+Object.defineProperty(CoordinationError.prototype, brand, { value: true })
+Object.defineProperty(CoordinationError, Symbol.hasInstance, {
+  value(this: unknown, value: unknown): boolean {
+    if (this === CoordinationError) return brand in Object(value)
+    return Function.prototype[Symbol.hasInstance].call(this, value)
+  },
+})
