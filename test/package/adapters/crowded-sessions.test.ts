@@ -8,7 +8,7 @@ import {
 } from 'conclave/stores'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import session from 'express-session'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 
 interface Data {
   cookie: { expires?: Date | number }
@@ -64,6 +64,19 @@ test('a store that is full of users refuses a new session, and with evict ends o
   const evicting = await storeOf(group, { ...guarded, maxKeys: 10, evict: true })
   for (const token of idsOf('visitor', 5)) await evicting.set(token, { cookie: {}, token })
   expect(await userCountOf(store)).toBe(9)
+})
+
+test('a large session in an evicting store of users does not cost a search for each victim', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const isLoggedIn = vi.fn(guarded.isLoggedIn)
+  const store = await storeOf(group, { ...guarded, isLoggedIn, maxBytes: 4_000, evict: true })
+  await logIn(store, idsOf('user', 100))
+  const count = await store.length()
+  isLoggedIn.mockClear()
+  await store.set('large', { cookie: {}, user: 'ada', token: 'x'.repeat(2_000) })
+
+  expect(await store.length()).toBeLessThan(count - 20)
+  expect(isLoggedIn.mock.calls.length).toBeLessThan(5 * count)
 })
 
 test('a session that was first saved as expired is stored by its next save', async () => {

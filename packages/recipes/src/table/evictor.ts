@@ -70,6 +70,8 @@ export class Evictor {
     const spared = new Set(shortfall.spared)
     const chosen: Victim[] = []
     let bytes = 0
+    // The last search found no preferred entry, but there may be one by now.
+    if (sampling.preference !== undefined && !this.#hadPreferred) this.#candidates.clear()
     do {
       for (const victim of this.#candidates.values()) {
         if (spared.has(victim.path)) continue
@@ -104,11 +106,8 @@ export class Evictor {
         this.#hadPreferred && count < maxSampleCount && sample.length >= sampleSize
       if (preferred.length === 0 && mayContinue) continue
       this.#hadPreferred = preferred.length > 0
-      if (this.#hadPreferred || preference.isBinding)
-        return candidatesOf(preferred, neededCount, sampleSize)
-      // Keep none for later, when there may be preferred entries again.
-      const ranked = [...candidatesOf(sample, neededCount, sampleSize)]
-      return new Map(ranked.slice(0, Math.max(neededCount, 1)))
+      const eligible = this.#hadPreferred || preference.isBinding ? preferred : sample
+      return candidatesOf(eligible, neededCount, sampleSize)
     }
   }
 
