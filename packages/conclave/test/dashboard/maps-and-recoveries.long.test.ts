@@ -50,6 +50,15 @@ test('no page shows the id or the data of a session', async () => {
   }
 })
 
+test("an application's own znodes keep their pages, even if they are named like a map", async () => {
+  await using group = await ensemble({ peers: 1, realTime: true })
+  const session = await group.peer(1).session()
+  for (const path of ['/maps', '/maps/castle', '/maps/castle/keys', '/maps/castle/keys/1'])
+    await session.create(path, 'a-drawbridge')
+
+  expect(await pageOf(dashboard(group.peer(1)), 'znode=/maps/castle')).toContain('a-drawbridge')
+})
+
 test('a recovery is shown by the other replicas, also after its own has left', async () => {
   const service = await newService({ thread: 'inline' })
   using status = vi.spyOn(LocalBackend.prototype, 'status')

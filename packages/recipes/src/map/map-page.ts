@@ -22,7 +22,9 @@ export async function readMapPage(
   count: number,
   call: Call,
 ): Promise<MapPage | undefined> {
-  const { keys } = new Layout(path)
+  const { keys, writers } = new Layout(path)
+  // Every map with an entry has this znode. An application's own znodes may have the other names by chance.
+  if ((await session.exists(writers, call)) === undefined) return undefined
   const namesIn = (parent: string) => session.children(parent, call).catch(ignoring('NO_NODE'))
   const buckets = (await namesIn(keys))?.map(Number)
   if (buckets === undefined || !buckets.every(Number.isInteger)) return undefined
