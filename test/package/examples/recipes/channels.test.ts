@@ -33,6 +33,23 @@ test('listeners get the messages of a channel, and of a prefix', async () => {
   expect(log.mock.calls).toEqual([['acme/ada', { text: 'Hello' }]])
 })
 
+test('a direct channel delivers bytes, and counts its listeners', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const [apply, syncAgain] = [vi.fn<(update: Uint8Array) => void>(), vi.fn()]
+  const update = Buffer.from([1, 2, 3])
+
+  const edits = app.channels<Uint8Array>('edits', { direct: true })
+  await edits.subscribe('doc-7', (update) => apply(update), { onGap: syncAgain })
+  await edits.publish('doc-7', update)
+  const isAlone = (await edits.subscriberCount('doc-7')) === 1
+
+  await group.advance(100)
+  expect(isAlone).toBe(true)
+  expect(apply.mock.calls).toEqual([[update]])
+  expect(syncAgain).not.toHaveBeenCalled()
+})
+
 test("a stream has its user's events, and ends when the browser leaves or the app closes", async () => {
   const dir = await temporaryFolder()
   const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, '/shop')
