@@ -8,9 +8,9 @@ import { show } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { badOption, checkOptions, flagOption, nextMicrotask } from '@conclave/runtime'
 import {
+  Adapter,
   ClusterAdapter,
   MessageType,
-  type Adapter,
   type BroadcastOptions,
   type ClusterMessage,
   type ClusterResponse,
@@ -196,12 +196,12 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     return ((await this.#recovering?.restore(pid, offset)) ?? null) as Session
   }
 
-  override broadcast(packet: Packet, given: BroadcastOptions): Promise<void> {
-    const isDirect = this.#recovering?.maybeSendDirect(packet, given) === true
-    const opts = isDirect ? { ...given, flags: { ...given.flags, local: true } } : given
-    return this.#publishAndApply(MessageType.BROADCAST, { packet }, opts, (here) =>
-      this.#deliver(packet, here),
-    )
+  override async broadcast(packet: Packet, opts: BroadcastOptions): Promise<void> {
+    const isSent = this.#recovering?.maybeSendDirect(packet, opts) === true
+    const isLocal = isSent || opts.flags?.local === true
+    const sent = isLocal || this.#publish(MessageType.BROADCAST, { packet, opts: targetsOf(opts) })
+    this.#deliver(packet, opts)
+    await sent
   }
 
   /**
@@ -292,10 +292,8 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
       return
     }
     const { packet, opts } = message.data
-    const targets = { rooms: new Set(opts.rooms), except: new Set(opts.except) }
-    this.#report(
-      this.#deliver(packet as Packet, { ...targets, flags: { ...opts.flags, local: true } }),
-    )
+    const { rooms, except, flags } = opts
+    this.#deliver(packet as Packet, { rooms: new Set(rooms), except: new Set(except), flags })
   }
 
   /** Drops all connections after missed messages. Clients reconnect and reload their state, as after any disconnect. */
@@ -326,18 +324,22 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     await this.#hub.answer(uid, response)
   }
 
-  /** Sends to the clients of this server. `opts` must have the flag `local`. */
-  #deliver(packet: Packet, opts: BroadcastOptions): Promise<void> {
+  /** Sends to the clients of this server. Reports an error instead of throwing it. */
+  #deliver(packet: Packet, opts: BroadcastOptions): void {
     const recovering = this.#recovering
-    if (!recovering || !isRecoverable(packet, opts.flags)) return super.broadcast(packet, opts)
     // The base class declares its loop over the targets private.
     const base = this as unknown as {
       apply(opts: BroadcastOptions, visit: (socket: Socket) => void): void
     }
-    return super.broadcast(
-      recovering.stamp(packet, (visit) => base.apply(opts, visit)),
-      opts,
-    )
+    try {
+      const stamped =
+        recovering && isRecoverable(packet, opts.flags)
+          ? recovering.stamp(packet, (visit) => base.apply(opts, visit))
+          : packet
+      Adapter.prototype.broadcast.call(this, stamped, opts)
+    } catch (error) {
+      this.#hub.link.report(error)
+    }
   }
 
   /**
@@ -373,19 +375,24 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     opts: BroadcastOptions,
     act: (here: BroadcastOptions) => Promise<void>,
   ): Promise<void> {
-    const { rooms, except = [], flags } = opts
-    const message = {
-      type,
-      data: { ...data, opts: { rooms: [...rooms], except: [...except], flags } },
-    }
-    const sent = flags?.local === true || this.publishAndReturnOffset(message as ClusterMessage)
+    const { flags } = opts
+    const sent = flags?.local === true || this.#publish(type, { ...data, opts: targetsOf(opts) })
     this.#report(act({ ...opts, flags: { ...flags, local: true } }))
     await sent
+  }
+
+  #publish(type: MessageType, data: object): Promise<unknown> {
+    return this.publishAndReturnOffset({ type, data } as ClusterMessage)
   }
 
   #report(acting: Promise<void>): void {
     acting.catch((error: unknown) => this.#hub.link.report(error))
   }
+}
+
+/** Returns the options of a broadcast as they travel between servers. */
+function targetsOf({ rooms, except, flags }: BroadcastOptions): object {
+  return { rooms: [...rooms], except: [...(except ?? [])], flags }
 }
 
 /** Calls `callback` when a listener is added. A namespace cannot emit `newListener`: its `emit` is a broadcast. */

@@ -199,7 +199,11 @@ export class Link {
 
   #listenTo(channels: DirectChannels<Part>): DirectCarrier<Part> {
     const carrier = new DirectCarrier(channels, this.id, {
-      onMessage: (part) => this.#onPart(part, ''),
+      // A direct message is never split or replayed, and its bytes are this listener's own.
+      onMessage: ([from, , , , { buffer, byteOffset, length }]) => {
+        if (from === this.id) return
+        this.#listener.onMessage(this.#decode(Buffer.from(buffer, byteOffset, length)), from)
+      },
       onGap: (reason) => this.#onGap(reason),
     })
     // Do not wait for a session. `#run` reports a failure.

@@ -39,9 +39,10 @@ export function encode(message: object, hasParser: boolean): Buffer {
 function isPlain(item: unknown, depth: number): boolean {
   if (typeof item !== 'object' || item === null) return true
   if (depth === maxDepth || 'toJSON' in item) return false
-  if (!Array.isArray(item) && Object.getPrototypeOf(item) !== Object.prototype) return false
-  for (const child of Array.isArray(item) ? item : Object.values(item))
-    if (!isPlain(child, depth + 1)) return false
+  if (Array.isArray(item)) return item.every((child) => isPlain(child, depth + 1))
+  if (Object.getPrototypeOf(item) !== Object.prototype) return false
+  for (const key in item)
+    if (!isPlain((item as Record<string, unknown>)[key], depth + 1)) return false
   return true
 }
 
