@@ -1,6 +1,6 @@
 /** Opens a peer's store for benches that measure only the store. */
 import { Replica, ReplicaBuilder } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { openStore, pageCodec, type Files, type Store } from '@conclave/storage'
 
 /** Opens or creates the store. `onSynced` is called after every durable write. */
@@ -25,6 +25,6 @@ export function openBenchStore(
       },
       onPurged() {},
     },
-    clock: systemClock,
+    clock: machineClock,
   })
 }

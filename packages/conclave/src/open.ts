@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
-import { declareMemoryLimit, systemClock, withCaller, warn } from '@conclave/runtime'
+import { declareMemoryLimit, machineClock, withCaller, warn } from '@conclave/runtime'
 import {
   cancelledBefore,
   cancellationError,
@@ -107,24 +107,24 @@ export async function openWith(
     const openNext: typeof openOne =
       sharing === undefined ? (sinceMs) => whenFree(() => openOne(sinceMs)) : openOne
     const handsOverData = resolved.discovery?.volumes === false
-    const reopening = { open: openNext, handsOverData, clock: systemClock }
+    const reopening = { open: openNext, handsOverData, clock: machineClock }
     const mayReopen = resolved.discovery !== null || resolved.archive !== null
     const lifecycle = mayReopen ? new Reopener(first, reopening) : first
     void lifecycle.closed.then(() => thread?.terminate())
-    return new ApplicationPeer(lifecycle, resolved, systemClock, systemEntropy)
+    return new ApplicationPeer(lifecycle, resolved, machineClock, systemEntropy)
   }
   return new Promise((resolve, reject: (error: Error) => void) => {
     const { timeoutMs } = call
-    const directory = new BusyDirectory(systemClock)
+    const directory = new BusyDirectory(machineClock)
     let isCancelled = false
-    const release = onCancelled(call, systemClock, (cancellation) => {
+    const release = onCancelled(call, machineClock, (cancellation) => {
       isCancelled = true
       directory.cancel()
       const isLate = cancellation.code === 'TIMEOUT' && timeoutMs !== undefined
       const busy = isLate ? directory.timeoutError(timeoutMs) : null
       reject(busy ?? openingCancelled(cancellation, dir))
     })
-    const reports = new WaitReports(systemClock, () => directory.reasons)
+    const reports = new WaitReports(machineClock, () => directory.reasons)
     const opening =
       timeoutMs === undefined
         ? openOnce()
@@ -145,8 +145,8 @@ export async function openWith(
 }
 
 function whenFree<T>(attempt: () => Promise<T>): Promise<T> {
-  const directory = new BusyDirectory(systemClock)
-  const cancel = systemClock.after(reopeningMs, () => directory.cancel())
+  const directory = new BusyDirectory(machineClock)
+  const cancel = machineClock.after(reopeningMs, () => directory.cancel())
   return directory.retry(attempt).finally(cancel)
 }
 

@@ -4,7 +4,7 @@ import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { CoordinationError } from '@conclave/core'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { whyNotReady } from '../src/peer/monitoring/ready-waits.ts'
 import { explainedTimeout, waitReasonsOf } from '../src/peer/monitoring/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
@@ -14,9 +14,9 @@ const patience = { timeout: 60_000, interval: 10 }
 
 /** Shortens the time until the first report, and between later ones, for the rest of the test. */
 function hurry(): void {
-  const after = systemClock.after.bind(systemClock)
+  const after = machineClock.after.bind(machineClock)
   const spy = vi
-    .spyOn(systemClock, 'after')
+    .spyOn(machineClock, 'after')
     .mockImplementation((ms, callback) => after(ms === 5_000 || ms === 1_000 ? 20 : ms, callback))
   onTestFinished(() => spy.mockRestore())
 }
@@ -103,7 +103,7 @@ test('a timeout does not wait for the reasons of a peer that hangs', async () =>
   const timeout = new CoordinationError('TIMEOUT', 'no answer')
   const never = () => new Promise<never>(() => undefined)
 
-  expect(await explainedTimeout(timeout, systemClock, never)).toBe(timeout)
+  expect(await explainedTimeout(timeout, machineClock, never)).toBe(timeout)
 })
 
 test('open() says that it waits for its directory', async () => {

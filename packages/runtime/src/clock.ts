@@ -51,7 +51,7 @@ export function alignClock(wallAheadMs: number): void {
  * The clock of the machine. Its timers keep the process running until the peer is closed. Its time follows a test's fake
  * timers, so that these can drive an inline peer.
  */
-export const systemClock: Clock = {
+export const machineClock: Clock = {
   nowMs: () => threadStartMs + performance.now(),
   wallMs: () => Date.now(),
   after: (ms, callback) => startTimeout(globalThis, Math.min(Math.ceil(ms), maxTimerMs), callback),
@@ -66,7 +66,7 @@ const realDate = String(Date.now).includes('[native code]') ? Date : undefined
  * peer's does: a frozen clock would send no heartbeats, and one that is ahead would find every lease expired.
  */
 export const realClock: Clock = {
-  ...systemClock,
+  ...machineClock,
   nowMs: () => threadStartMs + globalAheadMs + realPerformance.now(),
   wallMs: () => (realDate ?? Date).now(),
 }

@@ -3,9 +3,9 @@ export { createAskingController, createController, onAbort } from './abort-signa
 export { withCaller } from './caller-stack.ts'
 export {
   alignClock,
+  machineClock,
   realClock,
   sleptMs,
-  systemClock,
   type Clock,
   type CancelTimer,
 } from './clock.ts'
@@ -62,4 +62,4 @@ export {
   type ShutdownFacts,
 } from './shutdown-schedule.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'
-export { warn, warnAtExit, warnWithoutCode } from './warning.ts'
+export { deduplicationKey, warn, warnAtExit, warnWithoutCode } from './warning.ts'

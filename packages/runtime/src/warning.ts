@@ -26,3 +26,11 @@ export function warnAtExit(code: string, message: string): void {
 function linkTo(entry: string): string {
   return `See node_modules/conclave/docs/warnings.md#${entry.toLowerCase()}`
 }
+
+/**
+ * Returns the key under which a message is reported once. It is for text that others wrote, such as an error of the system,
+ * whose repetitions differ in ports, counters or times.
+ */
+export function deduplicationKey(message: string): string {
+  return message.replace(/\d+/g, '')
+}

@@ -21,7 +21,7 @@ import {
   type Store,
 } from '@conclave/storage'
 import { History, MapReplica, MapSink, session, Told, znode } from '@conclave/storage/suite'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import type { Fact, LogFact } from './facts.ts'
 
 export interface LifeOptions {
@@ -49,7 +49,7 @@ export function openMapStore(
     emptyReplica: () => new MapReplica(),
     endOf: (replica) => replica.end,
     listener: told,
-    clock: systemClock,
+    clock: machineClock,
     limits,
     ...(files === undefined ? {} : { files }),
   })

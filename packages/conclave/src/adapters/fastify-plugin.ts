@@ -1,7 +1,7 @@
 /** The Fastify plugin, which provides the `App` as `fastify.conclave`. hosted-app.ts opens and closes the app. */
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
-import { systemClock, warn } from '@conclave/runtime'
+import { machineClock, warn } from '@conclave/runtime'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
@@ -61,9 +61,9 @@ function startWithin(
 ): Promise<HostedApp> {
   if (!(timeoutMs > 0)) return startApp(options, closing)
   const message = `the plugin conclave is slow to start, and Fastify gives up on a plugin after ${String(timeoutMs)} ms. If that happens, raise the option pluginTimeout of fastify()`
-  const timers = [systemClock.after(0.7 * timeoutMs, () => warn('CONCLAVE_WAITING', message))]
+  const timers = [machineClock.after(0.7 * timeoutMs, () => warn('CONCLAVE_WAITING', message))]
   const due = new Promise<void>((resolve) => {
-    timers.push(systemClock.after(0.9 * timeoutMs, resolve))
+    timers.push(machineClock.after(0.9 * timeoutMs, resolve))
   })
   return startApp(options, closing, due).finally(() => {
     for (const cancel of timers) cancel()

@@ -5,7 +5,7 @@
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
 import type { App } from '@conclave/recipes'
-import { refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
+import { refuseUnknownKeys, requireBag, machineClock } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
 import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
 import type { Peer } from '../peer/api/peer.ts'
@@ -123,7 +123,7 @@ function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
       const instrument = instruments.get(name)
       if (instrument !== undefined) result.observe(instrument, value, attributes)
     }
-    const atMs = systemClock.nowMs()
+    const atMs = machineClock.nowMs()
     const isOld = (one: Reported | undefined): boolean => atMs - (one?.atMs ?? atMs) >= windowMs
     while (isOld(reported[1])) reported.shift()
     // Histograms are cumulative. Subtracting the newest reading from before the window leaves the recent samples.

@@ -1,5 +1,5 @@
 /** Opens the archive that the option `backup` names. */
-import { systemClock, warn } from '@conclave/runtime'
+import { machineClock, warn } from '@conclave/runtime'
 import { Archive, FolderObjectStore, type ObjectStore } from '@conclave/storage'
 import type { ArchiveLocation, ArchivePlace } from './url/archive-options.ts'
 import { systemEntropy } from '../platform/entropy.ts'
@@ -14,7 +14,7 @@ export function openArchive(
   { place }: ArchiveLocation,
   onPublishing = publishingWarner(warn),
 ): Archive {
-  return new Archive(new TimedObjectStore(openObjectStore(place, onPublishing), systemClock), () =>
+  return new Archive(new TimedObjectStore(openObjectStore(place, onPublishing), machineClock), () =>
     systemEntropy.seed(),
   )
 }

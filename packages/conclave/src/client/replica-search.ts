@@ -5,7 +5,7 @@
  */
 import { CoordinationError, formatAddress } from '@conclave/core/internal'
 import { decodeAnnouncement, Prober, type ClientEntry } from '@conclave/net'
-import { realClock as clock } from '@conclave/runtime'
+import { deduplicationKey, realClock as clock } from '@conclave/runtime'
 import type { FoundServer } from '@conclave/zookeeper'
 import type { Discovery } from '../options/discovery-options.ts'
 import type { Protection } from '../options/network-options.ts'
@@ -83,7 +83,7 @@ export class ReplicaSearch {
       ),
     ]
     return texts.flatMap((text) =>
-      text === undefined ? [] : { key: text.replace(/\d+/g, ''), text },
+      text === undefined ? [] : { key: deduplicationKey(text), text },
     )
   }
 

@@ -4,7 +4,7 @@ import type { Server as HttpServer, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { nextTick } from 'node:process'
 import { setImmediate } from 'node:timers'
-import { systemClock, type CancelTimer } from '@conclave/runtime'
+import { machineClock, type CancelTimer } from '@conclave/runtime'
 import { Http2Sessions, isHttp2Server } from './http2-sessions.ts'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
@@ -42,7 +42,7 @@ export class HttpConnections {
       for (const socket of unused) if (socket.bytesRead === 0) socket.destroy()
       this.#http2.closeOfClosedServers()
       const next = this.#ofClosedServers().map(([socket]) => socket)
-      cancelSweep = systemClock.after(lingerMs, () => sweep(next))
+      cancelSweep = machineClock.after(lingerMs, () => sweep(next))
     }
     sweep([])
     const restoreKeepAlive = endKeepAlive()

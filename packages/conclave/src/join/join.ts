@@ -20,7 +20,7 @@ import {
   checkCall,
   checkOptions,
   onAbort,
-  systemClock,
+  machineClock,
   warnWithoutCode,
 } from '@conclave/runtime'
 import { isClient, loadService, type ClientOptions } from '../client/client-options.ts'
@@ -167,12 +167,12 @@ async function start(
       findRelay: () => relayOf(service, path),
     })
   }
-  const begunMs = systemClock.nowMs()
+  const begunMs = machineClock.nowMs()
   const openingTimeout = new AbortController()
   let cancel: (() => void) | undefined
   const forget =
     stopping &&
-    onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => openingTimeout.abort())))
+    onAbort(stopping, () => (cancel = machineClock.after(openingMs, () => openingTimeout.abort())))
   const peerOptions = {
     ...source,
     // A client of a standalone peer shares it like any other process.
@@ -187,7 +187,7 @@ async function start(
   })
   try {
     refuseAborted({ signal }, 'join()')
-    const leftMs = timeoutMs && Math.max(1, Math.round(begunMs + timeoutMs - systemClock.nowMs()))
+    const leftMs = timeoutMs && Math.max(1, Math.round(begunMs + timeoutMs - machineClock.nowMs()))
     return await joinWith(host.peer, path, options, { signal, timeoutMs: leftMs }, host.owned)
   } catch (error) {
     await host.peer.close()

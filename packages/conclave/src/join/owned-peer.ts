@@ -1,6 +1,6 @@
 /** Peers that an app owns and closes at its shutdown: those that `join` opens, or that a framework adapter is given. */
 import type { OwnedPeer } from '@conclave/recipes'
-import { isRecord, planPeerClose, systemClock, voterWorkMs } from '@conclave/runtime'
+import { isRecord, planPeerClose, machineClock, voterWorkMs } from '@conclave/runtime'
 import type { ClientOptions } from '../client/client-options.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
@@ -33,6 +33,6 @@ export async function sharePeer(
  */
 export function ownedPeer(peer: Peer | SharedPeer, workMs: OwnedPeer['workMs']): OwnedPeer {
   const close: OwnedPeer['close'] = ({ signal, timeoutMs }) =>
-    peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, systemClock))
+    peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, machineClock))
   return { workMs, close }
 }

@@ -7,7 +7,7 @@ import process from 'node:process'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
-import { systemClock, warn, warnAtExit } from '@conclave/runtime'
+import { machineClock, warn, warnAtExit } from '@conclave/runtime'
 import { hurryExit } from '../thread/app-side/process-exit.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
@@ -122,7 +122,7 @@ async function exitLater(): Promise<void> {
 /** Closes all apps at the first signal, and exits at once at a second one from outside. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
-    signalledMs = systemClock.nowMs()
+    signalledMs = machineClock.nowMs()
     void nextTurn().then(() => (isFirstTurn = false))
     exitAfterMs = Math.max(otherListenersMs, ...closers.values())
     unfinishedCount = ownListenerCount(signal)
@@ -138,7 +138,7 @@ function onSignal(signal: NodeJS.Signals): void {
 }
 
 function isDuplicate(): boolean {
-  return signalledMs !== undefined && systemClock.nowMs() - signalledMs <= duplicateSignalMs
+  return signalledMs !== undefined && machineClock.nowMs() - signalledMs <= duplicateSignalMs
 }
 
 /** Returns the code that a shell reports for a process that this signal has ended. */

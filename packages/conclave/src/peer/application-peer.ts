@@ -4,7 +4,7 @@
  */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { RelayAccess } from '@conclave/net'
-import { realClock, systemClock, type Clock } from '@conclave/runtime'
+import { realClock, machineClock, type Clock } from '@conclave/runtime'
 import { resolveCall, type PeerOptions } from '../options/options.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'
@@ -69,7 +69,7 @@ export class ApplicationPeer implements Peer, InspectedPeer {
     const name = 'direct channels'
     const dial: RelayAccess['dial'] = async (signal) =>
       this.#acrossReopening(name, { signal }, (call) => this.#admit(name, call).dialRelay(signal))
-    return { clock: this.#clock === systemClock ? realClock : this.#clock, dial }
+    return { clock: this.#clock === machineClock ? realClock : this.#clock, dial }
   }
 
   status(): Status {

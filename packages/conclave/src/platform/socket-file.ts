@@ -20,7 +20,7 @@ import { connect, Socket, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { isError } from '@conclave/core/internal'
-import { startImmediate, systemClock, type CancelTimer } from '@conclave/runtime'
+import { startImmediate, machineClock, type CancelTimer } from '@conclave/runtime'
 
 /** The names of the socket files in the data directory of a running peer. */
 export const clientsSocket = 'clients.address'
@@ -79,7 +79,7 @@ export class SocketFile {
   }
 
   #pollLater(): void {
-    if (!this.#isClosed) this.#cancelPoll = systemClock.after(pollMs, () => this.#poll())
+    if (!this.#isClosed) this.#cancelPoll = machineClock.after(pollMs, () => this.#poll())
   }
 
   /**
@@ -89,7 +89,7 @@ export class SocketFile {
   #poll(): void {
     const address = this.#address ?? ''
     try {
-      const nowSeconds = systemClock.wallMs() / 1_000
+      const nowSeconds = machineClock.wallMs() / 1_000
       utimesSync(address, nowSeconds, nowSeconds)
     } catch (error) {
       // A file that names another socket belongs to another peer.

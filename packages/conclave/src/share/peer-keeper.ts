@@ -11,8 +11,7 @@ import { join } from 'node:path'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { isInUse } from '@conclave/storage'
-import type { Clock } from '@conclave/runtime'
-import { warn } from '@conclave/runtime'
+import { deduplicationKey, warn, type Clock } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { PeerPlace } from '../peer/api/shared-peer.ts'
@@ -280,7 +279,7 @@ export class PeerKeeper {
       return this.#listener.onRefused(error)
     }
     if (fatalCodes.includes(known?.code ?? '')) this.#fatalError = known
-    const key = failure.replace(/\d+/g, '')
+    const key = deduplicationKey(failure)
     if (key === this.#warnedOf) return
     this.#warnedOf = key
     const next = this.#fatalError === undefined ? 'is opened again' : 'stays stopped'

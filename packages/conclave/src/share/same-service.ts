@@ -3,7 +3,7 @@
  * settings on purpose, so most differences only cause a warning.
  */
 import { CoordinationError } from '@conclave/core'
-import { systemClock, warn } from '@conclave/runtime'
+import { machineClock, warn } from '@conclave/runtime'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerOptions } from '../options/options.ts'
 import {
@@ -19,9 +19,9 @@ const maxWaitMs = 5_000
 export async function checkSameService(options: PeerOptions, begunMs: number): Promise<void> {
   const { dir, call } = options
   const { signal: never } = new AbortController()
-  const leftMs = begunMs + (call.timeoutMs ?? Infinity) - systemClock.nowMs()
+  const leftMs = begunMs + (call.timeoutMs ?? Infinity) - machineClock.nowMs()
   const limits = { signal: call.signal, timeoutMs: Math.max(1, Math.min(leftMs, maxWaitMs)) }
-  const running = (await new HostRequests(dir, systemClock, never, () => never)
+  const running = (await new HostRequests(dir, machineClock, never, () => never)
     .json({ what: `share ${dir}`, path: settingsPath, isUrgent: true }, limits)
     .catch(() => undefined)) as ServiceSettings | undefined
   if (running === undefined) return

@@ -8,7 +8,14 @@ import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/
 import type { Call, Session } from '@conclave/core'
 import type { RelayAccess } from '@conclave/net'
 import { assertOwner } from '@conclave/storage'
-import { declareMemoryLimit, checkCall, onAbort, systemClock, warn } from '@conclave/runtime'
+import {
+  checkCall,
+  declareMemoryLimit,
+  deduplicationKey,
+  machineClock,
+  onAbort,
+  warn,
+} from '@conclave/runtime'
 import { warningIfAlone } from '../open.ts'
 import {
   hasDeparture,
@@ -73,10 +80,10 @@ export async function shareBy(
     // Ignore file system errors here, because `open` reports them in more detail.
     if (error instanceof CoordinationError) throw error
   })
-  const begunMs = systemClock.nowMs()
+  const begunMs = machineClock.nowMs()
   let keeper!: PeerKeeper
   const finding = new Promise<void>((resolve, reject: (error: Error) => void) => {
-    keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
+    keeper = new PeerKeeper({ ...options, dir }, dir, machineClock, {
       onFound: () => {
         release?.()
         resolve()
@@ -86,7 +93,7 @@ export async function shareBy(
         reject(error as Error)
       },
     })
-    const release = onCancelled(call, systemClock, (cancellation) => {
+    const release = onCancelled(call, machineClock, (cancellation) => {
       const so = keeper.failure ?? 'no process has opened the peer yet'
       reject(cancellationError(cancellation, what, { outcome: 'not-applied', so }))
       void keeper.close()
@@ -103,7 +110,7 @@ export async function shareBy(
     }
   })
   const found = checked.then(warningIfAlone(options))
-  const reports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
+  const reports = new WaitReports(machineClock, () => reasonsOf(keeper, dir))
   if (due === undefined) return reports.during(what, found, onWait)
   const starting = reports.during(what, Promise.race([found, peer.closed]), onWait)
   await Promise.race([starting, due.then(() => peer.followStart(starting))])
@@ -113,11 +120,12 @@ export async function shareBy(
 /** Returns why the peer serves no session, as far as this process knows. */
 function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly WaitReason[] {
   if (peer !== undefined) return waitReasonsOf(peer.status())
-  const text =
-    place === 'elsewhere'
-      ? `the peer runs in another process, and serves no session; \`conclave status --dir ${dir}\` says why`
-      : `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`
-  return [{ key: text.replace(/\d+/g, ''), text }]
+  if (place === 'elsewhere') {
+    const text = `the peer runs in another process, and serves no session; \`conclave status --dir ${dir}\` says why`
+    return [{ key: 'hosted elsewhere', text }]
+  }
+  const text = `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`
+  return [{ key: `not opened: ${deduplicationKey(failure ?? '')}`, text }]
 }
 
 /** The handle that `share()` returns. It stays valid when the peer moves to another process. */
@@ -142,12 +150,12 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     const { signal } = this.#closed
     this.#options = options
     this.#keeper = keeper
-    this.#requests = new HostRequests(dir, systemClock, signal, () => keeper.fatal)
+    this.#requests = new HostRequests(dir, machineClock, signal, () => keeper.fatal)
     this.#inspection = new SharedInspection(id, this.#requests, keeper, signal)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = () => resolve(undefined)
     })
-    this.#waitReports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
+    this.#waitReports = new WaitReports(machineClock, () => reasonsOf(keeper, dir))
   }
 
   get id(): number {
@@ -319,7 +327,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     } catch (error) {
       this.#closed.signal.throwIfAborted()
       fatal.throwIfAborted()
-      throw await explainedTimeout(error, systemClock, async () =>
+      throw await explainedTimeout(error, machineClock, async () =>
         this.#keeper.peer === undefined
           ? reasonsOf(this.#keeper, this.#options.dir)
           : waitReasonsOf(await this.inspect({ about: 'status' })),
@@ -346,7 +354,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
   #checkedClose(given: Call | undefined): CloseBudget {
     const defaultMs = Math.max(closeTimeoutMs(this.#options), defaultCloseMs)
     try {
-      return closeBudgetOf(given, defaultMs, systemClock)
+      return closeBudgetOf(given, defaultMs, machineClock)
     } catch (error) {
       // Released versions accepted two cases, so these only get a warning: invalid options in a process that does not
       // run the peer, and a `timeoutMs` of 0 or less with discovery.
@@ -357,7 +365,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
         'CONCLAVE_BAD_OPTION',
         `${this.#describeCall('close()')} closes anyway: ${messageOf(error)}`,
       )
-      return closeBudgetOf(isUsedUp ? { timeoutMs: 1 } : {}, defaultMs, systemClock)
+      return closeBudgetOf(isUsedUp ? { timeoutMs: 1 } : {}, defaultMs, machineClock)
     }
   }
 
@@ -369,7 +377,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
       // A callback can keep its session open, and the next host would keep it alive for ever. So force the close after
       // one session timeout.
       const expire = (): void => void close().catch(() => undefined)
-      onAbort(session.alive, systemClock.after(session.timeoutMs, expire))
+      onAbort(session.alive, machineClock.after(session.timeoutMs, expire))
       return session.backend.life.closeWithPeer(close, budget.stepMs)
     })
     await Promise.allSettled(closing)

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { openDirectory } from '@conclave/storage'
 import { conclave } from 'conclave/fastify'
 import type { App } from 'conclave/recipes'
@@ -116,7 +116,7 @@ describe('a peer that starts more slowly than pluginTimeout allows', () => {
 
   /** Locks the directory, so that no peer can start in it. */
   async function blockerOf(dir: string) {
-    const blocker = await openDirectory({ path: dir, peerId: 1, clock: systemClock })
+    const blocker = await openDirectory({ path: dir, peerId: 1, clock: machineClock })
     onTestFinished(() => blocker.close())
     return blocker
   }

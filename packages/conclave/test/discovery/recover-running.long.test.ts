@@ -3,7 +3,7 @@ import { mkdtempSync } from 'node:fs'
 import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { setStoreAside, StoppedStore } from '@conclave/storage'
 import { share, type EnsembleDiscovery, type Peer } from 'conclave'
 import { readDirectory, recover } from 'conclave/backup'
@@ -229,7 +229,7 @@ test('without volumes, a replica takes its files back if their successor is gone
   await peer.close(atOnce)
   const stopped = await StoppedStore.open(options.dir)
   const next = { directoryId: 'b'.repeat(32), restart: { atMs: 1, message: 'given up' } }
-  await setStoreAside(stopped, next, systemClock).finally(() => stopped.close())
+  await setStoreAside(stopped, next, machineClock).finally(() => stopped.close())
 
   const empty = await openReplica(options)
 

@@ -2,7 +2,7 @@
 import { MessageChannel } from 'node:worker_threads'
 import { CoordinationError, makeZxid } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { resolveOptions } from '../../src/options/options.ts'
 import type { Status } from '../../src/peer/api/peer.ts'
 import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
@@ -31,11 +31,11 @@ function peerElsewhere(): {
     ...parts,
     port: messages.port1,
     sharedState,
-    clock: systemClock,
+    clock: machineClock,
   })
   const options = resolveOptions({ id: 1, dir: '/nowhere', ensemble: 'standalone' })
-  const backend = new ThreadBackend(options, thread, systemClock, leading)
-  const peer = new ApplicationPeer(backend, options, systemClock, systemEntropy)
+  const backend = new ThreadBackend(options, thread, machineClock, leading)
+  const peer = new ApplicationPeer(backend, options, machineClock, systemEntropy)
   onTestFinished(() => backend.onCrashed('the test is over'))
   const tell = (...sent: readonly ToApplication[]): void =>
     messages.port2.postMessage(packMail({ at: makeZxid(1, 1), messages: sent }))

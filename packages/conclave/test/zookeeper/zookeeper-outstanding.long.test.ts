@@ -23,7 +23,7 @@ import {
   type SessionAsker,
 } from '@conclave/zookeeper'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { WireClient } from './wire-client.ts'
 import { get, patience, set, sync } from './wire-requests.ts'
 
@@ -38,7 +38,7 @@ class SilentHost {
   async listen(limits: Partial<EndpointLimits>): Promise<number> {
     const host: Partial<EndpointHost> = {
       limits: defaultLimits,
-      clock: systemClock,
+      clock: machineClock,
       access: { users: null, required: [], superDigest: null, superUsers: [] },
       replica: Replica.empty(),
       status: {

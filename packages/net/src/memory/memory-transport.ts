@@ -14,7 +14,7 @@ import {
   type PeerId,
   type ProbeResult,
 } from '@conclave/core/internal'
-import { systemClock, type Clock } from '@conclave/runtime'
+import { machineClock, type Clock } from '@conclave/runtime'
 import { decodeAnnouncement, encodeAnnouncement } from '../codec/announcement-codec.ts'
 import { Codec } from '../codec/codec.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
@@ -112,7 +112,7 @@ export class MemoryTransport implements Transport {
     this.port = port
     this.place = options.discovery?.port ?? options.identity.id
     this.#discovery = options.discovery
-    this.#clock = options.clock ?? systemClock
+    this.#clock = options.clock ?? machineClock
     this.#network = network
     this.#limits = { ...defaultTransportLimits, ...options.limits }
     this.#codec = new Codec({ limits: this.#limits, parsePage: options.parsePage })

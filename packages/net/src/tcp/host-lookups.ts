@@ -5,7 +5,7 @@
  */
 import dns from 'node:dns'
 import type { LookupFunction } from 'node:net'
-import { nextMicrotask, systemClock, type Clock } from '@conclave/runtime'
+import { nextMicrotask, machineClock, type Clock } from '@conclave/runtime'
 
 type Callback = Parameters<LookupFunction>[2]
 type Answer = Parameters<Callback>
@@ -32,7 +32,7 @@ export class HostLookups {
   #begunMs: number | undefined
 
   constructor(
-    clock: Pick<Clock, 'nowMs'> = systemClock,
+    clock: Pick<Clock, 'nowMs'> = machineClock,
     lookUp: LookupFunction = (host, options, callback) => dns.lookup(host, options, callback),
   ) {
     this.#clock = clock

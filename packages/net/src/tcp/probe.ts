@@ -12,7 +12,7 @@ import {
   type MemberAddress,
   type ProbeResult,
 } from '@conclave/core/internal'
-import { systemClock, type Clock } from '@conclave/runtime'
+import { machineClock, type Clock } from '@conclave/runtime'
 import { decodeAnnouncement, encodeAnnouncement } from '../codec/announcement-codec.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import { encodeFrame } from '../frame.ts'
@@ -68,7 +68,7 @@ export class Prober {
   constructor({ tls = null, secret, limits, clock, random }: ProberOptions) {
     this.#tls = tls
     this.#secrets = secretsOf(secret)
-    this.#time = { clock: clock ?? systemClock, limits: { ...defaultTransportLimits, ...limits } }
+    this.#time = { clock: clock ?? machineClock, limits: { ...defaultTransportLimits, ...limits } }
     this.#random = random ?? systemEntropy
   }
 

@@ -19,7 +19,7 @@ import {
   type ProbeResult,
 } from '@conclave/core/internal'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { nextTick, systemClock, type Clock } from '@conclave/runtime'
+import { nextTick, machineClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
 import { keepAlive, type AttemptOptions, type ProvedConnection } from './attempt.ts'
@@ -158,7 +158,7 @@ class TcpTransport implements ListeningTransport {
     this.#options = options
     const forClients = options.announce && { maxUnauthenticated: maxUnauthenticatedWithClients }
     this.#limits = { ...defaultTransportLimits, ...forClients, ...options.limits }
-    this.#clock = options.clock ?? systemClock
+    this.#clock = options.clock ?? machineClock
     this.#random = options.random ?? systemEntropy
     this.#secrets = secretsOf(options.secret)
     this.#boot = Buffer.from(this.#random(bootBytes)).toString('hex')

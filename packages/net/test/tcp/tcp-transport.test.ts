@@ -1,7 +1,7 @@
 /** Links over TCP: how they are made again, written to, watched and closed. */
 import { CoordinationError, makeZxid, type Message } from '@conclave/core/internal'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { systemClock, type Clock } from '@conclave/runtime'
+import { machineClock, type Clock } from '@conclave/runtime'
 import { encodeFrame } from '../../src/frame.ts'
 import { parseSamplePage, Recorder, samplePage } from '../suite.ts'
 import { openTcpTransport, type TcpTransportOptions } from '../../src/tcp/tcp-transport.ts'
@@ -67,11 +67,11 @@ describe('listening', () => {
   test('close leaves neither a socket nor a timer open', async () => {
     const timers = new Set<object>()
     const clock: Clock = {
-      ...systemClock,
+      ...machineClock,
       after(delayMs, task) {
         const timer = {}
         timers.add(timer)
-        const cancel = systemClock.after(delayMs, () => {
+        const cancel = machineClock.after(delayMs, () => {
           timers.delete(timer)
           task()
         })

@@ -4,7 +4,7 @@
  */
 import type { Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { warn } from '@conclave/runtime'
+import { deduplicationKey, warn } from '@conclave/runtime'
 import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import type { OpeningOptions } from './session-source.ts'
@@ -37,7 +37,7 @@ export function reportingOpener(
       const isRepeated = failingSinceMs !== undefined && options.signal?.aborted !== true
       failingSinceMs ??= fromMs
       const waitedMs = clock.now() - failingSinceMs
-      const key = messageOf(error).replace(/\d+/g, '')
+      const key = deduplicationKey(messageOf(error))
       const isNew = !reported.has(key) && reported.size < maxReasons
       if (isRepeated && waitedMs >= reportAfterMs && isNew) {
         reported.add(key)

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { systemClock as clock } from '@conclave/runtime'
+import { machineClock as clock } from '@conclave/runtime'
 import { expect, onTestFinished, test } from 'vitest'
 import { openDirectory } from '../../src/directory/directory.ts'
 import { readLedAt, writeLedAt } from '../../src/directory/led-at.ts'

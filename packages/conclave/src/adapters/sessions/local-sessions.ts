@@ -10,6 +10,7 @@
  */
 import type { App } from '@conclave/recipes'
 import { badOption, durationOption, wordOption } from '@conclave/runtime'
+import { localReplicaOf } from '../../peer/local-replica.ts'
 import { PendingWrites } from '../pending-writes.ts'
 import { ReplicaReader, type View } from './replica-reader.ts'
 import { SessionCopies, type Copy } from './session-copies.ts'
@@ -69,7 +70,7 @@ export class LocalSessions {
   constructor(app: App, sessions: Sessions, view: View, isLoggedIn: (one: Session) => unknown) {
     this.#sessions = sessions
     this.#view = view
-    this.#replica = new ReplicaReader(view, app.peer)
+    this.#replica = new ReplicaReader(view, localReplicaOf(app.peer))
     this.#isLoggedIn = isLoggedIn
   }
 

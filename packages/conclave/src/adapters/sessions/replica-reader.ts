@@ -12,7 +12,7 @@ import type { Session } from '@conclave/core'
 import type { SharedMap } from '@conclave/recipes'
 import { onAbort } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
-import type { InspectedPeer } from '../../peer/monitoring/inspection.ts'
+import type { LocalReplica } from '../../peer/local-replica.ts'
 import type { Propagation } from '../../session/propagation.ts'
 
 /** The limit of a read from the peer, whose thread can hang. */
@@ -22,9 +22,6 @@ const reopening = { pauseMs: 100, maxMs: 10_000 }
 
 export type View = ReturnType<SharedMap<string>['view']>
 
-/** `app.peer`, which is whatever object `join` has got. */
-type AnyPeer = Partial<Peer & InspectedPeer & { readonly hostedPeer: Peer | undefined }>
-
 /** The data of a znode and the zxid of its last change. */
 export interface Znode {
   readonly data: Uint8Array
@@ -33,15 +30,15 @@ export interface Znode {
 
 export class ReplicaReader {
   readonly #view: View
-  readonly #peer: AnyPeer | undefined
+  readonly #replica: LocalReplica
   #readOnly: Session | undefined
   #isOpening = false
   /** True if an ACL keeps the read-only session out, because that has no identity. */
   #isRefused = false
 
-  constructor(view: View, peer: unknown) {
+  constructor(view: View, replica: LocalReplica) {
     this.#view = view
-    this.#peer = peer as AnyPeer | undefined
+    this.#replica = replica
     onAbort(view.closed, () => this.#dropReadOnly())
     this.#maybeOpen()
   }
@@ -75,7 +72,7 @@ export class ReplicaReader {
   async findAgain(path: string): Promise<Znode | undefined | 'unanswered'> {
     const view = this.#view
     const endMs = view.localMs + reopening.maxMs
-    while (this.#peer?.inspect !== undefined && view.localMs < endMs) {
+    while (this.#replica.readZnode !== undefined && view.localMs < endMs) {
       await view.sleep(reopening.pauseMs)
       const znode = await this.find(path)
       if (!view.isFresh()) break
@@ -101,14 +98,14 @@ export class ReplicaReader {
 
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
     const zxid = this.#view.confirmedZxid ?? Infinity
-    const answer = await this.#peer?.inspect?.({ about: 'znode', path })
+    const answer = await this.#replica.readZnode?.(path)
     if (answer === undefined || answer.lastApplied < zxid) return 'unanswered'
     const { znode } = answer
     return znode && { data: Buffer.from(znode.base64, 'base64'), stat: znode.stat }
   }
 
   #maybeOpen(): void {
-    const peer = this.#peer && 'role' in this.#peer ? (this.#peer as Peer) : this.#peer?.hostedPeer
+    const peer = this.#replica.hostedPeer()
     const isNeeded = this.#readOnly === undefined && !this.#isOpening && !this.#isRefused
     if (peer === undefined || !isNeeded || this.#view.closed.aborted) return
     this.#isOpening = true

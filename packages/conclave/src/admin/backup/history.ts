@@ -14,7 +14,7 @@ import {
   type ChainStart,
   type Head,
 } from '@conclave/core/internal'
-import { badOption, callKeys, checkCallOptions, systemClock } from '@conclave/runtime'
+import { badOption, callKeys, checkCallOptions, machineClock } from '@conclave/runtime'
 import {
   backupOfReplica,
   backupOfZnodes,
@@ -161,7 +161,7 @@ export function rewindBackup(
 export function resetBackup(backup: string, options: RewindOptions = {}): Promise<void> {
   return withName('resetBackup()', backup, options, async (archive, name) => {
     await replaceHead(archive, name, ({ generation, chain }) => {
-      const [last, upToMs] = [chain?.end.last ?? makeZxid(1, 1), Math.floor(systemClock.wallMs())]
+      const [last, upToMs] = [chain?.end.last ?? makeZxid(1, 1), Math.floor(machineClock.wallMs())]
       const start = { end: { last, crc: 0 }, generation: generation + 1, upToMs }
       return archive.uploadSnapshot(backupOfZnodes(systemRecords(), last, upToMs), start)
     })
@@ -191,7 +191,7 @@ function timeOption(time: unknown, name: string): number {
 
 /** A rewind to the future would undo nothing, but stop the service and lose its last writes. */
 export function pastTime(time: unknown, name: string, action: string): number {
-  const [timeMs, nowMs] = [timeOption(time, name), systemClock.wallMs()]
+  const [timeMs, nowMs] = [timeOption(time, name), machineClock.wallMs()]
   if (timeMs <= nowMs + maxClockSkewMs) return timeMs
   throw new CoordinationError(
     'BAD_OPTION',
@@ -279,7 +279,7 @@ export async function replaceHead(
     ahead ??= await chainsAheadOf(archive, current)
     chain ??= typeof source === 'function' ? await source(head) : source
     // A durable write since the read of the head makes the write below fail, so the start follows all of them.
-    if (chain !== source) start = planStart(current, chain, Math.floor(systemClock.wallMs()))
+    if (chain !== source) start = planStart(current, chain, Math.floor(machineClock.wallMs()))
     const starts = nextStarts(current, ahead, start ? [start] : [])
     const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name, starts }
     if ((await archive.writeHead(next, found.version)) !== null) return start

@@ -1,7 +1,7 @@
 /** Reads from shared storage alone which replicas use it, and how recent its data is. */
 import type { Call } from '@conclave/core'
 import { formatAddress, profileOf, type Head, type Registration } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { Registry, type Archive } from '@conclave/storage'
 import { discoveryOption } from '../../options/discovery-options.ts'
 import { usingArchive } from './using-archive.ts'
@@ -68,7 +68,7 @@ export function inspectService(url: string, call?: Call): Promise<ServiceInfo> {
 async function watchHead(
   archive: Archive,
 ): Promise<Pick<ServiceInfo, 'state'> & { readonly head: Head | null }> {
-  const endMs = systemClock.nowMs() + silentMs
+  const endMs = machineClock.nowMs() + silentMs
   let counter: number | undefined
   for (;;) {
     const reading = await archive.readHead()
@@ -77,10 +77,11 @@ async function watchHead(
     if (head.claimant !== 0) return { head, state: 'starting' }
     if (head.isClosed) return { head, state: 'stopped' }
     counter ??= head.counter
-    const isRecent = Math.abs(systemClock.wallMs() - (profileOf(head)?.renewedAtMs ?? 0)) < silentMs
+    const isRecent =
+      Math.abs(machineClock.wallMs() - (profileOf(head)?.renewedAtMs ?? 0)) < silentMs
     if (isRecent || head.counter !== counter) return { head, state: 'running' }
-    if (systemClock.nowMs() >= endMs) return { head, state: 'silent' }
-    await new Promise<void>((resolve) => systemClock.after(pollMs, resolve))
+    if (machineClock.nowMs() >= endMs) return { head, state: 'silent' }
+    await new Promise<void>((resolve) => machineClock.after(pollMs, resolve))
   }
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Call } from '@conclave/core'
 import { CoordinationError, messageOf, type Head } from '@conclave/core/internal'
-import { systemClock, warn } from '@conclave/runtime'
+import { machineClock, warn } from '@conclave/runtime'
 import { nextStarts, runsUpTo, type Archive } from '@conclave/storage'
 import { leaveMoveNote, removeMoveNote } from '../../archive/move-note.ts'
 import { originOf } from '../../archive/origin.ts'
@@ -30,10 +30,10 @@ const maxParallelRequests = 4
  * complete and current data, or if `to` has anything but an earlier state of the same service.
  */
 export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
-  const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), systemClock.nowMs()]
+  const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), machineClock.nowMs()]
   const rest = (): Call => ({
     signal,
-    timeoutMs: timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - systemClock.nowMs())),
+    timeoutMs: timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - machineClock.nowMs())),
   })
   // The move works without the notes, for example with credentials that may only read `from`.
   const orWarn = (flaw: string) => (error: unknown) => {
@@ -58,7 +58,7 @@ export async function moveBackup(from: string, to: string, call?: Call): Promise
   })
   if (originOf(target) === origin) return
   await usingArchive(what, from, rest(), (archive) =>
-    leaveMoveNote(archive, target, new Date(systemClock.wallMs())),
+    leaveMoveNote(archive, target, new Date(machineClock.wallMs())),
   ).catch(orWarn('a replica that starts with the old URL will not warn of the move'))
 }
 

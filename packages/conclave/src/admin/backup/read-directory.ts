@@ -11,7 +11,7 @@ import {
 } from '@conclave/core/internal'
 import type { AclLine, ReadResult, Zxid } from '@conclave/core'
 import { backupStopped, CorruptionError, StoppedStore } from '@conclave/storage'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { usedDirOption } from '../../options/options.ts'
@@ -153,7 +153,7 @@ export async function readDirectory(dir: string): Promise<StoppedPeer> {
 export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, void, undefined> {
   const path = usedDirOption(dir)
   try {
-    yield* backupStopped(path, systemClock.wallMs())
+    yield* backupStopped(path, machineClock.wallMs())
   } catch (error) {
     throw corruptionError(path, error)
   }

@@ -7,7 +7,13 @@ import { readFile, rm } from 'node:fs/promises'
 import type { Bytes } from '@conclave/core'
 import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
 import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
-import { flagOption, refuseUnknownKeys, requireBag, systemClock, type Bag } from '@conclave/runtime'
+import {
+  flagOption,
+  refuseUnknownKeys,
+  requireBag,
+  machineClock,
+  type Bag,
+} from '@conclave/runtime'
 import {
   backupOption,
   discoveryOption,
@@ -103,7 +109,7 @@ export async function orderRecovery(
   const { dir, minEpoch, force } = orderOption(bag)
   const ensembleId = (await readIdentity(dir))?.ensembleId ?? 0
   if (ensembleId === 0) throw noData(dir)
-  const order = { ensembleId, minEpoch, force, untilMs: systemClock.wallMs() + orderValidMs }
+  const order = { ensembleId, minEpoch, force, untilMs: machineClock.wallMs() + orderValidMs }
   await replaceFile(recoveryOrderIn(dir), `${JSON.stringify(order)}\n`)
 }
 
@@ -117,7 +123,7 @@ export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
   if (order === null) return
   const isOurs = order['ensembleId'] === (await readIdentity(dir))?.ensembleId
   try {
-    if (isOurs && !(systemClock.wallMs() <= Number(order['untilMs']))) {
+    if (isOurs && !(machineClock.wallMs() <= Number(order['untilMs']))) {
       throw new CoordinationError('CONFIG_MISMATCH', 'the order is more than an hour old')
     }
     const minEpoch = Math.max(options.minEpoch, Number(order['minEpoch']) || 0)
@@ -162,7 +168,7 @@ async function recoverRunning(
   const asked = { what: `recover ${dir}`, path: recoveryPath, body, isChange: true, isUrgent: true }
   const { signal: never } = new AbortController()
   try {
-    return (await new HostRequests(dir, systemClock, never, () => never).json(
+    return (await new HostRequests(dir, machineClock, never, () => never).json(
       asked,
       {},
     )) as Recovered

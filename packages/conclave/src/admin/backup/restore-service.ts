@@ -18,7 +18,7 @@ import {
   type Head,
   type Replica,
 } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, flagOption, systemClock } from '@conclave/runtime'
+import { callKeys, checkCallOptions, flagOption, machineClock } from '@conclave/runtime'
 import {
   backupOfReplica,
   BackupReader,
@@ -92,7 +92,7 @@ export async function restoreService(
     const epoch = firstEpochOf(file, minEpoch)
     return await usingArchive(what, backup, { signal, timeoutMs }, async (archive) => {
       const found = await inspect(archive, file)
-      const nowMs = Math.floor(systemClock.wallMs())
+      const nowMs = Math.floor(machineClock.wallMs())
       // Empty replicas refuse a head with another name than theirs.
       const inUrl =
         found === 'empty' || found === 'broken' ? discoveryOption(backup).name : undefined

@@ -7,7 +7,7 @@ import {
   integerOption,
   refuseUnknownKeys,
   requireBag,
-  systemClock,
+  machineClock,
   type Bag,
 } from '@conclave/runtime'
 import { ensembleOption, peerIdOption, type EnsembleMember } from '../../options/member-options.ts'
@@ -74,7 +74,7 @@ export async function restore(source: ByteStream, options: RestoreOptions): Prom
   const minEpoch = minEpochOption(bag['minToken'])
   refuseAborted(options, 'restore()')
   const backup = await BackupReader.open(bytesOf(source, 'restore()', options))
-  return restoreStore(backup, { dir, peerId, members, attempt, minEpoch, clock: systemClock })
+  return restoreStore(backup, { dir, peerId, members, attempt, minEpoch, clock: machineClock })
 }
 
 function membersOption({ ensemble }: Bag, id: number): readonly Member[] {

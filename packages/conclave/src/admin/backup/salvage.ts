@@ -1,5 +1,5 @@
 /** Makes a backup from a corrupt store, for which no other copy exists. */
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { backupOfReplica, salvageStore } from '@conclave/storage'
 import { usedDirOption } from '../../options/options.ts'
 import { corruptionError } from '../../peer/opening/recovery.ts'
@@ -26,7 +26,7 @@ export async function salvageDirectory(dir: string): Promise<Salvaged> {
   const path = usedDirOption(dir)
   try {
     const { replica, ...findings } = await salvageStore(path)
-    return { ...findings, backup: backupOfReplica(replica, systemClock.wallMs()) }
+    return { ...findings, backup: backupOfReplica(replica, machineClock.wallMs()) }
   } catch (error) {
     throw corruptionError(path, error, 'This store cannot be salvaged')
   }

@@ -1,7 +1,7 @@
 /** Opens the bucket, database or folder of the option `backup` for one call of an operator. */
 import type { Call } from '@conclave/core'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
-import { badOption, systemClock } from '@conclave/runtime'
+import { badOption, machineClock } from '@conclave/runtime'
 import type { Archive } from '@conclave/storage'
 import { archiveOption, type ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { registryKeys } from '../../options/discovery-options.ts'
@@ -33,7 +33,7 @@ export async function usingArchive<T>(
   refuseAborted(call, what)
   const archive = openArchive(location, onPublishing)
   let cancellation: Cancellation | undefined
-  const release = onCancelled(call, systemClock, (one) => {
+  const release = onCancelled(call, machineClock, (one) => {
     cancellation = one
     archive.place.close()
   })

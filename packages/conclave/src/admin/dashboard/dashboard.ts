@@ -9,7 +9,7 @@ import {
   flagOption,
   refuseUnknownKeys,
   requireBag,
-  systemClock,
+  machineClock,
   type Clock,
 } from '@conclave/runtime'
 import { foreignChange } from '../http/foreign-change.ts'
@@ -79,7 +79,12 @@ export function dashboard(
   const bag = requireBag(options, 'the second argument of dashboard()')
   refuseUnknownKeys(bag, ['writable', 'auth'])
   const isWritable = flagOption(bag['writable'], 'writable')
-  const pages = new Pages(peer ?? inspected(peer), isWritable, authOption(bag['auth']), systemClock)
+  const pages = new Pages(
+    peer ?? inspected(peer),
+    isWritable,
+    authOption(bag['auth']),
+    machineClock,
+  )
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     pages
       .answer(fromNodeRequest(request))

@@ -6,7 +6,7 @@ import {
   flagOption,
   refuseUnknownKeys,
   requireBag,
-  systemClock,
+  machineClock,
 } from '@conclave/runtime'
 import { refuseDatabaseUrl } from '../../options/options.ts'
 import { backupOfZnodes, epochsSkipped } from '@conclave/storage'
@@ -86,7 +86,7 @@ export async function* importZooKeeper(
     Number(replay.zxid),
   ) as Zxid
   if (epochOf(zxid) > lastImportedEpoch) throw epochTooHigh(epochOf(zxid))
-  for await (const piece of backupOfZnodes(znodes, zxid, systemClock.wallMs())) {
+  for await (const piece of backupOfZnodes(znodes, zxid, machineClock.wallMs())) {
     refuseAborted(options, 'importZooKeeper()')
     yield piece
   }

@@ -3,7 +3,7 @@
  * rejection, which ends the thread, and lets all requests wait for a renewal that hangs.
  */
 import type { AccessToken, GetTokenOptions, TokenCredential } from '@azure/identity'
-import { onAbort, systemClock } from '@conclave/runtime'
+import { onAbort, machineClock } from '@conclave/runtime'
 
 /** A token is renewed in the background this long before it expires, and no longer used in its last second. */
 const beforeExpiryMs = { renew: 120_000, drop: 1_000 }
@@ -40,16 +40,16 @@ export class AzureTokens implements TokenCredential {
     let { token } = slot
     if (
       token === undefined ||
-      systemClock.wallMs() > token.expiresOnTimestamp - beforeExpiryMs.drop
+      machineClock.wallMs() > token.expiresOnTimestamp - beforeExpiryMs.drop
     )
       token = await renew()
-    else if (isDue(token) && systemClock.nowMs() - slot.askedMs >= retryMs)
+    else if (isDue(token) && machineClock.nowMs() - slot.askedMs >= retryMs)
       renew().catch(() => undefined)
     return { token: token.token, expiresOnTimestamp: 0 }
   }
 
   #ask(slot: Slot, scopes: string | string[], options: GetTokenOptions): Promise<AccessToken> {
-    slot.askedMs = systemClock.nowMs()
+    slot.askedMs = machineClock.nowMs()
     return new Promise((resolve, reject) => {
       const asking = new AbortController()
       const giveUp = (): void =>
@@ -59,8 +59,8 @@ export class AzureTokens implements TokenCredential {
         asking.abort()
       }
       const cleanups = [
-        systemClock.after(limitMs.wait, giveUp),
-        systemClock.after(limitMs.abort, end),
+        machineClock.after(limitMs.wait, giveUp),
+        machineClock.after(limitMs.abort, end),
         onAbort(this.#closed, end),
       ]
       void this.#identity
@@ -78,7 +78,7 @@ export class AzureTokens implements TokenCredential {
 
 function isDue({ expiresOnTimestamp, refreshAfterTimestamp = Infinity }: AccessToken): boolean {
   return (
-    systemClock.wallMs() >
+    machineClock.wallMs() >
     Math.min(refreshAfterTimestamp, expiresOnTimestamp - beforeExpiryMs.renew)
   )
 }

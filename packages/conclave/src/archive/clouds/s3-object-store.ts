@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { env } from 'node:process'
 import type * as Sdk from '@aws-sdk/client-s3'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import type { ObjectStore, StoredObject } from '@conclave/storage'
 import type { ArchivePlace } from '../url/archive-options.ts'
 import { failure, unknownFailure } from '../sdk/failure.ts'
@@ -201,21 +201,21 @@ export class S3ObjectStore implements ObjectStore {
   /** Replaces a client whose credentials hang. The SDK lets all requests wait for one lookup, longer than a lease. */
   #maybeDropLookup(): void {
     if (this.#lookup === undefined) {
-      const lookup = (this.#lookup = { sinceMs: systemClock.nowMs() })
+      const lookup = (this.#lookup = { sinceMs: machineClock.nowMs() })
       const onEnded = (): void => {
         if (this.#lookup !== lookup) return
         this.#lookup = undefined
         this.#patienceMs = firstPatienceMs
       }
       this.#client.config.credentials().then(onEnded, onEnded)
-    } else if (systemClock.nowMs() - this.#lookup.sinceMs >= this.#patienceMs) {
+    } else if (machineClock.nowMs() - this.#lookup.sinceMs >= this.#patienceMs) {
       this.#patienceMs = Math.min(2 * this.#patienceMs, maxPatienceMs)
       this.#reload()
     }
   }
 
   #reload(): void {
-    this.#reloadedMs = systemClock.nowMs()
+    this.#reloadedMs = machineClock.nowMs()
     this.#lookup = undefined
     // The SDK reads a profile only once, but an agent may have renewed its file. The connections stay.
     const { requestHandler } = this.#client.config
@@ -227,7 +227,7 @@ export class S3ObjectStore implements ObjectStore {
     if (/content-?md5/i.test(name + message)) return (this.#sendsMd5 = true)
     if (![...refusedCredentials, 'AccessDenied', 'CredentialsProviderError'].includes(name))
       return false
-    if (systemClock.nowMs() - this.#reloadedMs >= reloadMs) this.#reload()
+    if (machineClock.nowMs() - this.#reloadedMs >= reloadMs) this.#reload()
     return name !== 'CredentialsProviderError'
   }
 

@@ -3,7 +3,7 @@
  * a pooler may give each to another server process. A failure ends the connection, which may lead to a former primary.
  */
 import { messageOf } from '@conclave/core/internal'
-import { systemClock, type CancelTimer } from '@conclave/runtime'
+import { machineClock, type CancelTimer } from '@conclave/runtime'
 import {
   isSocket,
   type PostgresLogin,
@@ -77,7 +77,7 @@ export class PostgresLane {
       throw error
     } finally {
       signal?.removeEventListener('abort', this.#disconnect)
-      if (this.#session?.isUsable) this.#cancelIdle = systemClock.after(idleMs, this.#disconnect)
+      if (this.#session?.isUsable) this.#cancelIdle = machineClock.after(idleMs, this.#disconnect)
     }
   }
 
@@ -165,7 +165,7 @@ export class PostgresLane {
     const session = new PostgresSession(this.#driver, login, server, tls)
     this.#session = session
     const cancelTimer =
-      this.#hosts.order.length > 1 ? systemClock.after(hostMs, this.#disconnect) : undefined
+      this.#hosts.order.length > 1 ? machineClock.after(hostMs, this.#disconnect) : undefined
     await session.open().finally(cancelTimer)
     return session
   }

@@ -5,7 +5,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { messageOf } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { failure } from '../sdk/failure.ts'
 import { NoPassword } from './postgres-errors.ts'
 import { callForPassword, withoutLineEnd } from '../url/database-password.ts'
@@ -58,7 +58,7 @@ export class PostgresPasswords {
     const kept = asked.then((password) => void this.#previous.set(server, password))
     let giveUp: (error: Error) => void = () => undefined
     const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
-    const cancelTimer = systemClock.after(waitMs, () =>
+    const cancelTimer = machineClock.after(waitMs, () =>
       giveUp(new Error(`no answer within ${waitMs / 1_000} s`)),
     )
     this.#waits.add(giveUp)

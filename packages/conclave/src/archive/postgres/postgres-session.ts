@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import type * as Sdk from 'pg'
 import {
   isSocket,
@@ -161,7 +161,7 @@ export class PostgresSession {
 function closeOf(socket: Duplex): Promise<void> {
   if (socket.destroyed) return Promise.resolve()
   return new Promise((resolve) => {
-    const cancelTimer = systemClock.after(partingMs, () => socket.destroy())
+    const cancelTimer = machineClock.after(partingMs, () => socket.destroy())
     socket.once('close', () => {
       cancelTimer()
       resolve()

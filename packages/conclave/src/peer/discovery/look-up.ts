@@ -9,7 +9,7 @@ import dns from 'node:dns'
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { formatAddress, messageOf, show, type MemberAddress } from '@conclave/core/internal'
-import { onAbort, systemClock } from '@conclave/runtime'
+import { onAbort, machineClock } from '@conclave/runtime'
 import { Registry } from '@conclave/storage'
 import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import { addressOption, type AddressSource } from '../../options/discovery-options.ts'
@@ -101,7 +101,7 @@ async function callDiscover(
 ): Promise<MemberAddress[]> {
   let giveUp: (error: Error) => void = () => undefined
   const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
-  const cancel = systemClock.after(functionDeadlineMs, () =>
+  const cancel = machineClock.after(functionDeadlineMs, () =>
     giveUp(new Error(`no answer within ${String(functionDeadlineMs)} ms`)),
   )
   const forget = onAbort(signal, () => giveUp(new Error('the peer is closed')))

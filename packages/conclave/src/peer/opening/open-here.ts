@@ -4,7 +4,7 @@ import { hostname } from 'node:os'
 import type { MemberAddress } from '@conclave/core/internal'
 import { openTcpTransport, type ListeningTransport } from '@conclave/net'
 import { freeBytesOf, openStore, pageCodec, type ReaderThreads } from '@conclave/storage'
-import { containerMemory, sharedMemory, systemClock, warn } from '@conclave/runtime'
+import { containerMemory, sharedMemory, machineClock, warn } from '@conclave/runtime'
 import { storeChannel } from '../../platform/diagnostics.ts'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
@@ -75,8 +75,8 @@ export async function openHere(
   const archive = options.archive && openArchive(options.archive, publishingWarner(emitWarning))
   const clients = new PeerPortClients()
   const started = await startPeer(options, {
-    onLoading: (treeBytes) => memory.onLoading(treeBytes, systemClock.nowMs()),
-    clock: systemClock,
+    onLoading: (treeBytes) => memory.onLoading(treeBytes, machineClock.nowMs()),
+    clock: machineClock,
     entropy: systemEntropy,
     openStore: (replicas, listener, newDirectoryId) =>
       openStore({
@@ -89,7 +89,7 @@ export async function openHere(
         onReplay: (message) => emitWarning(snapshotWarning, message),
         ...replicas,
         listener,
-        clock: systemClock,
+        clock: machineClock,
         readerThreads: readerThreadsOf(id, memory, application !== undefined),
       }),
     ...networkOf(options, find, clients),
@@ -105,12 +105,12 @@ export async function openHere(
   const replacement: StoreReplacement = new StoreReplacement(started, parts)
   const recover: Recover = (request) => replacement.recover(request)
   void started.peer.closed.then(() => ended.abort())
-  watchSharers(dir, started, systemClock)
+  watchSharers(dir, started, machineClock)
   started.driver.afterStep = (nowMs) => {
     memory.poll(started, nowMs)
     disk.poll(started, nowMs)
   }
-  started.driver.afterStep(systemClock.nowMs())
+  started.driver.afterStep(machineClock.nowMs())
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
     clients.open(endpoint, started)
@@ -130,7 +130,7 @@ function archiveHostOf(
   warn: Warn,
   prepareStore: ArchiveHost['prepareStore'],
 ): ArchiveHost {
-  const greet = network === null ? undefined : greeter(network, systemClock)
+  const greet = network === null ? undefined : greeter(network, machineClock)
   const onHeadFound = location === null ? undefined : moveWarner(archive, location.label, warn)
   if (location !== null) archive.onHead = schemaWarner(location, warn)
   return { archive, greet, onHeadFound, prepareStore }
@@ -158,7 +158,7 @@ function networkOf(
         silentPeerMs: timing.silentPeerMs,
         limits: linkLimitsOf(limits),
         tls: network.tls,
-        clock: systemClock,
+        clock: machineClock,
         ...(network.secret === null ? {} : { secret: network.secret }),
       }
       transport = await openTcpTransport(links, listener)

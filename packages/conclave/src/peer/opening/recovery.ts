@@ -26,7 +26,7 @@ import {
   type SeedOfStore,
   type StoppedStore,
 } from '@conclave/storage'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import type { ArchiveLocation } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { newDirectoryId, systemEntropy } from '../../platform/entropy.ts'
@@ -81,7 +81,7 @@ export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<R
       minEpoch: seeding.minEpoch,
       chosen: seeding.chosen,
       restart: seeding.restart,
-      clock: systemClock,
+      clock: machineClock,
     })
     const lost = { lastZxid: tail.last, sessionCount: state.replica.sessions.size }
     return { ensembleId, formerEnsembleId: former.ensembleId, ...lost, silent, keptIn }

@@ -29,7 +29,7 @@ import {
   type LockedDirectory,
   type RestartNote,
 } from '@conclave/storage'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import type { PeerOptions } from '../../options/options.ts'
 import { newDirectoryId, systemEntropy } from '../../platform/entropy.ts'
 import type { PreparedRestore } from '../archive/archive-work.ts'
@@ -124,7 +124,7 @@ export class StoreReplacement {
   /** Builds the store for the reopening `restore`. */
   async prepare({ backup, seed, ...prepared }: PreparedRestore): Promise<void> {
     const { dir, id } = this.#parts.options
-    await prepareStore(backup, { ...seed, dir, peerId: id, clock: systemClock })
+    await prepareStore(backup, { ...seed, dir, peerId: id, clock: machineClock })
     this.#prepared = prepared
   }
 
@@ -171,7 +171,7 @@ export class StoreReplacement {
       case 'take-back':
         return [
           'it takes its former data back',
-          (directory) => takeStoreBack(directory, systemClock),
+          (directory) => takeStoreBack(directory, machineClock),
         ]
     }
   }
@@ -203,7 +203,7 @@ export class StoreReplacement {
     )
     return async (directory) => {
       const next = { directoryId: newDirectoryId(systemEntropy), restart }
-      this.#announce(restart, await setStoreAside(directory, next, systemClock))
+      this.#announce(restart, await setStoreAside(directory, next, machineClock))
     }
   }
 
@@ -215,7 +215,7 @@ export class StoreReplacement {
     const message = loss ?? (hasData ? replaced : null)
     const restart = message === null ? null : noteOf(message)
     return async (directory) => {
-      const keptIn = await switchToPrepared(directory, restart, systemClock)
+      const keptIn = await switchToPrepared(directory, restart, machineClock)
       if (!hasData) await removeDirectory(keptIn)
       if (restart === null) return
       if (hasData) this.#announce(restart, keptIn)
@@ -249,5 +249,5 @@ export class StoreReplacement {
 }
 
 function noteOf(message: string): RestartNote {
-  return { atMs: systemClock.wallMs(), message }
+  return { atMs: machineClock.wallMs(), message }
 }

@@ -8,7 +8,7 @@ import {
   type ServerFinder,
   type SessionEnding,
 } from '@conclave/zookeeper'
-import { realClock } from '@conclave/runtime'
+import { deduplicationKey, realClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
@@ -109,7 +109,7 @@ export async function openRemoteSession(
 function reasonsOf(trouble: string): readonly WaitReason[] {
   const advice = 'check the address, and with `conclave status` that a quorum of the servers runs'
   return [
-    { key: trouble.replace(/: .*/s, (why) => why.replace(/\d+/g, '')), text: trouble },
+    { key: trouble.replace(/: .*/s, deduplicationKey), text: trouble },
     { key: advice, text: advice },
   ]
 }

@@ -6,7 +6,7 @@
  * The delay has two parts around the application's own exit listeners. The first comes before them, because one of them
  * may end the process. It is short, because a process manager may kill the process before they have run.
  */
-import { systemClock, warnAtExit } from '@conclave/runtime'
+import { machineClock, warnAtExit } from '@conclave/runtime'
 import type { ExitProgress } from '../messages/messages.ts'
 import type { WorkerChannel } from './worker-channel.ts'
 
@@ -82,7 +82,7 @@ function onUncaught(): void {
 }
 
 function beginExit(): void {
-  const sinceMs = systemClock.nowMs()
+  const sinceMs = machineClock.nowMs()
   setImmediate(cancelExit)
   const untilMs = sinceMs + maxDelayMs
   const first = progressOf(Math.min(untilMs, sinceMs + delayMs.first), untilMs)
@@ -93,7 +93,7 @@ function beginExit(): void {
 function finishExit(): void {
   const untilMs = takeUnfinished()
   if (untilMs === undefined) return
-  warnOfUnsaved(progressOf(untilMs, Math.max(untilMs, systemClock.nowMs() + answerMs)))
+  warnOfUnsaved(progressOf(untilMs, Math.max(untilMs, machineClock.nowMs() + answerMs)))
 }
 
 /** Runs only if the process lives on: a later listener has thrown, or a program has emitted the event itself. */
@@ -126,7 +126,7 @@ function beforeNestedExit(act: () => void): () => void {
  * error from here would replace the application's own, and its exit code.
  */
 function progressOf(answerByMs: number, untilMs: number): ExitProgress[] {
-  const withinMs = Math.max(0, answerByMs - answerMs - systemClock.nowMs())
+  const withinMs = Math.max(0, answerByMs - answerMs - machineClock.nowMs())
   const silent = {
     isDone: true,
     failure: `the peer's thread has not answered within ${maxDelayMs} ms`,

@@ -6,7 +6,7 @@ import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { CloseBudget } from '../../peer/close-budget.ts'
 import { BackupTable, ownBuffersOf } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
@@ -176,7 +176,7 @@ class PeerService {
       case 'reconfigure':
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
-        return peer.close(new CloseBudget({ ...request, signal }, systemClock))
+        return peer.close(new CloseBudget({ ...request, signal }, machineClock))
       case 'cancel-exit':
         this.#exit = undefined
         this.#started.driver.cancelExit()

@@ -1,6 +1,6 @@
 /** How the search for a database's password ends. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { PostgresPasswords } from '../../../src/archive/postgres/postgres-passwords.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
 import { resolveOptions } from '../../../src/options/options.ts'
@@ -45,7 +45,7 @@ test('after a failure, the previous password of that host is used', async () => 
 
 describe('a function that hangs', () => {
   test('is given up, and its late answer serves the next connection', async () => {
-    const timers = vi.spyOn(systemClock, 'after').mockImplementation((_, onDue) => {
+    const timers = vi.spyOn(machineClock, 'after').mockImplementation((_, onDue) => {
       const timer = setImmediate(onDue)
       return () => clearImmediate(timer)
     })
