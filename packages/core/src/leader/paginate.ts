@@ -86,6 +86,12 @@ export class Pagination {
     assert(isItsDraft, 'Z8: a leader applies only its own drafts, in order')
     return draft.txns
   }
+
+  /** Returns the txns of a page that is not applied yet, if it is one of these drafts. */
+  find(page: Page): readonly Txn[] | undefined {
+    for (const draft of this.#drafts) if (draft.first === page.first) return draft.txns
+    return undefined
+  }
 }
 
 /**

@@ -272,6 +272,11 @@ export class RequestProcessor {
     return this.#pagination.take(page)
   }
 
+  /** Like `take`, but leaves the draft in place. */
+  find(page: Page): readonly Txn[] | undefined {
+    return this.#pagination.find(page)
+  }
+
   /** Updates the leader's state after a page is applied. */
   onApplied(page: Page, txns: readonly Txn[]): void {
     for (let index = 0; index < txns.length; index += 1) {

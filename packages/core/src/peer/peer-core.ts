@@ -134,8 +134,9 @@ export class PeerCore {
     return this.#state.history.pagesAfter(this.replica.lastApplied) ?? []
   }
 
+  /** `page` must be one of `unappliedPages`. */
   txnsOf(page: Page): readonly Txn[] {
-    return this.#state.options.codec.decode(page)
+    return this.#router.preview(page)
   }
 
   /** Every peer in contact with the leader has received the log up to here; `undefined` until `spread-requested`. */

@@ -33,6 +33,7 @@ import type { ArchiveMarker } from '../state/archive-marker.ts'
 import type { Replica } from '../state/replica.ts'
 import type { ForwardedRequest, SessionMove, SessionRequest } from '../state/request.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
+import type { Txn } from '../state/txn.ts'
 
 export interface RouterOptions {
   readonly id: PeerId
@@ -43,9 +44,14 @@ export interface RouterOptions {
 /** Where the hosted sessions send their requests; `null` while there is no leader. */
 type Upstream = RequestProcessor | { readonly leader: PeerId; readonly epoch: number } | null
 
+/** Twice the pages that a leader has in flight by default. A peer that catches up has far more, and decodes those twice. */
+const maxPreviews = 8
+
 export class RequestRouter implements StateMachine {
   readonly #options: RouterOptions
   readonly #outbox: Outbox
+  /** The decoded txns of pages that `preview` has shown, until they are applied. */
+  readonly #previews = new Map<Page, readonly Txn[]>()
   readonly #hosting: Hosting
   readonly #observer: SessionNotifier
   /** The latest applied changes, for watches that continue after a zxid. */
@@ -210,10 +216,22 @@ export class RequestRouter implements StateMachine {
     this.#hosting.renumber(id)
   }
 
+  /** Returns the txns of a page that is not applied yet. `apply` then need not decode it again. */
+  preview(page: Page): readonly Txn[] {
+    const known = this.#processor?.find(page) ?? this.#previews.get(page)
+    if (known !== undefined) return known
+    const txns = this.#options.codec.decode(page)
+    if (this.#previews.size >= maxPreviews) this.#previews.clear()
+    this.#previews.set(page, txns)
+    return txns
+  }
+
   /** Applies a committed page and notifies the sessions. Returns the number of watch events. */
   apply(page: Page): number {
     const processor = this.#processor
-    const txns = processor === null ? this.#options.codec.decode(page) : processor.take(page)
+    const txns =
+      processor?.take(page) ?? this.#previews.get(page) ?? this.#options.codec.decode(page)
+    this.#previews.delete(page)
     this.#observer.beginPage()
     this.#replica.apply(page, txns, this.#observer)
     processor?.onApplied(page, txns)

@@ -1,5 +1,5 @@
 /** How new sessions and unanswered requests survive a change of leader. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   advanceZxid,
   epochOf,
@@ -48,6 +48,23 @@ test('a follower knows how far it is behind the last heartbeat of its leader', (
   expect(server.behind, 'in a new epoch').toBe(7)
   server.dropLeader()
   expect(server.behind, 'without a leader').toBeNull()
+})
+
+test('a preview of a page costs no second decoding, and none on the leader', () => {
+  const peers = new TestPeers(2)
+  peers.elect(1)
+  const session = peers.session(1)
+  peers.peer(1).request(session, 1, create('/a'))
+  peers.step(peers.peer(1))
+  peers.propose()
+  const decode = vi.spyOn(peers.pages, 'decode')
+
+  for (const { server } of peers.peers)
+    expect(server.preview(peers.history.at(-1)!)).toMatchObject([{ type: 'create', path: '/a' }])
+  peers.settle()
+
+  expect(peers.peer(2).server.replica.lastApplied).toBe(peers.end.last)
+  expect(decode).toHaveBeenCalledOnce()
 })
 
 describe('new sessions', () => {

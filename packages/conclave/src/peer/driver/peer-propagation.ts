@@ -6,6 +6,8 @@ import type { Propagation } from '../../session/propagation.ts'
 /** The leader gives up a learner sooner, so this limits only the wait for a leader that has fallen silent. */
 const maxWaitMs = 1_000
 
+type Change = Txn | Extract<Txn, { readonly txns: unknown }>['txns'][number]
+
 interface Wait {
   readonly upTo: Zxid
   readonly end: () => void
@@ -32,15 +34,19 @@ export class PeerPropagation implements Propagation {
   }
 
   isPending(path: string): boolean {
-    return this.#peer.core.unappliedPages.some((page) => this.pathsOf(page).has(path))
+    return this.#peer.core.unappliedPages.some((page) => {
+      const paths = this.#paths.get(page) ?? new Set(this.pathsOf(page))
+      this.#paths.set(page, paths)
+      return paths.has(path)
+    })
   }
 
-  /** Returns the znodes that the sessions' writes in this page change. */
-  pathsOf(page: Page): ReadonlySet<string> {
-    let paths = this.#paths.get(page)
-    if (paths === undefined) {
-      paths = new Set(this.#peer.core.txnsOf(page).flatMap(changedBy))
-      this.#paths.set(page, paths)
+  /** Returns the znodes that the sessions' writes in an unapplied page change. */
+  pathsOf(page: Page): string[] {
+    const paths: string[] = []
+    for (const txn of this.#peer.core.txnsOf(page)) {
+      if ('txns' in txn) for (const one of txn.txns) addPath(paths, one)
+      else addPath(paths, txn)
     }
     return paths
   }
@@ -75,9 +81,6 @@ export class PeerPropagation implements Propagation {
   }
 }
 
-function changedBy(txn: Txn): string[] {
-  const changes = 'txns' in txn ? txn.txns : [txn]
-  return changes.flatMap((one) =>
-    one.type === 'create' || one.type === 'set' || one.type === 'delete' ? one.path : [],
-  )
+function addPath(paths: string[], txn: Change): void {
+  if (txn.type === 'create' || txn.type === 'set' || txn.type === 'delete') paths.push(txn.path)
 }

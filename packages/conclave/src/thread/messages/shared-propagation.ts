@@ -7,7 +7,7 @@ import { slotCount, slotOf } from './path-slots.ts'
 
 const word = { isSpread: 0, tracking: 1 } as const
 const wordBytes = 8
-/** The peer decodes each page a second time for this, so it begins only when the application asks. */
+/** This costs the peer time for every write, so it begins only when the application asks. */
 const tracking = { off: 0, wanted: 1, on: 2 } as const
 
 export const sharedPropagationBytes = wordBytes + 8 * slotCount
