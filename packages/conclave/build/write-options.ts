@@ -276,14 +276,24 @@ function rowsOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
   return [row, ...nestedIn(member.type).flatMap((field) => rowsOf(owner, field, fieldPrefix))]
 }
 
+/** These mean the same in every recipe, so only `AppOptions` describes them. */
+function isForTests({ name }: ts.TypeElement): boolean {
+  return ['clock', 'entropy'].includes(name?.getText() ?? '')
+}
+
 function sectionOf(name: string, use: string, node: ts.InterfaceDeclaration): string {
   const bases = (node.heritageClauses ?? [])
     .flatMap((clause) => clause.types.map((base) => base.expression.getText()))
     .filter((base) => listed.has(base))
   const inherited = bases.map((base) => ` Includes ${linkTo(base)}.`).join('')
-  const rows = node.members.flatMap((member) => rowsOf(name, member))
-  const table = ['| option | type | default | meaning |', '|---|---|---|---|', ...rows]
-  return `### ${name}\n\n${use}${inherited}\n\n${table.join('\n')}`
+  const repeated = name === 'AppOptions' ? [] : node.members.filter(isForTests)
+  const names = repeated.map((member) => `\`${member.name?.getText()}\``).join(' and ')
+  const also = names === '' ? '' : ` Also takes [${names}](#appoptions).`
+  const rows = node.members.flatMap((member) =>
+    repeated.includes(member) ? [] : rowsOf(name, member),
+  )
+  const table = ['', '', '| option | type | default | meaning |', '|---|---|---|---|', ...rows]
+  return `### ${name}\n\n${use}${inherited}${also}${rows.length === 0 ? '' : table.join('\n')}`
 }
 
 function render(): string {
