@@ -77,6 +77,8 @@ export class Neighbour {
     if (isListed === this.#isListed) return
     this.#isListed = isListed
     if (!isListed) {
+      // It has never been reached, and may have published to the others.
+      this.#isSuspect ||= this.isAwaited && this.#state === 'new'
       this.#stopWaiting()
       return this.#clearSuspicion()
     }

@@ -41,7 +41,7 @@ export class ServedClient {
     const options = { clock: host.clock, silentPings: clientSilentPings, shared: host.shared }
     this.wire = new Wire(stream, options, {
       onFrame: (frame) => this.#onFrame(frame),
-      onClosed: () => this.close(),
+      onClosed: (isSilent) => this.close(isSilent),
       onOverflow: () => host.onGapSent(),
     })
   }
@@ -64,9 +64,10 @@ export class ServedClient {
     else if (this.state !== 'finished') this.close()
   }
 
-  close(): void {
+  /** The first message of a silent client may never have arrived. */
+  close(isSilent = false): void {
     this.wire.close()
-    const mayHaveLost = this.#hasPublished && this.state === 'served'
+    const mayHaveLost = (this.#hasPublished || isSilent) && this.state === 'served'
     this.#end('gone', mayHaveLost)
   }
 
