@@ -112,6 +112,20 @@ const takeoverBugs = [
     'isAncestors',
     'has replaced the owner in order',
   ],
+  [
+    'a later dump of production stops its copy',
+    `${archive}/tenure`,
+    ' || (isDump && claim.isOtherBranch(head, data))',
+    '',
+    'has begun from an earlier dump',
+  ],
+  [
+    'an ensemble takes its successor for a dump',
+    `${archive}/claim`,
+    '!isInLine && this.#lacksSecretOf(head)',
+    'this.#lacksSecretOf(head)',
+    'a successor with a new secret',
+  ],
 ] as const
 
 const saveBugs = [
