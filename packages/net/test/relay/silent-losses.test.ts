@@ -1,5 +1,4 @@
 /** Messages that no relay has ever seen can be lost too. */
-import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { MemoryStream } from '../../src/memory/memory-stream.ts'
 import { clientSilentPings, pingMs } from '../../src/relay/limits.ts'
@@ -14,7 +13,7 @@ function start(network: RelayNetwork | null = null) {
   async function pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 100) {
       clock.advance(100)
-      await turn()
+      await new Promise(setImmediate)
     }
   }
   async function connect() {
