@@ -313,8 +313,8 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/peer/request-router.ts`,
-        from: 'processor === null ? this.#options.codec.decode(page) :',
-        to: 'processor === null ? this.#options.codec.decode(page).map((txn) => ({ ...txn, timeMs: this.#wallMs })) :',
+        from: '?? this.#options.codec.decode(page)',
+        to: '?? this.#options.codec.decode(page).map((txn) => ({ ...txn, timeMs: this.#wallMs }))',
       },
     ],
     found: swarm(),
