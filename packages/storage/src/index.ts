@@ -1,5 +1,6 @@
 /** The exports of the storage package: write-ahead log, snapshots, data directories and backups. */
 export { Archive, type Compression } from './archive/archive.ts'
+export { batchesOf, getBatch } from './archive/batches.ts'
 export { isOvertaken, maxClockSkewMs, nextStarts, planStart } from './archive/chain-history.ts'
 export { runsUpTo, type StoredChain } from './archive/chain-objects.ts'
 export { loadCurrent, tryLoad, type LoadedChain } from './archive/chain-reader.ts'

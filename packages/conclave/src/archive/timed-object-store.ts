@@ -28,6 +28,7 @@ class Unanswered extends Error {}
 export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
   readonly getAll?: NonNullable<ObjectStore['getAll']>
+  readonly putAll?: NonNullable<ObjectStore['putAll']>
   readonly supplant?: NonNullable<ObjectStore['supplant']>
   readonly checkRights?: NonNullable<ObjectStore['checkRights']>
   readonly count?: NonNullable<ObjectStore['count']>
@@ -35,8 +36,6 @@ export class TimedObjectStore implements ObjectStore {
   readonly #place: ObjectStore
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
-  /** How long the last large upload has taken. */
-  #lastUploadMs = 0
   #isClosed = false
 
   constructor(place: ObjectStore, clock: Clock) {
@@ -44,18 +43,22 @@ export class TimedObjectStore implements ObjectStore {
     this.#place = place
     this.#clock = clock
     const getAll = place.getAll?.bind(place)
+    const putAll = place.putAll?.bind(place)
     const supplant = place.supplant?.bind(place)
     const checkRights = place.checkRights?.bind(place)
     const count = place.count?.bind(place)
     const deleteBelow = place.deleteBelow?.bind(place)
     if (getAll) this.getAll = (keys) => this.#download(transferMs, (signal) => getAll(keys, signal))
+    if (putAll) this.putAll = (all) => this.#within(transferMs, (signal) => putAll(all, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
         this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
     if (checkRights) this.checkRights = () => this.#within(briefMs, checkRights)
-    if (count) this.count = (from, to) => this.#transfer((signal) => count(from, to, signal))
+    if (count)
+      this.count = (from, to) => this.#within(transferMs, (signal) => count(from, to, signal))
     if (deleteBelow)
-      this.deleteBelow = (folder) => this.#transfer((signal) => deleteBelow(folder, signal))
+      this.deleteBelow = (folder) =>
+        this.#within(transferMs, (signal) => deleteBelow(folder, signal))
   }
 
   get(key: string): Promise<Uint8Array | null> {
@@ -63,14 +66,9 @@ export class TimedObjectStore implements ObjectStore {
     return this.#download(ms, (signal) => this.#place.get(key, signal))
   }
 
-  async put(key: string, bytes: Uint8Array): Promise<void> {
-    if (bytes.length <= briefBytes)
-      return this.#within(briefMs, (signal) => this.#place.put(key, bytes, signal))
-    return this.#transfer(async (signal) => {
-      const begunMs = this.#clock.nowMs()
-      await this.#place.put(key, bytes, signal)
-      this.#lastUploadMs = this.#clock.nowMs() - begunMs
-    })
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    const ms = bytes.length > briefBytes ? transferMs : briefMs
+    return this.#within(ms, (signal) => this.#place.put(key, bytes, signal))
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
@@ -82,12 +80,12 @@ export class TimedObjectStore implements ObjectStore {
   }
 
   list(folder: string, maxCount?: number): Promise<StoredObject[]> {
-    const list: Request<StoredObject[]> = (signal) => this.#place.list(folder, maxCount, signal)
-    return maxCount === undefined ? this.#transfer(list) : this.#within(briefMs, list)
+    const ms = maxCount === undefined ? transferMs : briefMs
+    return this.#within(ms, (signal) => this.#place.list(folder, maxCount, signal))
   }
 
   folders(folder: string): Promise<string[]> {
-    return this.#transfer((signal) => this.#place.folders(folder, signal))
+    return this.#within(transferMs, (signal) => this.#place.folders(folder, signal))
   }
 
   delete(key: string): Promise<void> {
@@ -107,18 +105,10 @@ export class TimedObjectStore implements ObjectStore {
   #download<T>(ms: number, request: Request<T>): Promise<T> {
     const download = (): Promise<T> => this.#within(ms, request, () => true)
     // A connection that has stalled uses up the whole limit.
-    return download().catch(ifUnanswered(download))
-  }
-
-  /**
-   * A database has one connection for these requests, which a failover can leave half-open, and durable work may wait behind them.
-   * So the first attempt has a short limit, whose end closes that connection. A slow link raises that limit.
-   */
-  #transfer<T>(request: Request<T>): Promise<T> {
-    const patiently = (): Promise<T> => this.#within(transferMs, request)
-    const firstMs = Math.max(briefMs, 3 * this.#lastUploadMs)
-    if (!this.database || firstMs >= transferMs) return patiently()
-    return this.#within(firstMs, request).catch(ifUnanswered(patiently))
+    return download().catch((error: unknown) => {
+      if (error instanceof Unanswered) return download()
+      throw error
+    })
   }
 
   /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
@@ -164,14 +154,6 @@ export class TimedObjectStore implements ObjectStore {
       this.#running.add(fail)
       attempt(1)
     })
-  }
-}
-
-/** Returns a handler that repeats a request which has timed out, and rethrows any other error. */
-function ifUnanswered<T>(repeat: () => Promise<T>): (error: unknown) => Promise<T> {
-  return (error) => {
-    if (error instanceof Unanswered) return repeat()
-    throw error
   }
 }
 

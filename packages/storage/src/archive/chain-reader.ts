@@ -13,6 +13,7 @@ import { BackupReader } from '../backup/backup-reader.ts'
 import { buildReplica, noObserver } from '../backup/loaded-backup.ts'
 import { pageCodec } from '../codec/page-codec.ts'
 import type { Archive } from './archive.ts'
+import { batchesOf, getBatch, type Batch } from './batches.ts'
 import { isAbandoned } from './chain-history.ts'
 import { runsUpTo, type StoredChain } from './chain-objects.ts'
 import type { StoredObject } from './object-store.ts'
@@ -37,13 +38,6 @@ class Damage extends Error {}
 
 /** The limits of the downloads that run ahead. */
 const ahead = { count: 16, bytes: 4 * 1024 * 1024 }
-/** The limits of one download of several small objects. */
-const batch = { count: 500, bytes: 256 * 1024 }
-
-interface Batch {
-  readonly keys: string[]
-  bytes: number
-}
 
 /**
  * Loads the head's chain. If its snapshot is unusable, loads the latest earlier chain of the same generation instead.
@@ -131,13 +125,13 @@ async function* downloaded(
   objects: readonly StoredObject[],
 ): AsyncGenerator<[string, Uint8Array]> {
   const { place, compression } = archive
-  const batches = batchesOf(objects, place.getAll ? batch.count : 1)
+  const batches = batchesOf(objects, place.getAll !== undefined)
   const window: (Batch & { readonly packed: Promise<readonly (Uint8Array | null)[]> })[] = []
   const isFull = (): boolean =>
     window.length >= ahead.count || window.reduce((sum, { bytes }) => sum + bytes, 0) >= ahead.bytes
   for (let next = 0; ;) {
     for (let one = batches[next]; one !== undefined && !isFull(); one = batches[(next += 1)]) {
-      const packed = place.getAll?.(one.keys) ?? Promise.all(one.keys.map((key) => place.get(key)))
+      const packed = getBatch(place, one)
       packed.catch(() => undefined)
       window.push({ ...one, packed })
     }
@@ -156,20 +150,6 @@ async function* downloaded(
       yield [key, bytes]
     }
   }
-}
-
-function batchesOf(objects: readonly StoredObject[], maxCount: number): Batch[] {
-  const batches: Batch[] = []
-  for (const { key, bytes } of objects) {
-    const last = batches.at(-1)
-    if (last === undefined || last.keys.length === maxCount || last.bytes + bytes > batch.bytes)
-      batches.push({ keys: [key], bytes })
-    else {
-      last.keys.push(key)
-      last.bytes += bytes
-    }
-  }
-  return batches
 }
 
 function* pagesIn(key: string, bytes: Uint8Array): Generator<Page> {

@@ -36,6 +36,8 @@ export interface ObjectStore {
   getAll?(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]>
   /** Writes an object atomically and durably. */
   put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>
+  /** Writes several objects with distinct keys in one request, if the object store can. */
+  putAll?(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void>
   /** Reads an object that only `swap` writes. */
   getVersioned(key: string, signal?: AbortSignal): Promise<VersionedObject | null>
   /**

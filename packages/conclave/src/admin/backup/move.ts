@@ -7,7 +7,15 @@
 import type { Call } from '@conclave/core'
 import { CoordinationError, messageOf, type Head } from '@conclave/core/internal'
 import { machineClock, warn } from '@conclave/runtime'
-import { nextStarts, runsUpTo, type Archive } from '@conclave/storage'
+import {
+  batchesOf,
+  getBatch,
+  nextStarts,
+  runsUpTo,
+  type Archive,
+  type ObjectStore,
+  type StoredObject,
+} from '@conclave/storage'
 import { leaveMoveNote, removeMoveNote } from '../../archive/move-note.ts'
 import { originOf } from '../../archive/origin.ts'
 import { resolveCall } from '../../options/options.ts'
@@ -17,7 +25,8 @@ import { usingArchive } from './using-archive.ts'
 interface Content {
   readonly head: Head
   /** The runs in their order, and then the parts of the snapshot. */
-  readonly objects: readonly (readonly [key: string, bytes: Uint8Array])[]
+  readonly objects: readonly StoredObject[]
+  readonly contents: ReadonlyMap<string, Uint8Array>
 }
 
 const what = 'moveBackup()'
@@ -81,16 +90,20 @@ async function read(archive: Archive): Promise<Content> {
     )
   const stored = await archive.chain(chain.id)
   if (!stored?.snapshot || !(await archive.isComplete(chain))) throw incomplete()
-  const wanted = [...runsUpTo(stored, chain.end.last), ...stored.snapshot.parts]
-  const objects = await inBatches(wanted, async ({ key }) => {
-    const bytes = await archive.place.get(key)
-    if (bytes === null) throw incomplete()
-    return [key, bytes] as const
+  const objects = [...runsUpTo(stored, chain.end.last), ...stored.snapshot.parts]
+  const contents = new Map<string, Uint8Array>()
+  const { place } = archive
+  await inParallel(batchesOf(objects, place.getAll !== undefined), async (batch) => {
+    const found = await getBatch(place, batch)
+    for (const [at, key] of batch.keys.entries()) {
+      if (!found[at]) throw incomplete()
+      contents.set(key, found[at])
+    }
   })
-  return { head, objects }
+  return { head, objects, contents }
 }
 
-async function write(archive: Archive, { head, objects }: Content): Promise<void> {
+async function write(archive: Archive, { head, objects, contents }: Content): Promise<void> {
   const found = await archive.readHead()
   if (found.head !== null) refuseUnlessEarlier(found.head, head)
   await archive.checkConditionalWrites()
@@ -98,7 +111,7 @@ async function write(archive: Archive, { head, objects }: Content): Promise<void
   // Until the head follows, these make a new replica wait instead of starting empty.
   // The last part of the snapshot makes the chain a part of the history, so it waits for all others.
   for (const some of [objects.slice(0, -1), objects.slice(-1)])
-    await inBatches(some, ([key, bytes]) => archive.place.put(key, bytes))
+    await upload(archive.place, some, contents)
   const starts = found.head
     ? nextStarts(
         found.head,
@@ -128,9 +141,20 @@ function refuseUnlessEarlier(found: Head, head: Head): void {
     )
 }
 
-async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = []
+function upload(
+  place: ObjectStore,
+  objects: readonly StoredObject[],
+  contents: Content['contents'],
+): Promise<void> {
+  return inParallel(batchesOf(objects, place.putAll !== undefined), async ({ keys }) => {
+    const batch = new Map(keys.map((key) => [key, contents.get(key) as Uint8Array]))
+    // An array of parameters travels as hex, which would double a large object.
+    if (place.putAll && batch.size > 1) await place.putAll(batch)
+    else for (const [key, bytes] of batch) await place.put(key, bytes)
+  })
+}
+
+async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   for (let at = 0; at < items.length; at += maxParallelRequests)
-    results.push(...(await Promise.all(items.slice(at, at + maxParallelRequests).map(work))))
-  return results
+    await Promise.all(items.slice(at, at + maxParallelRequests).map(work))
 }

@@ -25,28 +25,39 @@ import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
 const idleMs = 15_000
 /** With several hosts, a silent one must leave time for the next. */
 const hostMs = 2_000
+/** A connection that has not answered a probe after this time is replaced. */
+const probeMs = 5_000
+
+export interface LaneOptions {
+  readonly driver: Driver
+  readonly login: PostgresLogin
+  readonly hosts: PostgresHosts
+  readonly passwords: PostgresPasswords
+  /** Probes an open connection before each statement. A long statement cannot tell a half-open connection from a slow link. */
+  readonly probes?: boolean
+  readonly onConnected?: (session: PostgresSession) => void
+}
 
 export class PostgresLane {
   readonly #driver: Driver
   readonly #login: PostgresLogin
   readonly #hosts: PostgresHosts
   readonly #passwords: PostgresPasswords
+  readonly #probes: boolean
+  readonly #onConnected: LaneOptions['onConnected']
   #session: PostgresSession | undefined
   /** The callers bound its length: each waits for its statement, and `signal` drops one that has timed out. */
   #queue: Promise<unknown> = Promise.resolve()
   #cancelIdle: CancelTimer | undefined
   #isClosed = false
 
-  constructor(
-    driver: Driver,
-    login: PostgresLogin,
-    hosts: PostgresHosts,
-    passwords: PostgresPasswords,
-  ) {
+  constructor({ driver, login, hosts, passwords, probes = false, onConnected }: LaneOptions) {
     this.#driver = driver
     this.#login = login
     this.#hosts = hosts
     this.#passwords = passwords
+    this.#probes = probes
+    this.#onConnected = onConnected
   }
 
   /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
@@ -54,6 +65,12 @@ export class PostgresLane {
     const rows = this.#queue.then(() => this.#run(text, values, signal))
     this.#queue = rows.catch(() => undefined)
     return rows
+  }
+
+  /** Ends a connection that was made before a restart or a failover, which `newer` shows. Its statement would never be answered. */
+  dropIfOutdated(newer: PostgresSession): void {
+    const start = this.#session?.serverStart
+    if (start !== undefined && start !== newer.serverStart) this.#disconnect()
   }
 
   close(): void {
@@ -71,6 +88,7 @@ export class PostgresLane {
     this.#cancelIdle?.()
     signal?.addEventListener('abort', this.#disconnect)
     try {
+      if (this.#probes) await this.#probe()
       return await this.#runOnAnyHost(text, values, signal)
     } catch (error) {
       if (!isMissingTable(error)) this.#disconnect()
@@ -79,6 +97,12 @@ export class PostgresLane {
       signal?.removeEventListener('abort', this.#disconnect)
       if (this.#session?.isUsable) this.#cancelIdle = machineClock.after(idleMs, this.#disconnect)
     }
+  }
+
+  async #probe(): Promise<void> {
+    if (!this.#session?.isUsable) return
+    const cancelTimer = machineClock.after(probeMs, this.#disconnect)
+    await this.#session.probe().catch(this.#disconnect).finally(cancelTimer)
   }
 
   /** A host that refuses a write has changed nothing, so the statement can run on the next. */
@@ -114,6 +138,7 @@ export class PostgresLane {
           continue
         }
         this.#hosts.prefer(server)
+        this.#onConnected?.(session)
         return session
       } catch (error) {
         failures.push(error)

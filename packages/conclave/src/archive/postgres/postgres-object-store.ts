@@ -26,6 +26,8 @@ type LaneName = 'brief' | 'bulk'
 export type OnPublishing = (advice: string) => void
 
 const maxAttempts = 4
+/** The statements for which a missing table is created. */
+const creating = new Set<keyof Statements>(['put', 'putAll', 'insert'])
 
 export class PostgresObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
@@ -46,10 +48,10 @@ export class PostgresObjectStore implements ObjectStore {
     this.#onPublishing = onPublishing
     this.#passwords = new PostgresPasswords(table.login)
     const hosts = new PostgresHosts(table.login.servers)
-    this.#lanes = {
-      brief: new PostgresLane(driver, table.login, hosts, this.#passwords),
-      bulk: new PostgresLane(driver, table.login, hosts, this.#passwords),
-    }
+    const shared = { driver, login: table.login, hosts, passwords: this.#passwords }
+    const bulk = new PostgresLane({ ...shared, probes: true })
+    const brief = new PostgresLane({ ...shared, onConnected: (one) => bulk.dropIfOutdated(one) })
+    this.#lanes = { brief, bulk }
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Uint8Array | null> {
@@ -73,6 +75,11 @@ export class PostgresObjectStore implements ObjectStore {
   async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
     const lane = bytes.length > this.#briefBytes ? 'bulk' : 'brief'
     await this.#run('put', newRow(key, bytes), lane, signal)
+  }
+
+  async putAll(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void> {
+    const values = [[...objects.keys()], newId(), Array.from(objects.values(), bufferOf)]
+    await this.#run('putAll', values, 'bulk', signal)
   }
 
   async swap(
@@ -147,7 +154,7 @@ export class PostgresObjectStore implements ObjectStore {
         return await lane.query(this.#statements[name], [this.#table.prefix, ...values], signal)
       } catch (error) {
         const isMissing = isMissingTable(error)
-        if (isMissing && name !== 'put' && name !== 'insert') return []
+        if (isMissing && !creating.has(name)) return []
         if (attempt === maxAttempts || !(isMissing || isSerializationFailure(error)))
           throw postgresFailure(error, this.#table, false)
         if (isMissing) await this.#createTable(lane, signal)
@@ -168,9 +175,17 @@ export class PostgresObjectStore implements ObjectStore {
   }
 }
 
-/** The id is random, because a counter would repeat itself after the database has gone back. */
-function newRow(key: string, { buffer, byteOffset, length }: Uint8Array): readonly unknown[] {
-  return [key, randomBytes(12).toString('base64url'), Buffer.from(buffer, byteOffset, length)]
+function newRow(key: string, bytes: Uint8Array): readonly unknown[] {
+  return [key, newId(), bufferOf(bytes)]
+}
+
+/** It is random, because a counter would repeat itself after the database has gone back. */
+function newId(): string {
+  return randomBytes(12).toString('base64url')
+}
+
+function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, length)
 }
 
 function bytesOf(row: Row): Uint8Array {

@@ -38,6 +38,7 @@ export class PostgresSession {
   #isBusy = false
   #isBroken = false
   #isReadOnly = false
+  #serverStart: string | undefined
   /** The warning of a commit that has stopped waiting for the synchronous standby. */
   #unreplicated: string | undefined
   #ending: Promise<void> | undefined
@@ -75,9 +76,14 @@ export class PostgresSession {
     return !this.#isBroken && this.#ending === undefined
   }
 
-  /** True if the server refused writes when the session was opened. */
+  /** True if the server refused writes at the last `probe()`. */
   get isReadOnly(): boolean {
     return this.#isReadOnly
+  }
+
+  /** When the server was started, as of the last `probe()`. A restart and a failover change it. */
+  get serverStart(): string | undefined {
+    return this.#serverStart
   }
 
   /** Connects and logs in. Rejects if the server is a standby, whose rows may be old. */
@@ -88,9 +94,16 @@ export class PostgresSession {
       if (this.#needsChannelBinding) this.#demandChannelBinding(reject)
       this.#client.connect().then(resolve, reject)
     })
+    await this.probe()
+  }
+
+  /** Reads the server's state. Rejects if it is a standby. */
+  async probe(): Promise<void> {
     const [row] = await this.query(
-      "SELECT pg_is_in_recovery() AS standby, current_setting('transaction_read_only') AS read_only",
+      `SELECT pg_is_in_recovery() AS standby, current_setting('transaction_read_only') AS read_only,
+        extract(epoch FROM pg_postmaster_start_time()) AS start`,
     )
+    this.#serverStart = row?.['start']
     this.#isReadOnly = row?.['read_only'] === 'on'
     if (row?.['standby'] === 't')
       throw Object.assign(new Error('it is a standby'), { code: '25006' })

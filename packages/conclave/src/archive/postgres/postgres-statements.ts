@@ -13,6 +13,7 @@ export type Statements = Readonly<
     | 'get'
     | 'getAll'
     | 'put'
+    | 'putAll'
     | 'insert'
     | 'replace'
     | 'supplant'
@@ -69,6 +70,9 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,
     put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
+    putAll: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
+      SELECT $1::text, key, $3::text, ${origin}, bytes FROM unnest($2::text[], $4::bytea[]) AS given (key, bytes)
+      ON CONFLICT (prefix, key) DO UPDATE SET id = $3, origin = excluded.origin, bytes = excluded.bytes ${written}`,
     insert: `${insert} NOTHING ${written}`,
     replace,
     // Every part sees the rows from before the statement. A new prefix does not copy a large value.

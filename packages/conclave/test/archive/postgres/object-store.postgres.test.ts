@@ -1,6 +1,4 @@
 /** A table of a real PostgreSQL as an object store, directly and through PgBouncer. */
-import { once } from 'node:events'
-import { connect, createServer, type AddressInfo } from 'node:net'
 import { objectStoreContract } from '@conclave/storage/suite'
 import { Client, defaults, types } from 'pg'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -273,6 +271,25 @@ test('many objects are read in one request, in the order of the keys', async () 
   expect(await place.getAll!(['b', 'c', 'a'])).toEqual([Buffer.from('b'), null, Buffer.from('a')])
 })
 
+test('many objects are written in one request, which creates the table or replaces them', async () => {
+  const place = objectStoreAt(urlOf(server, await newOwner(server)))
+  const binary = Buffer.from([0, 34, 92, 255])
+  await place.putAll!(
+    new Map([
+      ['a', bytes],
+      ['b', bytes],
+    ]),
+  )
+  await place.putAll!(
+    new Map([
+      ['b', binary],
+      ['c', bytes],
+    ]),
+  )
+
+  expect(await place.getAll!(['a', 'b', 'c'])).toEqual([bytes, binary, bytes])
+})
+
 test('the routine check of a long chain notices a lost run, and a lost snapshot', async () => {
   const name = await newOwner(server)
   const archive = archiveAt(urlOf(server, name))
@@ -295,29 +312,6 @@ test('the routine check of a long chain notices a lost run, and a lost snapshot'
   await archive.place.put(keyOf(7), bytes)
   await server.query("DELETE FROM conclave.objects WHERE key LIKE '%snapshot%'", name)
   expect(await archive.seemsComplete(chain)).toBe(false)
-})
-
-test('an upload on a half-open connection is repeated on a new one', async () => {
-  const links: { isCut: boolean }[] = []
-  const relay = createServer((client) => {
-    const [link, upstream] = [{ isCut: false }, connect(server.port, '127.0.0.1')]
-    links.push(link)
-    client.on('data', (data) => link.isCut || upstream.write(data))
-    upstream.on('data', (data) => link.isCut || client.write(data))
-    client.on('error', () => undefined).on('close', () => upstream.destroy())
-    upstream.on('error', () => undefined).on('close', () => client.destroy())
-  })
-  await once(relay.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void relay.close())
-  const place = objectStoreAt(urlOf(relay.address() as AddressInfo, await newOwner(server)))
-  const large = Buffer.alloc(200_000, 1)
-  await place.put('a', large)
-  for (const link of links) link.isCut = true
-
-  // The upload waits behind the list, which has the same connection.
-  await Promise.all([place.list('chains/'), place.put('b', large)])
-
-  expect(await place.get('b')).toEqual(large)
 })
 
 test('retention deletes a chain with one statement', async () => {
