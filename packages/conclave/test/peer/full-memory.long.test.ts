@@ -298,7 +298,7 @@ test('the capacity is that of a majority of the voters', () => {
   expect([report(2, 100), report(3, 200), report(3, 5, 'looking')]).toEqual([900, 200, 900])
 })
 
-test('an undersized voter limits the data neither as the follower nor as the leader', () => {
+test('an undersized voter does not limit the data, but the leader does', () => {
   const others = new OtherPeers(new ManualClock())
   const report = { type: 'report', role: 'follower', behind: 0, loopDelayMs: 0 } as const
   others.onLink(2, true)
@@ -307,7 +307,7 @@ test('an undersized voter limits the data neither as the follower nor as the lea
     others.treeCapacity([1, 2], 1, ownBytes, undersized)
 
   expect([capacityOf(900), capacityOf(900, 2)]).toEqual([500, 900])
-  expect([capacityOf(100), capacityOf(100, 1)]).toEqual([100, 500])
+  expect([capacityOf(100), capacityOf(100, 2)]).toEqual([100, 100])
 })
 
 describe('on a small disk', () => {

@@ -51,8 +51,7 @@ describe('a replica with far less memory', () => {
     await deployment.world.advance(noticedMs)
 
     expect(deployment.isPair).toBe(true)
-    const { id } = statusOf(small.replica)
-    expect([large, small].map(undersizedAt)).toEqual([id, id])
+    expect(undersizedAt(large)).toBe(statusOf(small.replica).id)
   })
 
   test('votes again only after a minute with room', async () => {
@@ -67,15 +66,14 @@ describe('a replica with far less memory', () => {
     await deployment.world.until('a pair', () => deployment.isPair, 10_000 + noticedMs)
   })
 
-  test.each([2, 3])('hands over if it leads %i replicas', async (count) => {
+  test.each([2, 3])('limits the data if it leads %i replicas', async (count) => {
     const deployment = await deployed(count)
     const [small, ...others] = deployment.pods as [Pod, Pod]
     measure(small, 256, capacities.full)
     for (const one of others) measure(one, 1_024, capacities.ample)
     await deployment.world.advance(2 * noticedMs)
 
-    expect(rolesOf(small)).toEqual([count === 2 ? 'observer' : 'follower'])
-    expect(rolesOf(...others)).toContain('leader')
+    expect([...rolesOf(small), undersizedAt(small)]).toEqual(['leader', undefined])
   })
 
   test('gets the data if the service stops', async () => {

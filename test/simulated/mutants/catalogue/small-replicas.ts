@@ -3,7 +3,6 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const room = 'packages/core/src/formation/membership/memory-room.ts'
 const policy = 'packages/core/src/formation/membership/policy.ts'
-const reconciler = 'packages/core/src/formation/membership/reconciler.ts'
 const scenarios = 'test/simulated/formation/registry/memory.long.test.ts'
 
 type Row = readonly [bug: string, file: string, from: string, to: string, found: Mutant['found']]
@@ -17,11 +16,11 @@ const rows: readonly Row[] = [
     failing(scenarios, 'loses its vote in a pair'),
   ],
   [
-    'a leader without room keeps leading',
-    reconciler,
-    'else this.#maybeHandOver(configuration, own)',
+    'a larger script may fill the leader beyond its memory',
+    room,
+    ' || member.id === this.#state.id',
     '',
-    failing(scenarios, 'hands over if it leads'),
+    failing(scenarios, 'limits the data if it leads'),
   ],
   [
     'a replica without room gets no vote even from the last voter',

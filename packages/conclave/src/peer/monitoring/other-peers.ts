@@ -116,8 +116,7 @@ export class OtherPeers {
     undersized?: number,
   ): number {
     const counted = voters.filter((id) => id !== undersized)
-    const ofMajority = this.capacityOfMajority(counted, ownId, ownBytes)
-    return undersized === ownId ? ofMajority : Math.min(ownBytes, ofMajority)
+    return Math.min(ownBytes, this.capacityOfMajority(counted, ownId, ownBytes))
   }
 
   /**

@@ -3,7 +3,8 @@
  * registry announce their memory, because only there do two replicas both vote. policy.ts moves the votes.
  *
  * A member is *undersized* if its memory limit is clearly below that of the voters. Limits are compared, not capacities:
- * those differ between equal replicas too, which must keep protecting each other.
+ * those differ between equal replicas too, which must keep protecting each other. The leader is never undersized: it is most
+ * likely the service, which a larger script must not fill beyond its memory.
  */
 import { footprintOf, type MemorySize } from '../../budgets.ts'
 import type { Member } from '../../ensemble/configuration.ts'
@@ -65,7 +66,7 @@ export class MemoryRoom {
   /** Returns the voters beside which the member is undersized. A voter must be so beside all: two small ones of three are the service. */
   #larger(member: Member): MemorySize[] {
     const own = this.#sizeOf(member)
-    if (own === undefined || own.limitBytes === Infinity) return []
+    if (own === undefined || own.limitBytes === Infinity || member.id === this.#state.id) return []
     const sizes = this.#state.members
       .filter(({ id, role }) => role === 'voter' && id !== member.id)
       .filter((one) => one.id === this.#state.id || this.#discovered.heardOf(one.directoryId))
