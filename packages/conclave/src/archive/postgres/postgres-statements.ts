@@ -53,6 +53,8 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
   const written = `RETURNING id || '@' || origin AS version, ${flush}, ${showWarnings}`
   const replace = `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
       WHERE ${atKey} AND ${version} = $5 ${written}`
+  const mayCreate = `current_setting('transaction_read_only') = 'off' AND coalesce(
+    has_schema_privilege(to_regnamespace('"${schema}"'), 'CREATE'), has_database_privilege(current_database(), 'CREATE'))`
   return {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
@@ -60,12 +62,12 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
       CREATE TABLE ${name} (${columns});
       ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
     END $$`,
-    // Those that would include the table once it is created. From version 15, one can also have all tables of a schema.
-    publications: `SELECT pubname FROM pg_publication p WHERE puballtables OR EXISTS (
+    // Those that would include the table, if this session can create it. From version 15, one can also have all tables of a schema.
+    publications: `SELECT pubname FROM pg_publication p WHERE ${mayCreate} AND (puballtables OR EXISTS (
       SELECT FROM pg_depend d JOIN pg_depend n USING (classid, objid)
       WHERE classid = to_regclass('pg_catalog.pg_publication_namespace')
         AND d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid
-        AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"'))
+        AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"')))
       ORDER BY pubname`,
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,

@@ -42,6 +42,15 @@ test('beside a publication of all tables, checkBackup creates nothing, and a wri
   await objectStoreAt(urlOf(server, subscriber)).put('a', Buffer.from('bytes'))
 })
 
+test('a role that may not create the table fails the check, also beside a publication', async () => {
+  const [name, guest] = [await newOwner(server), await newOwner(server)]
+  await server.query('CREATE PUBLICATION reports FOR ALL TABLES', name)
+
+  const checks = await checkBackup(urlOf(server, guest, name))
+
+  expect(checks.find(({ access }) => access === 'write')?.failure).toContain('permission denied')
+})
+
 test.skipIf(version < 150_000)(
   'a publication of a schema counts only if the table is in that schema',
   async () => {
