@@ -246,6 +246,22 @@ const rows: readonly Row[] = [
     '(blocker === null || hasHead)',
     'blocker === null',
   ],
+  [
+    'U18',
+    'three become a pair while the storage is down',
+    'by a third replica that restarts',
+    `${membership}/policy`,
+    ' && pairing.sinceProofMs <= silentMs',
+    '',
+  ],
+  [
+    'U18',
+    'the leader waits for its next renewal before it forms the pair',
+    'after the machine of one of',
+    `${archive}/access-check`,
+    'isOwning && needsProof',
+    'false',
+  ],
 ]
 
 export const failoverMutants = rows.map(

@@ -23,6 +23,9 @@ interface CheckParts {
   readonly access: HeadAccess
 }
 
+/** The interval between the checks of a leader that needs a proof. */
+const proofRetryMs = 1_000
+
 export class AccessCheck {
   readonly #parts: CheckParts
   readonly #answered = { onAnswer: () => this.#onChecked() }
@@ -35,6 +38,7 @@ export class AccessCheck {
   } | null = null
   /** When each member has said that its requests fail, unless it has taken that back. */
   readonly #failingMs = new Map<PeerId, number>()
+  #needsProof = false
 
   constructor(parts: CheckParts) {
     this.#parts = parts
@@ -43,6 +47,11 @@ export class AccessCheck {
   /** Why this peer cannot use the head. */
   get failure(): string | undefined {
     return this.#parts.access.failure ?? this.#last?.failure
+  }
+
+  /** When a request has last proved that this peer can use the head. */
+  get provenMs(): number {
+    return this.#parts.access.provenMs
   }
 
   /** Another voter that cannot. A follower hears only from its leader. */
@@ -69,12 +78,20 @@ export class AccessCheck {
     else this.#failingMs.delete(id)
   }
 
+  /** Makes a leader check in its next step, unless a request has given it a proof since that time. */
+  demandProof(sinceMs: number): void {
+    this.#needsProof ||= this.provenMs < sinceMs
+  }
+
   /** `isOwning` is true on a leader that serves, and has read its head. */
   step(isOwning: boolean): void {
     const { state, zab, options, access } = this.#parts
     const isPaired = state.voters.length === 2
+    const needsProof = this.#needsProof
+    this.#needsProof = false
     if (!zab.isFollowing) {
       this.#noteOwnRequests()
+      if (isOwning && needsProof) access.read('check', proofRetryMs)
       // The leader's renewals are checks too, but a pair has no vote from a restart of its database until the next one.
       if (isOwning && isPaired && options.isDatabase)
         access.read('check', paceOf(options).checkMs.pair)
