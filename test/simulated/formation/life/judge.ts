@@ -27,6 +27,8 @@ const repairMs = {
   database: 3_000,
   /** A request that hangs must first reach its time limit. */
   hang: 12_000,
+  /** The successor of a leader without the storage must first read and write the head. */
+  handover: 1_000,
 }
 
 export class Judge {
@@ -49,6 +51,10 @@ export class Judge {
 
   onCrashed(): void {
     this.#noteFailure(lagMs.replica, repairMs.crash)
+  }
+
+  onClosed(pod: Pod): void {
+    if (!this.#life.logins.hasPassword(pod)) this.#noteFailure(0, repairMs.handover)
   }
 
   onStalled(pod: Pod, forMs: number): void {

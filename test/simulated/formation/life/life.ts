@@ -49,7 +49,10 @@ export class Life {
   retire(pod: Pod): void {
     this.#leaving.add(pod)
     this.service.close(pod).then(
-      () => this.service.lose(pod),
+      () => {
+        this.judge.onClosed(pod)
+        this.service.lose(pod)
+      },
       () => undefined,
     )
   }
