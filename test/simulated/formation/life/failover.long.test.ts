@@ -104,20 +104,20 @@ describe('U18: the failover is kept', () => {
     expect(await writes(world, survivor, 3_000)).toBe(true)
   })
 
-  test.each(['bucket', 'database'] as const)(
-    'by a third replica that restarts while the %s is down',
-    async (storage) => {
-      const { world, service, deployment, leader, other } = await running(storage, 3)
-      const third = deployment.pods[2]!
-      deployment.denyBucket(deployment.pods, 'refuses')
-      service.crash(third)
-      await world.advance(4_000)
-      service.lose(other)
-      await service.start(third)
+  test.each([
+    ['bucket', 'hangs'],
+    ['database', 'refuses'],
+  ] as const)('by a third replica that restarts while the %s %s', async (storage, outage) => {
+    const { world, service, deployment, leader, other } = await running(storage, 3)
+    const third = deployment.pods[2]!
+    deployment.denyBucket(deployment.pods, outage)
+    service.crash(third)
+    await world.advance(4_000)
+    service.lose(other)
+    await service.start(third)
 
-      expect(await writes(world, leader, 6_000)).toBe(true)
-    },
-  )
+    expect(await writes(world, leader, 6_000)).toBe(true)
+  })
 
   test('4 s after the exit of a script', async () => {
     const { world, service, leader, other } = await running('bucket')
