@@ -142,6 +142,12 @@ export class Connection {
    * The owner gets no more events.
    */
   end(clock: Clock, maxWaitMs: number): void {
+    this.awaitEnd(clock, maxWaitMs)
+    this.#socket.end()
+  }
+
+  /** The same, but lets the other side close first. */
+  awaitEnd(clock: Clock, maxWaitMs: number): void {
     this.#closing = true
     this.#owner = null
     this.#flush()
@@ -151,7 +157,6 @@ export class Connection {
     void this.#gone.then(cancel)
     // With unread bytes, the kernel would reset the connection, and written data would be lost.
     this.#socket.resume()
-    this.#socket.end()
   }
 
   /**

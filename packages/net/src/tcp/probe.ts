@@ -92,7 +92,12 @@ export class Prober {
     }
     const { connection, localHost } = reached
     const theirs = await this.#run<Announcement | string>((resolve) => {
-      exchange(connection, own, this.#time, resolve)
+      sendAnnouncement(connection, own)
+      receiveAnnouncement(connection, this.#time, (answer) => {
+        // Ours may still be in a proxy, and some drop what they hold when its sender closes.
+        connection.awaitEnd(this.#time.clock, this.#time.limits.farewellMs)
+        resolve(answer)
+      })
       return () => connection.destroy()
     })
     if (typeof theirs === 'string')
@@ -214,10 +219,10 @@ interface Time {
 }
 
 /**
- * Exchanges announcements on an authenticated connection, and closes it. `onEnd` gets the other side's announcement, or
+ * Answers a probe on an authenticated connection, and closes it. `onEnd` gets the other side's announcement, or
  * an error text.
  */
-export function exchange(
+export function answerProbe(
   connection: Connection,
   own: Announcement,
   time: Time,

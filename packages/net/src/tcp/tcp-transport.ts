@@ -44,7 +44,7 @@ import {
 import { Link } from './link.ts'
 import { listen } from './listening.ts'
 import { Notices } from './notices.ts'
-import { exchange, Prober, sendAnnouncement } from './probe.ts'
+import { answerProbe, Prober, sendAnnouncement } from './probe.ts'
 import { SecretTrials } from './secret-trials.ts'
 import { Reception } from './reception.ts'
 import type { PeerTls } from './peer-tls.ts'
@@ -439,7 +439,7 @@ class TcpTransport implements ListeningTransport {
   #onProbe(connection: Connection): void {
     const own = this.#options.announce?.()
     if (own === undefined) return connection.destroy()
-    exchange(connection, own, { clock: this.#clock, limits: this.#limits }, (theirs) => {
+    answerProbe(connection, own, { clock: this.#clock, limits: this.#limits }, (theirs) => {
       if (typeof theirs !== 'string') this.#notices.add((one) => one.onAnnounced?.(theirs))
     })
   }

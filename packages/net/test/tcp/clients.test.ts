@@ -1,9 +1,10 @@
 import { once } from 'node:events'
-import { connect, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { silentAnnouncement, type MemberAddress } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
 import { Prober } from '../../src/tcp/probe.ts'
 import { TcpHarness } from './tcp-harness.ts'
+import { TcpProxy } from './tcp-proxy.ts'
 
 const [directoryId, secret] = ['ab'.repeat(16), 'shared']
 const own = silentAnnouncement(directoryId)
@@ -47,4 +48,24 @@ test('a peer takes a limited number of clients, and still answers probes', async
 
   socket.destroy()
   await expect.poll(() => prober.enter(address)).toMatchObject({ announcement: { directoryId } })
+})
+
+test('a prober lets the other side close first, so that no proxy drops its announcement', async () => {
+  const { host, port } = await openEcho()
+  const server = createServer()
+  const proxy = new TcpProxy(server, () => port)
+  onTestFinished(() => proxy.close())
+  await once(server.listen(0, host), 'listening')
+  const prober = new Prober({ secret, limits: { farewellMs: 240_000 } })
+
+  const probing = prober.probe({ host, port: proxy.port }, own)
+  await once(server, 'connection')
+  const { dialling, accepting } = proxy.passages[0]!
+  const first = await Promise.race([
+    once(dialling, 'end').then(() => 'the prober'),
+    once(accepting, 'end').then(() => 'the other side'),
+  ])
+
+  expect(first).toBe('the other side')
+  expect(await probing).toHaveProperty('announcement')
 })
