@@ -16,7 +16,8 @@ describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
     if (peer === 'a remote') await (await openPeer(options)).ready()
     const source = JSON.stringify(peer === 'a remote' ? `unix:${options.dir}` : options)
 
-    const command = [process.execPath, program, source, kind]
+    // A start that takes over 5 s warns, which is right on a busy machine.
+    const command = [process.execPath, '--disable-warning=CONCLAVE_WAITING', program, source, kind]
     const service = new ServiceProcess({ command, channel: 'text' })
     onTestFinished(() => service.kill())
 
