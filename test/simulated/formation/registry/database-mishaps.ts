@@ -55,8 +55,9 @@ async function restoreForeignDump(deployment: Deployment): Promise<void> {
   const { world, service, bucket, pods, stops } = deployment
   const dump = bucket.foreignDump()
   deployment.denyBucket(pods, 'hangs')
-  // With bucketOutage=stop, a longer restore ends the lease, and the service stays stopped.
-  await world.advance(stops ? 0 : world.pick([0, 3_000, 20_000]))
+  // If pings cannot renew the lease, a longer restore ends it, and the service stays stopped.
+  const longMs = deployment.deadIds.length > 0 ? 3_000 : 20_000
+  await world.advance(stops ? 0 : world.pick([0, 3_000, longMs]))
   deployment.goBack(dump)
   deployment.denyBucket([])
   if (world.random.integer(0, 1) === 0) await service.add()
