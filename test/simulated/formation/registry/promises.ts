@@ -206,7 +206,7 @@ async function loseVoters(deployment: Deployment): Promise<void> {
 async function loseAll(deployment: Deployment): Promise<void> {
   const { world, service, auditor, pods } = deployment
   for (const pod of pods) service.lose(pod)
-  auditor.require(({ sentMs }) => sentMs < world.nowMs - lastWritesMs)
+  auditor.require(({ acknowledgedMs }) => acknowledgedMs < world.nowMs - lastWritesMs)
   await service.addMany(world.pick([1, 1, 3]))
   await expectTakeover(deployment)
 }
