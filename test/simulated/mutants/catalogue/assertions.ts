@@ -76,7 +76,7 @@ const ofRules: readonly (readonly [...Row, found: InTests])[] = [
     'everything that is applied counts as saved',
     'archive/tenure',
     'this.savedUpTo = savedUpToIn(head)',
-    'this.savedUpTo = data.last',
+    'this.savedUpTo = this.#parts.replica().lastApplied',
     inScenario('saves', 'waits for the head'),
   ],
 ]
