@@ -81,11 +81,14 @@ describe('once', () => {
 
 describe.each(['schedule', 'schedules'])('%s', (kind) => {
   /** Plans one run, shortly after an upload that has its definition. */
-  async function planned(options: JobOptions) {
+  async function planned(options: JobOptions, onRun?: () => void) {
     const world = await service()
     const due = new Date(world.group.clock.now() + 12_000)
     const runs: boolean[] = []
-    const fn = ({ signal }: { signal: AbortSignal }): number => runs.push(!signal.aborted)
+    const fn = ({ signal }: { signal: AbortSignal }): void => {
+      runs.push(!signal.aborted)
+      onRun?.()
+    }
     const begin = (app: App) =>
       kind === 'schedule' ? app.schedule('a', due, fn, options) : app.schedules('a', fn, options)
     begin(world.app)
@@ -97,7 +100,11 @@ describe.each(['schedule', 'schedules'])('%s', (kind) => {
   test.each([true, false])(
     'runs a time once through the loss of all replicas only if durable: %s',
     async (isDurable) => {
-      const { group, runs, loseAll } = await planned({ durable: isDurable, missed: 'once' })
+      const options = { durable: isDurable, missed: 'once' } as const
+      // Only what is saved before the run counts, because its end is uploaded at once.
+      const { group, runs, bucket, loseAll } = await planned(options, () => {
+        bucket.isDown = runs.length === 1
+      })
       await group.until(() => runs.length)
       await loseAll()
       await group.advance(20_000)
