@@ -75,7 +75,7 @@ export class Archive {
   /** Also rejects for a head that is corrupt, or has a newer format. */
   async readHead(): Promise<HeadReading> {
     const found = await this.place.getVersioned(headKey)
-    if (found === null) return this.#withoutHead()
+    if (found === null) return { head: null, hasChains: await this.hasChains() }
     const { bytes, version, isInherited } = found
     const head = decodeHead(bytes, version)
     this.onHead?.(head)
@@ -87,15 +87,6 @@ export class Archive {
       return { head: rest, version, inherited: { members: [] } }
     const profile = head.profile && { ...head.profile, members: [] }
     return { head: { ...rest, profile }, version, inherited: { members } }
-  }
-
-  async #withoutHead(): Promise<HeadReading> {
-    const reading = { head: null, hasChains: await this.hasChains() }
-    if (!reading.hasChains || !this.place.database) return reading
-    const list = this.place.count && ((id: string) => this.#outline(id))
-    for await (const { snapshot } of this.#folders(await this.#names(), list))
-      if (snapshot !== null) return reading
-    return { ...reading, hasOnlyFragments: true }
   }
 
   async hasChains(): Promise<boolean> {

@@ -120,47 +120,6 @@ describe('a database', () => {
     expect(countOf(deployment, 'CONCLAVE_TABLE_REPLACED')).toBe(1)
   })
 
-  describe('that is emptied during an upload, whose leader is then lost,', () => {
-    /** Returns a pair without its leader and its head, beside the objects whose keys match. */
-    async function beside(kept: RegExp): Promise<Deployment> {
-      const deployment = await onDatabase(2)
-      const { world, service, bucket, pods } = deployment
-      await create(pods[0]!, '/invoice')
-      await rest(deployment)
-      const objects = [...bucket.dump()].filter(([key]) => kept.test(key))
-      expect(objects).not.toEqual([])
-      service.lose(pods.find(({ replica }) => replica === world.leader)!)
-      deployment.goBack(new Map(objects))
-      world.writeMs = 1_000
-      return deployment
-    }
-
-    test('gets the data of the survivor', async () => {
-      const deployment = await beside(/\/log-/)
-      await deployment.settle()
-      await deployment.world.advance(2_000)
-      await replaceAll(deployment)
-
-      expect(has(deployment.pods[0]!, '/invoice')).toBe(true)
-    })
-
-    test('lets no empty replica start, because a move uploads the log first', async () => {
-      const { world, service, pods } = await beside(/\/log-/)
-      service.lose(pods[0]!)
-      const added = await service.add()
-      await world.advance(90_000)
-
-      expect(waitOf(added)).toContain('its head was deleted')
-    })
-
-    test('keeps a chain with a snapshot, which may be newer than the survivor', async () => {
-      const { world, pods } = await beside(/^chains\//)
-      await world.advance(90_000)
-
-      expect(waitOf(pods[0]!)).toContain('its head was deleted')
-    })
-  })
-
   test('that goes back to a closed head of an ancestor is taken back, without a pause', async () => {
     const deployment = await onDatabase(1)
     const { world, service, bucket } = deployment

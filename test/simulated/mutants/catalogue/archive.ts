@@ -93,8 +93,8 @@ const rows: readonly Row[] = [
     'B5',
     'chains without a head pass for an empty bucket',
     'claim',
-    'if (head === null && reading.hasChains) {',
-    'if (false) {',
+    "if (head === null && reading.hasChains) return { type: 'head-missing' }",
+    '',
     'whose head was deleted',
   ],
   [

@@ -74,27 +74,6 @@ const bugs = [
     'served.filter(({ id, leader }) => id !== leader)',
     'does not join at the same URL',
   ],
-  [
-    'the last upload of a lost leader keeps the survivor out',
-    `${archive}/claim`,
-    'reading.hasOnlyFragments !== true ||',
-    'true ||',
-    'gets the data of the survivor',
-  ],
-  [
-    'an empty replica starts beside fragments',
-    `${archive}/claim`,
-    '|| data.marker === null) return',
-    ') return',
-    'lets no empty replica start',
-  ],
-  [
-    'a member replaces a chain whose head was deleted',
-    `${archive}/claim`,
-    'reading.hasOnlyFragments !== true ||',
-    '',
-    'may be newer than the survivor',
-  ],
 ] as const
 
 const takeoverBugs = [

@@ -314,17 +314,6 @@ test('the routine check of a long chain notices a lost run, and a lost snapshot'
   expect(await archive.seemsComplete(chain)).toBe(false)
 })
 
-test('without a head, only a whole snapshot is more than a fragment', async () => {
-  const archive = archiveAt(urlOf(server, await newOwner(server)))
-  const parts = ReadableStream.from([1, 2].map(() => Buffer.alloc(2 * 1024 * 1024)))
-  const start = { end: { last: 1, crc: 0 }, generation: 1, upToMs: 1_000 }
-  const { id } = await archive.uploadSnapshot(parts, start as never)
-  expect(await archive.readHead()).toEqual({ head: null, hasChains: true })
-
-  await archive.place.delete((await archive.chain(id))!.objects[0]!.key)
-  expect(await archive.readHead()).toEqual({ head: null, hasChains: true, hasOnlyFragments: true })
-})
-
 test('retention deletes a chain with one statement', async () => {
   const name = await newOwner(server)
   const archive = archiveAt(urlOf(server, name))

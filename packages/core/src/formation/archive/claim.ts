@@ -134,10 +134,7 @@ export class Claim {
     if (reading === undefined)
       return failure === undefined ? { type: 'reading' } : { type: 'failing', failure }
     const { head } = reading
-    if (head === null && reading.hasChains) {
-      // Nobody can restore fragments, so the service's own data is all that is left.
-      if (reading.hasOnlyFragments !== true || data.marker === null) return { type: 'head-missing' }
-    }
+    if (head === null && reading.hasChains) return { type: 'head-missing' }
     if (data.isCorrupt && !replacesCorrupt(head, data.ensembleId)) return { type: 'no-replacement' }
     if (head !== null && isForeign(head, data, options.name))
       return { type: 'foreign', name: head.name, hasData: !data.isPristine }
