@@ -53,7 +53,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'stray':
       return `could not reach the service at ${label} while that ran, so it lets other replicas go first for a minute`
     case 'head-missing':
-      return `${label} has data, but its head was deleted: choose a time with \`conclave backups rewind\`, or run \`conclave backups reset\``
+      return `${label} has data, but its head was deleted: choose a time with \`conclave backups rewind\`. If that finds no data, empty the table or the prefix, and a replica that has the data continues with it. To begin without data, run \`conclave backups reset\``
     case 'in-use':
       return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
     case 'empty':
