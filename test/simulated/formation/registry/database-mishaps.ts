@@ -6,6 +6,7 @@
 import { has } from '../recovery/steps.ts'
 import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
+import { waitOf } from './steps.ts'
 
 export async function databaseMishaps(
   world: World,
@@ -150,4 +151,14 @@ async function goBack(
   await world.advance(world.pick([0, 0, 2_000]))
   await interference()
   await world.advance(13_000)
+  if (dump?.size === 0 && !victim.replica.isRunning) emptyAgainIfAsked(deployment)
+}
+
+/** The last upload of a lost leader keeps the survivor out of an emptied table, until an operator follows its message. */
+function emptyAgainIfAsked(deployment: Deployment): void {
+  const { world, bucket, pods } = deployment
+  if (bucket.head !== null || world.leader !== undefined) return
+  if (!pods.some((pod) => waitOf(pod)?.includes('empty the table'))) return
+  world.covered.push('a table that is emptied again')
+  deployment.goBack(new Map())
 }

@@ -9,15 +9,7 @@ import { newWorld } from '../steps.ts'
 import type { Policy } from '../world.ts'
 import { losePrimary } from './database-mishaps.ts'
 import { Deployment } from './deployment.ts'
-import { waitOf } from './steps.ts'
-
-async function onDatabase(count: number, policy?: Policy): Promise<Deployment> {
-  const deployment = new Deployment(newWorld(), policy).onDatabase()
-  await deployment.service.addMany(count)
-  await deployment.settle()
-  await deployment.world.advance(3_000)
-  return deployment
-}
+import { onDatabase, waitOf } from './steps.ts'
 
 /** Lets the service rest until just after a renewal, so that the next one is as late as can be. */
 async function rest({ world, bucket }: Deployment): Promise<void> {

@@ -13,6 +13,14 @@ export async function deployed(count: number, policy?: Policy): Promise<Deployme
   return deployment
 }
 
+export async function onDatabase(count: number, policy?: Policy): Promise<Deployment> {
+  const deployment = new Deployment(newWorld(), policy).onDatabase()
+  await deployment.service.addMany(count)
+  await deployment.settle()
+  await deployment.world.advance(3_000)
+  return deployment
+}
+
 /** One voter and one observer, which can take over only after the hold. */
 export const deployedWithObserver = (policy?: Policy): Promise<Deployment> =>
   deployed(2, { voters: 1, ...policy })

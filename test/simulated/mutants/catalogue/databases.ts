@@ -145,6 +145,16 @@ const saveBugs = [
   ],
 ] as const
 
+const fragmentsBug: Row = [
+  'U16',
+  'a replica with data claims a table that the leader is repairing',
+  `${archive}/claim`,
+  'head === null && reading.hasChains',
+  'head === null && reading.hasChains && data.marker === null',
+  'emptied-database',
+  'keep a stale member out',
+]
+
 function rowsOf(
   invariant: 'U16' | 'B12',
   all: readonly (readonly [bug: string, file: string, from: string, to: string, test: string])[],
@@ -164,4 +174,5 @@ export const databaseMutants = [
   ...mutantsOf(rowsOf('U16', bugs), 2000),
   ...mutantsOf(rowsOf('B12', saveBugs), 2040),
   ...mutantsOf(rowsOf('U16', takeoverBugs), 2050),
+  ...mutantsOf([fragmentsBug], 2070),
 ]
