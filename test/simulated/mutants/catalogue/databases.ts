@@ -152,7 +152,7 @@ const fragmentsBug: Row = [
   'head === null && reading.hasChains',
   'head === null && reading.hasChains && data.marker === null',
   'emptied-database',
-  'keep a stale member out',
+  'out while the leader uploads a slow snapshot',
 ]
 
 function rowsOf(
