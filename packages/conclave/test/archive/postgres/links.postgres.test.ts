@@ -26,7 +26,9 @@ async function throughRelay() {
       link.passes = Infinity
       client.resume()
     }
-    const link: Link = { passes: Infinity, stalled: once(client, 'pause'), resume }
+    // `once` of node:events would reject at an error of the socket, also for a link whose stall no test awaits.
+    const stalled = new Promise((resolve) => client.once('pause', resolve))
+    const link: Link = { passes: Infinity, stalled, resume }
     links.push(link)
     client.on('data', (data: Buffer) => {
       link.passes -= data.length
