@@ -67,14 +67,18 @@ finish_begun() {
 tests() {
   local name=$1 seconds=$2 took status=0 counts passed failed
   shift 2
-  local report="$scratch/tests-$name.json"
+  local report="$scratch/tests-$name.json" output="$scratch/tests-$name.log"
   printf '\n== %s: %s, node %s\n' "$name" "$*" "$(node --version)"
-  timed "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" || status=$?
+  timed "$seconds" "${offline[@]}" "$@" --reporter=default --reporter=json --outputFile="$report" \
+    > >(tee "$output") 2>&1 || status=$?
   counts=$(node -p "const r = require('$report'); r.numPassedTests + ' ' + r.numFailedTests") || counts='0 0'
   read -r passed failed <<<"$counts"
   if ((status != 0)); then
-    # No single test fails if a file cannot be loaded, a worker dies or the run hangs.
-    ((failed > 0)) || failed=1
+    # No single test fails if a file cannot be loaded, an error is unhandled, a worker dies or the run hangs.
+    if ((failed == 0)); then
+      failed=1
+      printf '%s %s\n' "$output" "$name" >>"$scratch/failed-steps"
+    fi
     if ((status == 124)); then
       printf '%s has exceeded its time limit of %d s\n' "$name" "$seconds"
     else
@@ -159,7 +163,7 @@ repeat_failed_steps() {
   local output name
   while read -r output name; do
     printf '%s has ended with:\n' "$name"
-    tail -n 30 "$output" | cut -c 1-300 | sed 's/^/  /'
+    tail -n 40 "$output" | cut -c 1-300 | sed 's/^/  /'
   done <"$scratch/failed-steps"
 }
 
