@@ -62,7 +62,7 @@ async function agreed(ensemble: EnsembleOfServices, members: readonly number[]):
 
 /** Returns the longest time between two acknowledged writes. */
 function longestGap(times: readonly number[]): number {
-  return Math.max(...times.slice(1).map((time, index) => time - (times[index] ?? time)))
+  return times.reduce((gap, time, index) => Math.max(gap, time - (times[index - 1] ?? time)), 0)
 }
 
 export const reconfiguration: Program = async ({ steadyMs }, say) => {
