@@ -4,20 +4,29 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** Oldest first. The first has store format 1 and links of version 1. */
-export const releases = [
-  '58022bf',
-  '00a49da',
-  '3cd0727',
-  '75241d0f',
-  '108b8216',
-  'e714c01c',
-  'c1f951e4',
-  '48584076',
-  '12086014',
-  '55af8566',
-] as const
+/** The commit of each version, oldest first. The preview has store format 1, and no recipes. */
+export const commits = {
+  preview: '58022bf',
+  '0.1.0': '00a49da',
+  '0.2.0': '3cd0727',
+  '0.3.0': '75241d0f',
+  '0.4.0': '108b8216',
+  '0.5.0': 'e714c01c',
+  '0.6.0': 'c1f951e4',
+  '0.7.0': '48584076',
+  '0.8.0': '12086014',
+  '0.9.0': '55af8566',
+  '0.10.0': 'c7765fd1',
+} as const
+export type Version = keyof typeof commits
+export const versions = Object.keys(commits) as Version[]
+export const releases = Object.values(commits)
 export type Release = (typeof releases)[number]
+
+/** Returns true if the version is `first` or a later one. */
+export function isAtLeast(version: Version, first: Version): boolean {
+  return versions.indexOf(version) >= versions.indexOf(first)
+}
 
 /** Returns this release and all later ones, oldest first. */
 export function releasesSince(first: Release): Release[] {

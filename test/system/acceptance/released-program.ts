@@ -17,18 +17,25 @@ interface Manifest {
 
 const bundles = new Map<string, Promise<URL>>()
 
-/** Resolves imports of our packages to the release instead of this checkout. */
+/**
+ * Resolves imports of our packages to the release instead of this checkout. A program for several releases can `import()`
+ * an entry that some of them lack: there, the call rejects.
+ */
 const releasedPackages = (directory: string): Plugin => ({
   name: 'released-packages',
   setup(bundling) {
-    bundling.onResolve({ filter: /^(conclave|@conclave\/[a-z]+)(\/|$)/ }, ({ path }) => {
+    bundling.onResolve({ filter: /^(conclave|@conclave\/[a-z]+)(\/|$)/ }, ({ path, kind }) => {
       const [, name = '', subpath = ''] = /^(conclave|@conclave\/[a-z]+)(.*)$/.exec(path) ?? []
       const folder = join(directory, 'packages', name.replace('@conclave/', ''))
       const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
       const source = manifest.exports[`.${subpath}`]?.['@conclave/source']
-      if (source === undefined) throw new Error(`the release has no ${path}`)
-      return { path: join(folder, source) }
+      if (source !== undefined) return { path: join(folder, source) }
+      if (kind === 'dynamic-import') return { path, namespace: 'missing' }
+      throw new Error(`the release has no ${path}`)
     })
+    bundling.onLoad({ filter: /./, namespace: 'missing' }, ({ path }) => ({
+      contents: `throw new Error('the release has no ${path}')`,
+    }))
   },
 })
 

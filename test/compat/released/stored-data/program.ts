@@ -1,0 +1,90 @@
+/**
+ * The process that writes or checks all samples: `program.ts TASK`, where TASK is a `Task` as JSON. It is bundled with a
+ * release to write, and with today's sources to check.
+ */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { deserialize, serialize } from 'node:v8'
+import { open, type OpenOptions, type ReplicaOptions } from 'conclave'
+import type { App } from 'conclave/recipes'
+import { isAtLeast, type Version } from '../../../support/releases.ts'
+import type { Context, Sample } from './sample.ts'
+import { sharedDataSamples } from './shared-data.ts'
+import { storeSamples } from './stores.ts'
+import { workSamples } from './work.ts'
+import { treeOf, znodeSamples } from './znodes.ts'
+
+export interface Task {
+  readonly role: 'write' | 'check'
+  /** The release that writes. */
+  readonly version: Version
+  readonly options: OpenOptions | ReplicaOptions
+  /** The file in which the writer tells the checker what to expect. */
+  readonly factsFile: string
+  /** Where the writer puts a backup. */
+  readonly backupFile?: string
+  /** Whether the writer dies instead of closing its peer. */
+  readonly isKilled?: boolean
+}
+
+interface Written {
+  readonly tree: readonly string[]
+  readonly facts: Readonly<Record<string, unknown>>
+}
+
+const task = JSON.parse(process.argv[2] ?? '') as Task
+const { version } = task
+const all: Record<string, Sample> = {
+  ...znodeSamples,
+  ...sharedDataSamples,
+  ...workSamples,
+  ...storeSamples,
+}
+const samples = Object.entries(all).filter(([, { since }]) => isAtLeast(version, since))
+
+const peer = await open(task.options)
+await peer.ready({ timeoutMs: 120_000 })
+const session = await peer.session({ sessionTimeoutMs: 40_000 })
+await (task.role === 'write' ? write() : check())
+await session.close()
+if (task.isKilled === true) process.kill(process.pid, 'SIGKILL')
+await peer.close()
+
+async function write(): Promise<void> {
+  const facts = await forEachSample((one, context) => one.write(context))
+  const written: Written = { facts, tree: await treeOf(session) }
+  if (task.backupFile !== undefined) await writeFile(task.backupFile, peer.backup())
+  writeFileSync(task.factsFile, serialize(written))
+}
+
+async function check(): Promise<void> {
+  const { facts, tree } = deserialize(readFileSync(task.factsFile)) as Written
+  assert.deepEqual(await treeOf(session), tree)
+  await forEachSample((one, context, name) => one.check(context, facts[name]))
+  process.stdout.write(`${samples.length} samples, ${tree.length} znodes`)
+}
+
+/** Runs the samples side by side, since many wait for the clock. Returns their results by name. */
+async function forEachSample(
+  act: (one: Sample, context: Context, name: string) => Promise<unknown>,
+): Promise<Record<string, unknown>> {
+  const pending = new Set(samples.map(([name]) => name))
+  setTimeout(() => assert.fail(`no end of ${[...pending].join(', ')}`), 120_000).unref()
+  const results = samples.map(async ([name, one]) => {
+    const apps: App[] = []
+    const join: Context['join'] = async (clock) => {
+      const recipes = await import('conclave/recipes')
+      const app = await recipes.join(peer, '/shop', { clock })
+      apps.push(app)
+      return app
+    }
+    const result = await act(one, { version, session, join }, name).catch((cause: unknown) => {
+      throw new Error(`the sample "${name}" has failed`, { cause })
+    })
+    for (const app of apps) await app.close()
+    pending.delete(name)
+    return [name, result] as const
+  })
+  return Object.fromEntries(await Promise.all(results))
+}

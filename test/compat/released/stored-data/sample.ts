@@ -1,0 +1,48 @@
+/** The form of a sample: one kind of stored data, how a release writes it, and what today's code must find. */
+import type { Session } from 'conclave'
+import type { App, Clock } from 'conclave/recipes'
+import { sleep } from '../../../support/processes/waiting.ts'
+import type { Version } from '../../../support/releases.ts'
+
+export interface Context {
+  /** The release that writes the data, or has written it. */
+  readonly version: Version
+  readonly session: Session
+  /** Joins `/shop`. The apps are closed when the sample is done. */
+  readonly join: (clock?: Clock) => Promise<App>
+}
+
+/** `Facts` is what only the writer can know, such as a token. It is passed on by structured clone. */
+export interface Sample<Facts = unknown> {
+  /** The first release that has this kind of data. */
+  readonly since: Version
+  /** Runs with the sources of the release. So it uses `import()` for an entry that older releases lack. */
+  write(context: Context): Promise<Facts>
+  /** Runs with today's sources, and throws unless the data is whole and usable. */
+  check(context: Context, facts: Facts): Promise<void>
+}
+
+/** Lets the compiler infer the facts. */
+export function sample<Facts>(one: Sample<Facts>): Sample<Facts> {
+  return one
+}
+
+/** Values that JSON keeps. */
+export const json = {
+  text: 'Grüße, 世界 😀 \u0000 "\\',
+  numbers: [0, -1, 0.1, 2 ** 53 - 1, 1e300],
+  nested: { empty: {}, list: [[], null, true], '': 'no name', type: 'Buffer', data: [1] },
+}
+
+export const dayMs = 86_400_000
+
+/** Returns the first result other than `undefined`. program.ts ends a sample that waits for ever. */
+export async function eventually<T>(
+  read: () => Promise<T | undefined> | T | undefined,
+): Promise<T> {
+  for (;;) {
+    const found = await read()
+    if (found !== undefined) return found
+    await sleep(20)
+  }
+}
