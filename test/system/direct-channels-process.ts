@@ -1,4 +1,4 @@
-/** A replica or a client of direct-channels.long.test.ts. It is also bundled with 0.9.0, where only `status` is asked. */
+/** A replica or a client of direct-channels.long.test.ts. */
 import type { SharedPeer } from 'conclave'
 import { join, type ClientOptions, type DirectChannels } from 'conclave/recipes'
 import { answerRequests, tell } from '../support/processes/ipc.ts'

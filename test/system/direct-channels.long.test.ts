@@ -1,4 +1,4 @@
-/** Direct channels between real processes, of which some are killed, frozen or older. Reads /proc, so it needs Linux. */
+/** Direct channels between real processes, of which some are killed or frozen. Reads /proc, so it needs Linux. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { pathToFileURL } from 'node:url'
@@ -8,7 +8,6 @@ import { freePorts } from '../support/processes/free-ports.ts'
 import { bundled } from '../support/processes/one-file.ts'
 import { ServiceProcess } from '../support/processes/service-process.ts'
 import { sleep, until } from '../support/processes/waiting.ts'
-import { releasedProgram } from './acceptance/released-program.ts'
 import type { Request } from './direct-channels-process.ts'
 
 type Process = ServiceProcess<Request>
@@ -28,9 +27,9 @@ function newFolder(): string {
   return folder
 }
 
-async function start(options: object, file?: string): Promise<Process> {
+async function start(options: object): Promise<Process> {
   const all = JSON.stringify({ dir: newFolder(), secret, ...options })
-  const command = [process.execPath, file ?? (await bundled(program)), all]
+  const command = [process.execPath, await bundled(program), all]
   const started = new ServiceProcess<Request>({ command, deadlineMs: 200_000 })
   onTestFinished(() => started.kill())
   await started.nextNotice()
@@ -38,15 +37,15 @@ async function start(options: object, file?: string): Promise<Process> {
 }
 
 /** Starts replicas that find each other by their addresses, or by a folder as their bucket. */
-async function startReplicas(files: readonly (string | undefined)[], bucket?: string) {
-  const ports = await freePorts(files.length)
+async function startReplicas(count: number, bucket?: string) {
+  const ports = await freePorts(count)
   const ensemble = bucket ?? ports.map((port) => `127.0.0.1:${port}`).join()
   const replicas = await Promise.all(
-    ports.map((port, at) => start({ ensemble, listen: { host: '127.0.0.1', port } }, files[at])),
+    ports.map((port) => start({ ensemble, listen: { host: '127.0.0.1', port } })),
   )
   await until('all replicas know each other', async () => {
     const statuses = await Promise.all(replicas.map(statusOf))
-    return statuses.every(({ ready, members }) => ready && members.length === files.length)
+    return statuses.every(({ ready, members }) => ready && members.length === count)
   })
   return { replicas, ports, ensemble }
 }
@@ -73,10 +72,7 @@ function residentBytesOf({ pid }: Process): number {
 
 test('five replicas connect their relays at the first use, and two survivors continue without the bucket', async () => {
   const bucket = newFolder()
-  const { replicas, ports } = await startReplicas(
-    Array.from({ length: 5 }),
-    pathToFileURL(bucket).href,
-  )
+  const { replicas, ports } = await startReplicas(5, pathToFileURL(bucket).href)
   const statuses = await Promise.all(replicas.map(statusOf))
   // Three of the five vote. The observers survive.
   const [a, b] = replicas.filter((_, at) => statuses[at]?.role === 'observer') as [Process, Process]
@@ -96,7 +92,7 @@ test('five replicas connect their relays at the first use, and two survivors con
 })
 
 test('a minute of flood beside a frozen replica and client adds at most 64 MiB, and costs no leader and no lock', async () => {
-  const { replicas, ensemble } = await startReplicas([undefined, undefined, undefined])
+  const { replicas, ensemble } = await startReplicas(3)
   await until('all vote', async () => (await statusOf(replicas[0]!)).failuresTolerated === 1)
   const roles = (await Promise.all(replicas.map(statusOf))).map(({ role }) => role)
   const leader = replicas[roles.indexOf('leader')]!
@@ -134,23 +130,4 @@ test('a minute of flood beside a frozen replica and client adds at most 64 MiB, 
   expect(await statusOf(follower)).toMatchObject({ epoch, role: 'follower' })
   for (const one of all) await expectToHear(one, leader, `to ${one.pid}`)
   for (const one of [frozen, client]) expect((await heardBy(one)).gaps).toContain('reconnected')
-})
-
-test('beside a replica of 0.9.0, the others warn once and hear each other, and its client fails with the reason', async () => {
-  const released = (await releasedProgram(program, '55af8566')).pathname
-  const { replicas, ensemble } = await startReplicas([released, undefined, undefined])
-  const [old, a, b] = replicas as [Process, Process, Process]
-  // Forget those of the start.
-  for (const one of replicas) await one.ask(['warnings'])
-  await a.ask(['listen'])
-  await expectToHear(a, b, 'beside')
-  const client = await start({ ensemble, replica: false })
-  await expectToHear(a, client, 'from a client')
-  await sleep(2_000)
-
-  expect(await a.ask(['warnings'])).toEqual(['CONCLAVE_NO_RELAY'])
-  expect([await old.ask(['warnings']), (await statusOf(old)).refusals]).toEqual([[], []])
-  expect((await heardBy(a)).gaps).toEqual([])
-  await Promise.all([a.kill(), b.kill()])
-  await expect(client.ask(['count'])).rejects.toThrow('runs Conclave 0.9.0 or older')
 })

@@ -225,9 +225,7 @@ export {
   type LivenessMessage,
   type Message,
   type Role,
-  isSaveMessage,
   maxFailureLength,
-  saveProtocolVersion,
 } from './step/messages.ts'
 export { PageError, type Page, type PageCodec, type PageDraft } from './state/page.ts'
 export { NumberColumn } from './number-column.ts'

@@ -4,7 +4,7 @@
  * other's log: each makes its own sentence.
  */
 import type { PeerId } from '@conclave/core/internal'
-import type { Clock } from '@conclave/runtime'
+import { tooOld, type Clock } from '@conclave/runtime'
 import type { LinkRefusal } from './transport.ts'
 
 /** These numbers are sent to other peers. They are never reused. */
@@ -106,7 +106,7 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
     case 'NOT_A_PEER':
       return [`${them} does not speak the peers' protocol`, 'only peers may connect to this port']
     case 'VERSION_MISMATCH':
-      return [`${them} ${speaks(facts)}`, 'upgrade the older of the two']
+      return versionMismatch(facts, them)
     case 'OTHER_ENSEMBLE':
       return [`${them} belongs to another ensemble than we do`, checkDirectories]
     case 'WRONG_PEER':
@@ -161,7 +161,7 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
         'run the same version on all peers',
       ]
     case 'VERSION_MISMATCH':
-      return [`${them} refused us: it ${speaks(facts)}`, 'upgrade the older of the two']
+      return versionMismatch(facts, `${them} refused us: it`)
     case 'OTHER_ENSEMBLE':
       return [`${them} refused us: it belongs to another ensemble than we do`, checkDirectories]
     case 'WRONG_PEER':
@@ -232,9 +232,15 @@ function unreachable({ systemError = 'no answer' }: RefusalFacts, them: string):
   }
 }
 
-function speaks({ ourVersions, theirVersions }: RefusalFacts): string {
+function versionMismatch(
+  { ourVersions, theirVersions }: RefusalFacts,
+  subject: string,
+): [string, string] {
   const theirs = theirVersions === null ? 'other versions' : range(theirVersions)
-  return `speaks ${theirs} of the protocol, we speak ${range(ourVersions)}`
+  const speaks = `speaks ${theirs} of the protocol, we speak ${range(ourVersions)}`
+  return theirVersions !== null && theirVersions.max < ourVersions.min
+    ? [`${subject} ${tooOld.fact}, which ${speaks}`, tooOld.remedy]
+    : [`${subject} ${speaks}`, 'upgrade the older of the two']
 }
 
 function range({ min, max }: VersionRange): string {

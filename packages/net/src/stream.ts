@@ -17,11 +17,8 @@ export interface Stream {
   destroy(): void
 }
 
-/**
- * Why no stream was opened. `vacant`: no replica runs there. `outdated`: the replica has no relay. `unreachable`: it may
- * be running.
- */
-export type DialFailure = 'vacant' | 'outdated' | 'unreachable'
+/** Why no stream was opened. `vacant`: no replica runs there. `unreachable`: it may be running. */
+export type DialFailure = 'vacant' | 'unreachable'
 
 /** What a relay needs from its peer's transport. */
 export interface RelayNetwork {

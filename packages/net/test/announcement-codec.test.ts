@@ -11,8 +11,14 @@ const full: Announcement = {
   reached: [2 ** 52],
   isNearDeadline: true,
   healing: {
-    ...{ view: 2 ** 48, holdMs: 62_000, hasAgreed: true, isDamaged: false, isSuperseded: true },
-    ...{ heardEpoch: 2 ** 21 - 1, clockEpoch: 52_000 },
+    ...{ holdMs: 62_000, hasAgreed: true, isDamaged: false, isSuperseded: true },
+    ...{
+      heardEpoch: 2 ** 21 - 1,
+      clockEpoch: 52_000,
+      dataView: 2 ** 48,
+      leftMs: 0,
+      isEmpty: false,
+    },
   },
 }
 
@@ -21,28 +27,17 @@ test('an announcement is read as it was written', () => {
 })
 
 test.each([null, 0, 30_000])('the hold is read as it was written, with %s ms left', (leftMs) => {
-  const one = { ...full, healing: { ...full.healing!, dataView: 2 ** 48, leftMs, isEmpty: true } }
+  const one = { ...full, healing: { ...full.healing!, leftMs, isEmpty: true } }
 
   expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
 })
 
-test('the announcement of an older version is read without the fields that it lacks', () => {
-  const older = encodeAnnouncement({ ...full, sightings: undefined })
+test('an announcement has the bytes that 0.10.0 reads', () => {
+  const bytes = Buffer.from(encodeAnnouncement({ ...full, boot: 1 }))
 
-  expect(decodeAnnouncement(older)).toEqual({
-    ...full,
-    ...{ name: undefined, sightings: undefined, reached: undefined, isNearDeadline: undefined },
-    healing: undefined,
-  })
-})
-
-test('the claims of a peer without volumes follow all that an older version reads', () => {
-  const older = encodeAnnouncement({ ...full, healing: undefined })
-  // The first bytes are the length of the list.
-  const [fields, olderFields] = [encodeAnnouncement(full).subarray(3), older.subarray(3)]
-
-  expect(fields.subarray(0, olderFields.length)).toEqual(olderFields)
-  expect(decodeAnnouncement(older)).toEqual({ ...full, healing: undefined })
+  expect(bytes.toString('base64')).toBe(
+    '3AAZ2SBhYmFiYWJhYmFiYWJhYmFiYWJhYmFiYWJhYmFiYWJhYgEAwADAAMDCwgAAAMIAwsLCAACkc2hvcJGT2SBhYmFiYWJhYmFiYWJhYmFiYWJhYmFiYWJhYmFiYWJhYqM6OjHNG1iRy0MwAAAAAAAAw5oAzfIww8LDzgAf///NyyDLQvAAAAAAAAAAwg==',
+  )
 })
 
 test('an announcement with too many sightings is refused', () => {
@@ -55,33 +50,33 @@ test('an announcement with too many sightings is refused', () => {
 })
 
 test.each([full.healing, undefined])(
-  'the state of the log follows all that 0.5.0 reads',
+  'the state of the log is read as it was written',
   (healing) => {
-    const older = { ...full, healing }
     const one = {
-      ...older,
+      ...full,
+      healing,
       isDiskHung: true,
       isDamaged: false,
       jointVoters: [[1, 2, 255], [2]],
       hasArchive: true,
       ownership: { leaseMs: 17_500, sessionMs: 10_000, hasLostClaim: true },
     }
-    const olderFields = encodeAnnouncement(older).subarray(3)
 
-    expect(encodeAnnouncement(one).subarray(3, 3 + olderFields.length)).toEqual(olderFields)
     expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
   },
 )
 
-test.each([2 ** 28, Infinity])('a memory size of %d follows all that 0.9.0 reads', (bytes) => {
+test.each([2 ** 28, Infinity])('a memory size of %d is read as it was written', (bytes) => {
   const ownership = { leaseMs: 17_500, sessionMs: 10_000, hasLostClaim: false }
-  const older = { ...full, hasArchive: true, ownership }
+  const unmeasured = { ...full, hasArchive: true, ownership }
   const memorySize = { limitBytes: bytes, capacityBytes: bytes / 4 }
-  const [encoded, olderFields] = [{ ...older, memorySize }, older].map(encodeAnnouncement)
+  const sizeIn = (one: Announcement): unknown =>
+    decodeAnnouncement(encodeAnnouncement(one)).memorySize
 
-  expect(encoded!.subarray(3, olderFields!.length)).toEqual(olderFields!.subarray(3))
-  expect(decodeAnnouncement(encoded!).memorySize).toEqual(memorySize)
-  expect(decodeAnnouncement(olderFields!).memorySize).toBeUndefined()
+  expect([sizeIn({ ...unmeasured, memorySize }), sizeIn(unmeasured)]).toEqual([
+    memorySize,
+    undefined,
+  ])
 })
 
 const vote = { headId: '1f3a@9c2e', from: 3, upTo: 4, directoryId: full.directoryId }

@@ -61,5 +61,6 @@ export {
   voterWorkMs,
   type ShutdownFacts,
 } from './shutdown-schedule.ts'
+export { tooOld } from './too-old.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'
 export { deduplicationKey, warn, warnAtExit, warnWithoutCode } from './warning.ts'

@@ -4,7 +4,7 @@ import type { Recipe } from './recipe.ts'
 import { runSeed, sessionKinds } from './run-seed.ts'
 
 /** In one process; through a socket, with a lease; through ports, without one. `npm run sim:recipes` has all five kinds. */
-const usualKinds = ['embedded', 'socket', 'older-port'] as const
+const usualKinds = ['embedded', 'socket', 'leaseless-port'] as const
 
 /** `npm run mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)

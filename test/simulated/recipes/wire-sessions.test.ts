@@ -3,7 +3,7 @@ import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 import { wireKinds, WireSessions } from './wire-sessions.ts'
 
-test.each(['socket', 'older-socket'] as const)(
+test.each(['socket', 'leaseless-socket'] as const)(
   'S8: an owner whose server is cut off stops before the next one starts (%s)',
   async (kind) => {
     await using group = await ensemble({ seed: 1 })

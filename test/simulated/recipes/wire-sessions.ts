@@ -27,10 +27,11 @@ import { PeerClock } from '../../../packages/conclave/src/testing/peer-clock.ts'
 
 /**
  * `port` is `zk://` with all peers. `socket` is `unix:` and `share()`: the member's own peer, which counts its writes.
- * An older peer tells no lease, like Apache ZooKeeper.
+ * A leaseless server tells no lease, like Apache ZooKeeper.
  */
-export const wireKinds = ['port', 'socket', 'older-port', 'older-socket'] as const
-export type WireKind = (typeof wireKinds)[number]
+export const wireKinds = ['port', 'socket', 'leaseless-port'] as const
+/** `leaseless-socket` stands for a client that knows only one server of ZooKeeper. It does not model that server's restart. */
+export type WireKind = (typeof wireKinds)[number] | 'leaseless-socket'
 
 /** A peer without a quorum serves its clients for longer than the shorter one. */
 const sessionTimeoutsMs = [3_000, 10_000]
@@ -104,7 +105,7 @@ export class WireSessions {
       return {
         write: (frame) => {
           if (frame.readInt32BE(4) >= 0) this.onRequest?.()
-          socket.fromClient(this.#kind.startsWith('older') ? withoutLease(frame) : frame)
+          socket.fromClient(this.#kind.startsWith('leaseless') ? withoutLease(frame) : frame)
         },
         close: () => socket.closeByClient(),
       }

@@ -3,8 +3,8 @@ import { formatAddress, type MemberAddress } from '@conclave/core/internal'
 import type { ClientEntry } from '@conclave/net'
 
 export interface Obstacle {
-  /** `absent`: nobody of this service has answered. `busy`: a replica has accepted the client's credentials. `outdated`: it has no relay. */
-  readonly kind: 'absent' | 'refused' | 'busy' | 'outdated'
+  /** `absent`: nobody of this service has answered. `busy`: a replica has accepted the client's credentials. */
+  readonly kind: 'absent' | 'refused' | 'busy'
   readonly text: string
 }
 
@@ -33,14 +33,6 @@ export function obstacleOf(
   }
   if ('code' in entry) return failureOf(entry, at, hasSecret)
   const busy = (why: string): Obstacle => ({ kind: 'busy', text: `the replica at ${at} ${why}` })
-  if (entry.socket === null && isForRelay) {
-    const text = `the replica at ${at} runs Conclave 0.9.0 or older, which has no direct channels (upgrade the replicas first)`
-    return { kind: 'outdated', text }
-  }
-  if (entry.socket === null)
-    return busy(
-      'runs Conclave 0.7.0 or older, which serves no clients (upgrade the replicas first)',
-    )
   if (entry.announcement.isLeaving) return busy('is stopping')
   if (isForRelay) return entry.announcement.id === 0 ? busy('is still starting') : undefined
   if (entry.announcement.leader === 0)

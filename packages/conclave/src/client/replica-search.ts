@@ -127,7 +127,7 @@ export class ReplicaSearch {
     const entry = await this.#prober.enter(candidate, this.#isForRelay ? 'relay-client' : 'client')
     freeSlots(this, [at])
     const obstacle = this.#examine(candidate, entry)
-    if ('socket' in entry && entry.socket !== null) {
+    if ('socket' in entry) {
       const { socket, announcement } = entry
       if (obstacle !== undefined || this.#isOver) socket.destroy()
       else {
@@ -170,11 +170,8 @@ export class ReplicaSearch {
     if (this.#lastLookup === undefined) return
     const obstacles = Array.from(this.#trials.values(), ({ obstacle }) => obstacle)
     const refusal = obstacles.find((one) => one?.kind === 'refused')
-    const outdated = obstacles.find((one) => one?.kind === 'outdated')
     if (refusal !== undefined)
       this.#listener.onRefused(new CoordinationError('AUTH_FAILED', refusal.text))
-    else if (outdated !== undefined)
-      this.#listener.onRefused(new CoordinationError('UNIMPLEMENTED', outdated.text))
   }
 }
 

@@ -172,11 +172,6 @@ async function openNetwork(
   const relay = new Relay({
     clock: dependencies.clock,
     network: () => transport,
-    onOutdated: (peer) =>
-      dependencies.warn?.(
-        'CONCLAVE_NO_RELAY',
-        `direct channels do not reach peer ${String(peer)}, because it runs Conclave 0.9.0 or older. Upgrade it`,
-      ),
   })
   driver.measured.relay = relay
   const listener: TransportListener = {

@@ -1,13 +1,13 @@
 /**
  * How the processes of a machine reach their peer's relay for direct channels: they upgrade an HTTP request on its admin
- * socket. So the relay needs no socket file of its own, and a peer without a relay answers with an error.
+ * socket. So the relay needs no socket file of its own.
  */
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { CoordinationError } from '@conclave/core'
 import { socketStream, type RelayAccess, type Stream } from '@conclave/net'
-import { realClock } from '@conclave/runtime'
+import { realClock, tooOld } from '@conclave/runtime'
 import { adminSocket, connectToFile } from './socket-file.ts'
 
 const protocol = 'conclave-relay'
@@ -40,7 +40,7 @@ function declineUpgrade(
   admin.emit('connection', socket)
 }
 
-/** Connects to the relay of the peer in `dir`. Rejects with `UNIMPLEMENTED` if that peer has none. */
+/** Connects to the relay of the peer in `dir`. Rejects with `UNIMPLEMENTED` if that peer is too old. */
 export function dialLocalRelay(dir: string, signal: AbortSignal): Promise<Stream> {
   return new Promise((resolve, reject) => {
     // Only a process that uses direct channels loads HTTP for them.
@@ -55,13 +55,19 @@ export function dialLocalRelay(dir: string, signal: AbortSignal): Promise<Stream
     asking.on('close', () => signal.removeEventListener('abort', abort))
     asking.on('upgrade', (_, socket, head) => resolve(socketStream(socket, head)))
     asking.on('response', () => {
-      const message = `the peer in ${dir} runs Conclave 0.9.0 or older, which has no direct channels; upgrade the process that hosts it`
-      reject(new CoordinationError('UNIMPLEMENTED', message))
+      reject(tooOldHost(dir))
       asking.destroy()
     })
     asking.on('error', ({ message }) => reject(new Error(`the peer in ${dir}: ${message}`)))
     asking.end()
   })
+}
+
+export function tooOldHost(dir: string): CoordinationError {
+  return new CoordinationError(
+    'UNIMPLEMENTED',
+    `the peer in ${dir} ${tooOld.fact}; ${tooOld.remedy}`,
+  )
 }
 
 export function localRelayAccess(dir: string): RelayAccess {

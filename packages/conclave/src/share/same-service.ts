@@ -12,19 +12,31 @@ import {
   settingsPath,
   type ServiceSettings,
 } from '../peer/ports/service-settings.ts'
+import { dialLocalRelay, tooOldHost } from '../platform/relay-socket.ts'
 
 const maxWaitMs = 5_000
 
-/** Rejects with `CONFIG_MISMATCH` if the peer is that of another service. Accepts a host that does not tell. */
+/**
+ * Rejects with `CONFIG_MISMATCH` if the peer is that of another service, and with `UNIMPLEMENTED` if its process is too
+ * old. Accepts a host that does not answer.
+ */
 export async function checkSameService(options: PeerOptions, begunMs: number): Promise<void> {
   const { dir, call } = options
   const { signal: never } = new AbortController()
   const leftMs = begunMs + (call.timeoutMs ?? Infinity) - machineClock.nowMs()
   const limits = { signal: call.signal, timeoutMs: Math.max(1, Math.min(leftMs, maxWaitMs)) }
+  const refuseIfTooOld = (error: unknown): void => {
+    if (error instanceof CoordinationError && error.code === 'UNIMPLEMENTED') throw tooOldHost(dir)
+  }
   const running = (await new HostRequests(dir, machineClock, never, () => never)
     .json({ what: `share ${dir}`, path: settingsPath, isUrgent: true }, limits)
-    .catch(() => undefined)) as ServiceSettings | undefined
+    .catch(refuseIfTooOld)) as ServiceSettings | undefined
   if (running === undefined) return
+  if (running.protocolVersion === undefined) {
+    // Of the releases that tell no version, only 0.10.0 has a relay.
+    const dialling = dialLocalRelay(dir, AbortSignal.timeout(Math.ceil(limits.timeoutMs)))
+    await dialling.then((stream) => stream.destroy(), refuseIfTooOld)
+  }
   const own = settingsOf(options)
   const hasOtherSecret =
     own.fingerprints.length + running.fingerprints.length > 0 &&

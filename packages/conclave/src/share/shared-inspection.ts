@@ -5,7 +5,6 @@
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { warn } from '@conclave/runtime'
 import {
   healthOfEnded,
   isOutOfService,
@@ -30,7 +29,6 @@ export class SharedInspection {
   readonly #requests: HostRequests
   readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'fatal'>
   readonly #closed: AbortSignal
-  #hasWarned = false
 
   constructor(
     id: number,
@@ -52,11 +50,7 @@ export class SharedInspection {
 
   async inspect(query: Query): Promise<unknown> {
     if (query.about === 'health') return this.#health()
-    const found = await this.#ask(query, { timeoutMs: answerMs }).catch((error: unknown) => {
-      // A metrics registry cannot report an error, so emit a warning.
-      if (query.about === 'metrics' && isFromOlderHost(error)) this.#warnOnce(error)
-      throw error
-    })
+    const found = await this.#ask(query, { timeoutMs: answerMs })
     if (query.about === 'status' || query.about === 'metrics') this.id = (found as Status).id
     if (query.about !== 'metrics') return found
     const { values } = found as { readonly values: Metrics['values'] }
@@ -86,7 +80,6 @@ export class SharedInspection {
       const { place, failure, nowhereMs, fatal } = this.#keeper
       if (fatal.aborted) return healthOfEnded(fatal.reason as CoordinationError)
       const reason = messageOf(error)
-      if (isFromOlderHost(error)) return { isReady: this.wasReady, hasFailed: false, reason }
       // The peer's thread hangs. Only the hosting process reports a failure, because only its restart helps.
       if (error instanceof CoordinationError && error.code === 'TIMEOUT') {
         return { isReady: false, hasFailed: place === 'here', reason }
@@ -98,14 +91,4 @@ export class SharedInspection {
       }
     }
   }
-
-  #warnOnce(error: unknown): void {
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    warn('CONCLAVE_OLDER_HOST', messageOf(error))
-  }
-}
-
-function isFromOlderHost(error: unknown): boolean {
-  return error instanceof CoordinationError && error.code === 'UNIMPLEMENTED'
 }

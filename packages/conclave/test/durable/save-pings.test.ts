@@ -47,19 +47,10 @@ test('ZooKeeper has no bucket, and its pongs are told apart by their order', asy
   }
 })
 
-test.each([true, false])(
-  'an older peer confirms nothing if it has a bucket: %s',
-  async (hasBucket) => {
-    const { world, call } = await asking()
-    world.reply(xids.savePing, 7)
-    await settle()
-    expect(world.takeNames()).toEqual(['sync /', 'exists /zookeeper/backup'])
-    world.reply(2, 7)
-    if (hasBucket) world.replyStat(3, 7)
-    else world.reply(3, 7, wireErrors.noNode)
-    await settle()
+test('a peer that is too old to answer confirms nothing', async () => {
+  const { world, call } = await asking()
+  world.reply(xids.savePing, 7)
+  await settle()
 
-    expect(call.state).toBe(hasBucket ? 'waiting' : 'saved')
-    expect(call.reason.includes('0.7.0')).toBe(hasBucket)
-  },
-)
+  expect(call.state).toBe('waiting')
+})

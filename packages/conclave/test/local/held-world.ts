@@ -53,7 +53,7 @@ export class HeldWorld {
       if (this.closeFailure !== undefined) throw this.closeFailure
     }
     const { clock } = this.driver
-    const relay = new Relay({ clock, network: () => transport, onOutdated: () => undefined })
+    const relay = new Relay({ clock, network: () => transport })
     backend.start({ driver: this.driver, core, transport, relay, closeStore })
     this.driver.start({ core, log: this.#log(), snapshot: this.snapshot, transport })
   }

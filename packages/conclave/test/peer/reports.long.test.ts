@@ -53,7 +53,7 @@ describe('the reports of peers', () => {
     ])
   })
 
-  test('a peer of an older version, which sends no reports, is linked, and no more is known', () => {
+  test('a peer that has sent no report lately is linked, and no more is known', () => {
     const clock = new ManualClock()
     const others = new OtherPeers(clock)
     const own = { id: 1, linked: true, role: 'leader', behind: 0, loopDelayMs: 0 } as const

@@ -50,14 +50,14 @@ test('a process with a bucket is told that the running peer is standalone', asyn
   )
 })
 
-test('an older process, which cannot tell its settings, is accepted', async () => {
+test('a process that is too old to tell its settings is refused', async () => {
   const dir = await temporaryFolder()
   const older = createServer((_, response) => response.writeHead(404).end())
   const file = new SocketFile(older, join(dir, adminSocket))
   await file.open()
   onTestFinished(() => file.close())
 
-  expect(await warningsOf({ dir, ensemble: 'standalone' })).toBe('')
+  await expect(share({ dir, ensemble: 'standalone' })).rejects.toThrow('upgrade it to 0.10.0 first')
 })
 
 test('a request for the settings that a mock of node:http refuses leaves no socket open', async () => {

@@ -2,14 +2,13 @@
  * Formation's only door to the archive of a peer with the option `backup`. It makes bootstraps and automatic recoveries depend
  * on the archive, and passes on what discovery learns.
  */
-import type { Member } from '../ensemble/configuration.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { Reason } from '../step/reason.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
 import type { Listing, Registration, RegistryUse } from '../step/registry.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Applicant } from './archive/applicant.ts'
-import { noFormationFacts, type Archiver, type FormationFacts } from './archive/archiver.ts'
+import type { Archiver } from './archive/archiver.ts'
 import { awaitsHead } from './archive/pauses.ts'
 import type { DiscoveredPeers } from './discovery/discovered-peers.ts'
 import { describeUnreached, hasUnreachedSurvivor, type Unreached } from './discovery/unreached.ts'
@@ -38,7 +37,6 @@ interface Standing {
   readonly hasData: boolean
   /** Whether the peer is synced with a leader, and when that last changed. */
   readonly synced: { readonly is: boolean; readonly sinceMs: number }
-  readonly leader: Member | undefined
   /** True if a member has announced a leader. */
   readonly hearsLeader: boolean
   /** True on a leader that must list the registry's entries. */
@@ -55,7 +53,7 @@ export class ArchiveLink {
   readonly #discovered: DiscoveredPeers
   readonly #directoryId: string
   readonly #mayStartEmpty: boolean
-  #facts = noFormationFacts
+  #isLeaving = false
   /** Since when the peer has searched although it has a leader, because the head pauses its ensemble. */
   #pausedSinceMs = Infinity
   /** True while the peer has data, and searches because it has no leader. */
@@ -70,10 +68,6 @@ export class ArchiveLink {
     this.#discovered = discovered
     this.#directoryId = directoryId
     this.#mayStartEmpty = founderCount > 0
-  }
-
-  get facts(): FormationFacts {
-    return this.#facts
   }
 
   /** For the reconciler. */
@@ -110,7 +104,7 @@ export class ArchiveLink {
   }
 
   onLeaving(): void {
-    this.#facts = { ...this.#facts, isLeaving: true }
+    this.#isLeaving = true
   }
 
   onProbed(answer: Announcement, askedMs: number): void {
@@ -138,7 +132,7 @@ export class ArchiveLink {
         !hasData && ownership && ownership.isHeadFailing !== true && nowMs - atMs <= freshProbeMs,
     )
     if (reader === undefined) return null
-    const entries = (reader.sightings ?? []).map(({ directoryId, address }) => ({
+    const entries = reader.sightings.map(({ directoryId, address }) => ({
       directoryId,
       addresses: [address],
     }))
@@ -151,13 +145,9 @@ export class ArchiveLink {
   }
 
   /** Only a peer that cannot serve, or a leader that misses something, reads the registry. A settled ensemble does not. */
-  step({ hasData, synced, leader, hearsLeader, needsEntries }: Standing): void {
-    const heard = this.#discovered.heardOf(leader?.directoryId)
-    const isCurrent = heard?.epoch === this.#state.currentEpoch
-    const leaderWithoutArchive = isCurrent && heard.hasArchive !== true ? leader?.id : undefined
-    this.#facts = { ...this.#facts, leaderWithoutArchive }
+  step({ hasData, synced, hearsLeader, needsEntries }: Standing): void {
     const isSearching = synced.is
-      ? this.awaitsHead && !this.#facts.isLeaving
+      ? this.awaitsHead && !this.#isLeaving
       : this.#watch(hasData, synced.sinceMs, hearsLeader)
     this.#isSurvivor = hasData && isSearching && !synced.is
     this.#useRegistry(isSearching ? 'search' : needsEntries ? 'list' : 'none', synced.is)

@@ -38,7 +38,7 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import type { Archiver, FormationFacts } from './archive/archiver.ts'
+import type { Archiver } from './archive/archiver.ts'
 import { ArchiveLink } from './archive-link.ts'
 import { ChosenEnsemble } from './chosen-ensemble.ts'
 import { DiscoveredPeers } from './discovery/discovered-peers.ts'
@@ -179,7 +179,7 @@ export class Formation {
       isStable: this.#reconciler?.isStable ?? false,
       // A peer whose disk hangs could not sync, and would be admitted and removed again and again.
       joins: needsAdmission && id === 0 && !isDiskHung ? this.#chosen.id : 0,
-      isLeaving: phase.type === 'leaving' || phase.type === 'left',
+      isLeaving: this.isLeaving,
       mayBind: this.#marks.get('mayBind') === true,
       hasSeenData: this.#marks.has('hasSeenData'),
       founderCount,
@@ -214,8 +214,8 @@ export class Formation {
     }
   }
 
-  get archiveFacts(): FormationFacts | undefined {
-    return this.#archive?.facts
+  get isLeaving(): boolean {
+    return this.#phase.type === 'leaving' || this.#phase.type === 'left'
   }
 
   /** Adds formation's state to the status that Zab reports. */
@@ -290,7 +290,6 @@ export class Formation {
     this.#archive?.step({
       hasData: this.#hasData,
       synced: this.#synced,
-      leader: leaderMember,
       hearsLeader: this.#chosen.hasLeader,
       needsEntries: this.#reconciler?.needsEntries === true,
     })

@@ -214,7 +214,7 @@ export class PeerCore {
     for (const event of events) this.#on(event)
     // Check timeouts last: after a pause, queued messages must be handled before a peer is declared silent.
     if (events[0]?.type === 'tick') this.#zab.onTick()
-    this.#archiver?.step(this.#formation?.archiveFacts)
+    this.#archiver?.step(this.#formation?.isLeaving)
     this.#formation?.step()
     const wasPaused = this.#router.isPaused()
     this.#router.flush()
@@ -276,9 +276,8 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
-        this.#archiver?.onLinkUp(event.peer, event.protocolVersion)
-        this.#spread.onLinkUp(event.peer, event.protocolVersion)
-        return this.#zab.onLinkUp(event.peer, event.directoryId)
+        this.#archiver?.exits.onLinkUp(event.peer)
+        return this.#zab.onLinkUp(event.peer, event.directoryId, event.protocolVersion)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':

@@ -23,7 +23,7 @@ export const maxSightings = 64
 /** The longest name of an ensemble. */
 export const maxNameLength = 255
 
-/** A peer's description of itself. The fields from `name` on are `undefined` if the sender runs an older version. */
+/** A peer's description of itself. */
 export interface Announcement {
   readonly directoryId: DirectoryId
   /** The boot id, random for each start. It lets a peer tell itself from a process with a copy of its directory. */
@@ -62,14 +62,14 @@ export interface Announcement {
   /** The sender's option `name`, if set. */
   readonly name: string | undefined
   /** The peers that the sender's discovery has listed recently. */
-  readonly sightings: readonly Sighting[] | undefined
+  readonly sightings: readonly Sighting[]
   /** From a leader: the boot ids of the members that answer its probes at their addresses. */
-  readonly reached: readonly number[] | undefined
+  readonly reached: readonly number[]
   /** True if the sender is leaving, and its shutdown deadline is near. */
-  readonly isNearDeadline: boolean | undefined
+  readonly isNearDeadline: boolean
   /** Only from a peer with `volumes=false`. */
   readonly healing?: HealingClaims | undefined
-  /** True if the sender's disk hangs (F20). Peers of 0.5.0 lack the fields from here on. */
+  /** True if the sender's disk hangs (F20). */
   readonly isDiskHung?: boolean | undefined
   /** True if the sender's store was corrupt, and is not restored yet. It does not vote (Z19). */
   readonly isDamaged?: boolean | undefined
@@ -82,7 +82,7 @@ export interface Announcement {
   readonly hasArchive?: boolean | undefined
   /** Only from a peer with a registry. */
   readonly ownership?: Ownership | undefined
-  /** Only from a peer with a registry that has measured its memory. Peers of 0.9.0 do not say. */
+  /** Only from a peer with a registry that has measured its memory. */
   readonly memorySize?: MemorySize | undefined
 }
 
@@ -94,11 +94,11 @@ export interface Ownership {
   readonly sessionMs: number
   /** True if the ensemble has never served, and its claim was removed. */
   readonly hasLostClaim: boolean
-  /** True if a write of the head has renewed that lease, and not a round of pings. Peers of 0.7.0 do not say. */
+  /** True if a write of the head has renewed that lease, and not a round of pings. */
   readonly isByHead?: boolean
-  /** True if the sender's last request for the head has failed. Peers of 0.8.0 do not say. */
+  /** True if the sender's last request for the head has failed. */
   readonly isHeadFailing?: boolean
-  /** From a voter of a pair that cannot use the archive: the vote that another replica should fetch (U19). Peers of 0.9.0 do neither. */
+  /** From a voter of a pair that cannot use the archive: the vote that another replica should fetch (U19). */
   readonly wantedVote?: CastingVote | undefined
   readonly relayed?: RelayedVote | undefined
   /** The same for the claim of a survivor without a quorum (U20). */
@@ -148,9 +148,7 @@ export function votersAwaitedBy(sender: Announcement, present: readonly PeerId[]
 
 /** The state that replicas without volumes exchange to agree on the automatic recovery of a lost ensemble. */
 export interface HealingClaims {
-  /** A hash of the boot ids of the replicas that the sender would recover with; 0 if it would not recover. */
-  readonly view: number
-  /** The hold time: how long the replicas must agree on `view` first, given the sessions in the sender's log. */
+  /** The hold time: how long the replicas must agree on `dataView` first, given the sessions in the sender's log. */
   readonly holdMs: number
   /** True if the hold time has passed, and the sender has stopped voting. */
   readonly hasAgreed: boolean
@@ -162,12 +160,15 @@ export interface HealingClaims {
   readonly heardEpoch: number
   /** The epoch derived from the sender's wall clock; 0 if the clock is implausible. */
   readonly clockEpoch: number
-  /** Like `view`, but without the empty replicas if any has data. Peers of 0.4.0 lack the fields from here on. */
-  readonly dataView?: number | undefined
+  /**
+   * A hash of the boot ids of the replicas that the sender would recover with, without the empty ones if any has data;
+   * 0 if it would not recover.
+   */
+  readonly dataView: number
   /** The sender's remaining hold time, which empty replicas adopt; `null` while recovery is blocked. */
-  readonly leftMs?: number | null | undefined
+  readonly leftMs: number | null
   /** True if the sender has neither intact data nor set-aside files of an earlier store. */
-  readonly isEmpty?: boolean | undefined
+  readonly isEmpty: boolean
 }
 
 export type ProbeResult =

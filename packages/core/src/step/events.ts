@@ -47,7 +47,7 @@ export type Event =
       readonly type: 'link-up'
       readonly peer: PeerId
       readonly directoryId?: DirectoryId | undefined
-      /** Default: the current one. */
+      /** The version of the protocol on this link. Default: the newest. */
       readonly protocolVersion?: number
     }
   /** A link is closed. No more answers will arrive on it. */

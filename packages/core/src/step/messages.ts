@@ -95,7 +95,7 @@ export type LivenessMessage =
     }
   /**
    * Any peer to any other, about once a second: the sender's status and capacity. The core neither sends nor reads
-   * it. Not sent to peers with a protocol version below 3.
+   * it.
    */
   | {
       readonly type: 'report'
@@ -104,11 +104,11 @@ export type LivenessMessage =
       readonly behind: number | null
       /** The longest event loop delay in about the last minute. */
       readonly loopDelayMs: number
-      /** The footprint of the largest tree that fits into the sender's container, if that has a limit. Since version 6. */
+      /** The footprint of the largest tree that fits into the sender's container, if that has a limit. */
       readonly capacityBytes?: number
-      /** The name of the sender's machine or pod. Since version 8. */
+      /** The name of the sender's machine or pod. */
       readonly hostname?: string | undefined
-      /** The latest recovery that the sender has made or heard of. Since version 9. */
+      /** The latest recovery that the sender has made or heard of. */
       readonly restart?: { readonly atMs: number; readonly message: string } | undefined
     }
 
@@ -195,7 +195,7 @@ export type DataMessage =
   | { readonly type: 'commit'; readonly upTo: Zxid; readonly digest: string }
   /**
    * Leader to follower: everything up to `upTo` is durable in the leader's log, and the two peers form a quorum. The
-   * follower may commit it as soon as its own log is durable. Not sent to peers with a protocol version below 5.
+   * follower may commit it as soon as its own log is durable.
    */
   | { readonly type: 'leader-ack'; readonly upTo: Zxid }
   /** Host to leader: writes, in the order of their request ids. */
@@ -206,8 +206,7 @@ export type DataMessage =
   | { readonly type: 'session-moves'; readonly requests: readonly SessionMove[] }
   /**
    * Leader to learner: the epoch ends, and the learner has been sent the commits of all its pages. Elect a new leader
-   * at once. `successor`, if given, is a synced peer and the only candidate. That field is not sent to peers with
-   * protocol version 1.
+   * at once. `successor`, if given, is a synced peer and the only candidate.
    */
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
 
@@ -231,10 +230,6 @@ export type SaveMessage =
   /** Follower to leader: the sender has just written to the archive, and can lead instead. */
   | { readonly type: 'relief-offer' }
 
-/** Peers with an earlier version of the protocol know no `SaveMessage`. */
-export const saveProtocolVersion = 7
-/** Peers with an earlier version would lead under an inherited lease, although the marker is final (U15). */
-export const finalProtocolVersion = 8
 export const maxFailureLength = 2_000
 
 const saveTypes: ReadonlySet<Message['type']> = new Set([
@@ -255,9 +250,6 @@ export type SpreadMessage =
   | { readonly type: 'spread-request' }
   /** Leader to learner, whenever it changes: every peer in contact with me has received the log up to `upTo`. */
   | { readonly type: 'spread'; readonly upTo: Zxid }
-
-/** Peers with an earlier version know no `SpreadMessage`. */
-export const spreadProtocolVersion = 9
 
 export function isSpreadMessage(message: Message): message is SpreadMessage {
   return message.type === 'spread' || message.type === 'spread-request'

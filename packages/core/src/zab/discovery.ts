@@ -70,9 +70,9 @@ export class Discovery {
   /**
    * Returns true if a learner counts in quorums before it is synced, which requires an intact store (Z19).
    *
-   * The learner reports this as `counts`. But older versions also report it after a restore from a backup, which loses
-   * promises. So a learner without any promise (`acceptedLeader` is 0) is believed only during a founding, or if server
-   * ids are bound to data directories, where a new directory is a new member (F2).
+   * The learner reports this as `counts`. A store without any promise (`acceptedLeader` is 0) may have lost it in a
+   * restore from a backup. So such a learner is believed only during a founding, or if server ids are bound to data
+   * directories, where a new directory is a new member (F2).
    */
   counts({ counts, acceptedLeader }: Learner['info']): boolean {
     const founds = this.#foundingId !== null && !this.#hasQuorum

@@ -4,7 +4,7 @@
  *
  * The first page that an ensemble logs, its founding page, lists its members. A log without that page is empty, or
  * holds only a restored backup, from which the member list was removed. Either way it has acknowledged no write of the
- * current ensemble. So a restored store needs no special marker, which older versions could not read.
+ * current ensemble. So a restored store needs no special marker.
  */
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { PeerId } from '../ids.ts'

@@ -8,7 +8,7 @@
  * Invariant C12: the spread passes a zxid only once each synced learner has acknowledged it, or is overdue.
  */
 import type { PeerId } from '../ids.ts'
-import { spreadProtocolVersion, type SpreadMessage } from '../step/messages.ts'
+import type { SpreadMessage } from '../step/messages.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
@@ -33,8 +33,6 @@ export class Spread {
   isWanted = false
   readonly #state: ZabState
   readonly #zab: Zab
-  /** Linked peers of an older version. Their reads do not use what they have received, so nobody waits for them. */
-  readonly #older = new Set<PeerId>()
   readonly #progress = new WeakMap<Readonly<Learner>, Progress>()
   #wasAsked = false
   /** What the current leader has reported; `undefined` until it is asked. */
@@ -43,11 +41,6 @@ export class Spread {
   constructor(state: ZabState, zab: Zab) {
     this.#state = state
     this.#zab = zab
-  }
-
-  onLinkUp(peer: PeerId, protocolVersion = Infinity): void {
-    if (protocolVersion < spreadProtocolVersion) this.#older.add(peer)
-    else this.#older.delete(peer)
   }
 
   onMessage(from: PeerId, message: SpreadMessage): void {
@@ -71,8 +64,7 @@ export class Spread {
   #askLeader(leader: PeerId): Zxid {
     const { history, members } = this.#state
     // Of two members, the other one has proposed the write.
-    if (!this.isWanted || leader === 0 || members.length <= 2 || this.#older.has(leader))
-      return history.end.last
+    if (!this.isWanted || leader === 0 || members.length <= 2) return history.end.last
     if (this.#reported === undefined) this.#state.send(leader, { type: 'spread-request' })
     return (this.#reported ??= zeroZxid)
   }
@@ -92,7 +84,7 @@ export class Spread {
   }
 
   #isAwaited(learner: Readonly<Learner>): boolean {
-    if (learner.stage !== 'synced' || this.#older.has(learner.peer)) return false
+    if (learner.stage !== 'synced') return false
     const { nowMs, lastCommitted } = this.#state
     const progress = this.#progressOf(learner)
     const isLate = nowMs - progress.sinceMs > maxLagMs

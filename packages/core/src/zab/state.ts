@@ -98,6 +98,7 @@ export class ZabState {
   readonly #links = new Set<PeerId>()
   /** The directories that linked peers have named in their handshakes. */
   readonly #directories = new Map<PeerId, DirectoryId | undefined>()
+  readonly #protocolVersions = new Map<PeerId, number>()
   /** The append of the last committed configuration. */
   #configurationSeq = 0
   readonly #openAppends: OpenAppend[] = []
@@ -363,10 +364,16 @@ export class ZabState {
     )
   }
 
-  linkUp(peer: PeerId, directoryId?: DirectoryId): void {
+  linkUp(peer: PeerId, directoryId?: DirectoryId, protocolVersion = Infinity): void {
     this.#links.add(peer)
     this.#directories.set(peer, directoryId)
+    this.#protocolVersions.set(peer, protocolVersion)
     this.outbox.welcome(peer)
+  }
+
+  /** Returns the version of the protocol on the last link to the peer, or 0 if there has been none. */
+  protocolVersionOf(peer: PeerId): number {
+    return this.#protocolVersions.get(peer) ?? 0
   }
 
   /** Removes a link that is gone, or that this peer will no longer use. */

@@ -2,8 +2,8 @@
  * Encodes and decodes *announcements*, in which peers describe themselves to each other during discovery. Trailing
  * fields from later versions are ignored.
  *
- * An announcement is a MessagePack array; the type `Announcement` documents its fields. Fields were appended over time,
- * so the trailing groups are optional.
+ * An announcement is a MessagePack array; the type `Announcement` documents its fields. Trailing groups of fields are
+ * omitted if they have their defaults.
  */
 import {
   addressFields,
@@ -41,17 +41,13 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   const store = [one.ensembleId, configuration, one.isDurable, one.hasData, one.epoch, one.last]
   const intent = [one.leader, one.isStable, one.joins, one.isLeaving, one.mayBind]
   const bootstrap = [one.hasSeenData, one.founderCount, one.view]
-  return Buffer.from(
-    packr.pack([...identity, ...store, ...intent, ...bootstrap, ...laterFields(one)]),
-  )
+  const sighted = one.sightings.map((it) => [it.directoryId, ...addressFields(it.address)])
+  const findings = [one.name ?? null, sighted, one.reached, one.isNearDeadline]
+  const fields = [...identity, ...store, ...intent, ...bootstrap, ...findings]
+  return Buffer.from(packr.pack([...fields, ...optionalFields(one)]))
 }
 
-/** Returns the optional trailing fields, which older versions do not send. */
-function laterFields({
-  name,
-  sightings,
-  reached,
-  isNearDeadline,
+function optionalFields({
   healing,
   isDiskHung = false,
   isDamaged = false,
@@ -60,15 +56,12 @@ function laterFields({
   ownership,
   memorySize,
 }: Announcement): unknown[] {
-  if (sightings === undefined) return []
-  const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
-  const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   const recovery = healing === undefined ? null : healingFields(healing)
   const logState = [isDiskHung, isDamaged, jointVoters]
   const owned = ownership ? [ownershipFields(ownership), ...memoryFields(memorySize)] : []
-  if (hasArchive) return [...fields, recovery, ...logState, true, ...owned]
-  if (isDiskHung || isDamaged || jointVoters.length > 0) return [...fields, recovery, ...logState]
-  return recovery === null ? fields : [...fields, recovery]
+  if (hasArchive) return [recovery, ...logState, true, ...owned]
+  if (isDiskHung || isDamaged || jointVoters.length > 0) return [recovery, ...logState]
+  return recovery === null ? [] : [recovery]
 }
 
 function ownershipFields(one: Ownership): unknown[] {
@@ -105,10 +98,10 @@ function voteFields({ headId, from, upTo, directoryId }: CastingVote): unknown[]
 
 /** Returns the fields with which peers agree on the automatic recovery ("healing") of a lost ensemble. */
 function healingFields(one: HealingClaims): unknown[] {
-  const restart = [one.view, one.holdMs, one.hasAgreed]
-  const later =
-    one.dataView === undefined ? [] : [one.dataView, one.leftMs ?? -1, one.isEmpty === true]
-  return [...restart, one.isDamaged, one.isSuperseded, one.heardEpoch, one.clockEpoch, ...later]
+  // The first field is unused, and only keeps the others in their places.
+  const hold = [0, one.holdMs, one.hasAgreed]
+  const store = [one.isDamaged, one.isSuperseded, one.heardEpoch, one.clockEpoch]
+  return [...hold, ...store, one.dataView, one.leftMs ?? -1, one.isEmpty]
 }
 
 /** Throws `ProtocolError`. */
@@ -134,7 +127,10 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     hasSeenData: tuple.boolean('hasSeenData'),
     founderCount: tuple.peer('founderCount'),
     view: tuple.count('view'),
-    ...readLaterFields(tuple),
+    name: tuple.stringOrNull('name', maxNameLength) ?? undefined,
+    sightings: tuple.each('sightings', (list) => readSighting(list.tuple('one')), maxSightings),
+    reached: tuple.each('reached', (list) => list.count('a boot'), maxPeerId),
+    isNearDeadline: tuple.boolean('isNearDeadline'),
     healing: readHealing(tuple.more ? tuple.tupleOrNull('healing') : null),
     ...(tuple.more ? readLogState(tuple) : {}),
     ...(tuple.more ? { hasArchive: tuple.boolean('hasArchive') } : {}),
@@ -213,37 +209,25 @@ function readLogState(
   }
 }
 
-function readLaterFields(
-  tuple: Tuple,
-): Pick<Announcement, 'name' | 'sightings' | 'reached' | 'isNearDeadline'> {
-  if (!tuple.more)
-    return { name: undefined, sightings: undefined, reached: undefined, isNearDeadline: undefined }
-  return {
-    name: tuple.stringOrNull('name', maxNameLength) ?? undefined,
-    sightings: tuple.each('sightings', (list) => readSighting(list.tuple('one')), maxSightings),
-    reached: tuple.each('reached', (list) => list.count('a boot'), maxPeerId),
-    isNearDeadline: tuple.boolean('isNearDeadline'),
-  }
-}
-
 function readHealing(tuple: Tuple | null): HealingClaims | undefined {
   if (tuple === null) return undefined
+  tuple.count('unused')
   return {
-    view: tuple.count('view'),
     holdMs: tuple.count('holdMs'),
     hasAgreed: tuple.boolean('hasAgreed'),
     isDamaged: tuple.boolean('isDamaged'),
     isSuperseded: tuple.boolean('isSuperseded'),
     heardEpoch: tuple.epoch('heardEpoch'),
     clockEpoch: tuple.epoch('clockEpoch'),
-    ...(tuple.more ? readHold(tuple) : {}),
+    dataView: tuple.count('dataView'),
+    leftMs: readLeftMs(tuple),
+    isEmpty: tuple.boolean('isEmpty'),
   }
 }
 
-function readHold(tuple: Tuple): Pick<HealingClaims, 'dataView' | 'leftMs' | 'isEmpty'> {
-  const dataView = tuple.count('dataView')
+function readLeftMs(tuple: Tuple): number | null {
   const leftMs = tuple.integer('leftMs', -1, Number.MAX_SAFE_INTEGER)
-  return { dataView, leftMs: leftMs < 0 ? null : leftMs, isEmpty: tuple.boolean('isEmpty') }
+  return leftMs < 0 ? null : leftMs
 }
 
 function readSighting(tuple: Tuple): Sighting {

@@ -12,14 +12,7 @@
  * Invalid input throws a `ProtocolError`. Decoded messages share no memory with a frame, with two exceptions: large
  * request payloads, and a page or chunk that fills most of the underlying buffer.
  */
-import {
-  isSaveMessage,
-  laneOf,
-  saveProtocolVersion,
-  messageOf,
-  type Message,
-  type Page,
-} from '@conclave/core/internal'
+import { laneOf, messageOf, type Message, type Page } from '@conclave/core/internal'
 import { Packr } from 'msgpackr/index-no-eval'
 import {
   detach,
@@ -28,7 +21,6 @@ import {
   writeFrameHeader,
   type Frame,
 } from '../frame.ts'
-import { protocolVersions } from '../handshake/handshake.ts'
 import { maxFrameElements, type TransportLimits } from '../limits.ts'
 import { readMessage, writeMessage, type TupleMessage } from './message-codec.ts'
 import { ProtocolError } from '../protocol-error.ts'
@@ -78,22 +70,18 @@ export class Codec {
 
   /**
    * Returns the frames of data messages, as consecutive pieces. A long list of requests is split into
-   * several messages of the same type, in order. `version` is that of the protocol on this link.
+   * several messages of the same type, in order.
    */
-  encodeData(messages: readonly Message[], version = protocolVersions.max): Uint8Array[] {
+  encodeData(messages: readonly Message[]): Uint8Array[] {
     const pieces: Uint8Array[] = []
     const batch = new Batch((tuples) => {
       pieces.push(this.#pack('control', tuples, this.#limits.maxControlBytes))
     })
-    // Older peers know neither the successor in `goodbye` (added in version 2) nor `leader-ack` (added in version 5).
     for (const message of messages) {
-      if (version < saveProtocolVersion && isSaveMessage(message)) continue
       if (message.type === 'proposal' || message.type === 'snap-chunk') {
         batch.flush()
         pieces.push(...this.#encodeBulk(message))
-      } else if (message.type === 'goodbye' && version < 2) {
-        batch.add({ type: 'goodbye' })
-      } else if (message.type !== 'leader-ack' || version >= 5) {
+      } else {
         batch.add(message)
       }
     }
@@ -101,22 +89,9 @@ export class Codec {
     return pieces
   }
 
-  /** Returns the frame of liveness messages. `version` is that of the protocol on this link. */
-  encodeLiveness(
-    count: DataCount,
-    messages: readonly Message[],
-    version = protocolVersions.max,
-  ): Uint8Array {
-    const known = version < 3 ? messages.filter(({ type }) => type !== 'report') : messages
-    const tuples = known.map((message) => {
-      if (message.type === 'report' && version < 6) {
-        const { type, role, behind, loopDelayMs } = message
-        return writeMessage({ type, role, behind, loopDelayMs })
-      }
-      if (message.type === 'report' && version < 8)
-        return writeMessage({ ...message, hostname: undefined, restart: undefined })
-      if (message.type === 'report' && version < 9)
-        return writeMessage({ ...message, restart: undefined })
+  /** Returns the frame of liveness messages. */
+  encodeLiveness(count: DataCount, messages: readonly Message[]): Uint8Array {
+    const tuples = messages.map((message) => {
       if (laneOf(message) === 'liveness') return writeMessage(message as TupleMessage)
       throw new ProtocolError(
         'MESSAGE_MALFORMED',

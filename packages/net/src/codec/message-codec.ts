@@ -130,13 +130,13 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     report: {
       number: 6,
-      write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...laterReportFields(m)],
+      write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...optionalReportFields(m)],
       read: (tuple) => ({
         type: 'report',
         role: tuple.choice('role', roles),
         behind: tuple.countOrNull('behind'),
         loopDelayMs: tuple.durationMs('loopDelayMs'),
-        ...readLaterReportFields(tuple),
+        ...readOptionalReportFields(tuple),
       }),
     },
     'follower-info': {
@@ -331,13 +331,17 @@ export function readMessage(value: unknown): TupleMessage {
   return message
 }
 
-type LaterReportFields = Pick<
+type OptionalReportFields = Pick<
   Message & { readonly type: 'report' },
   'capacityBytes' | 'hostname' | 'restart'
 >
 
-/** Writes `null` for the capacity only before a host name, because versions before 8 refuse it. */
-function laterReportFields({ capacityBytes, hostname, restart }: LaterReportFields): unknown[] {
+/** Omits the trailing fields that have no value. */
+function optionalReportFields({
+  capacityBytes,
+  hostname,
+  restart,
+}: OptionalReportFields): unknown[] {
   const first = [capacityBytes ?? null, hostname?.slice(0, maxHostLength) ?? null]
   if (restart !== undefined)
     return [...first, restart.atMs, restart.message.slice(0, maxFailureLength)]
@@ -345,7 +349,7 @@ function laterReportFields({ capacityBytes, hostname, restart }: LaterReportFiel
   return capacityBytes === undefined ? [] : [capacityBytes]
 }
 
-function readLaterReportFields(tuple: Tuple): LaterReportFields {
+function readOptionalReportFields(tuple: Tuple): OptionalReportFields {
   const capacityBytes = tuple.more ? tuple.countOrNull('capacityBytes') : null
   const hostname = tuple.more ? tuple.stringOrNull('hostname', maxHostLength) : null
   return {

@@ -1,6 +1,6 @@
 /**
- * Decodes the MessagePack body of a frame. Lone surrogates, which older peers may forward, are preserved, so that the
- * leader rejects the one request instead of breaking the link.
+ * Decodes the MessagePack body of a frame. Lone surrogates are preserved, so that the leader rejects the one request
+ * that has them instead of breaking the link.
  */
 import { lendData } from '@conclave/core/internal'
 import { MessagePackReader, Tuple, type TupleFormat } from '@conclave/runtime'

@@ -25,7 +25,6 @@ import {
   encodeHello,
   encodeRefusal,
   isAnonymous,
-  looksLikeProbe,
   nonceBytes,
   type Hello,
   type Purpose,
@@ -33,15 +32,8 @@ import {
 import type { RefusalCode, RefusalFacts, VersionRange } from '../refusal.ts'
 import type { Identity } from '../transport.ts'
 
-/**
- * The versions of the peers' protocol that this code supports. Since version 2, a leader can name its successor in
- * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
- * directories and probe each other. Since version 5, a leader sends `leader-ack`. Since version 6, a `report` has the
- * sender's capacity. Since version 7, there are the messages of `SaveMessage`, and clients. Since version 8, a `report`
- * has the sender's host name. Since version 9, there are the messages of `SpreadMessage`, and a
- * `report` has the last recovery.
- */
-export const protocolVersions: VersionRange = { min: 1, max: 9 }
+/** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
+export const protocolVersions: VersionRange = { min: 9, max: 9 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {
@@ -285,9 +277,10 @@ function introduce(
 }
 
 function sameConnection(challenge: Hello, hello: Hello): boolean {
-  const isOlderPeer = looksLikeProbe(hello.purpose) && challenge.purpose === 'probe'
-  const hasPurpose = challenge.purpose === hello.purpose || isOlderPeer
-  return hasPurpose && challenge.incarnation.counter === hello.incarnation.counter
+  return (
+    challenge.purpose === hello.purpose &&
+    challenge.incarnation.counter === hello.incarnation.counter
+  )
 }
 
 interface Proofs {

@@ -9,8 +9,7 @@
  * earlier versions ignore those bytes, and the proof covers them too. A peer with discovery adds its
  * directory id, 16 bytes.
  *
- * Clients and relays have the lane of a probe, and differ in `kind`. An older peer would drop an unknown lane without a word.
- * It ignores an unknown kind and answers as to a probe, so the dialler learns that it is too old.
+ * Clients and relays have the lane of a probe, and differ in `kind`.
  */
 import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
@@ -30,11 +29,6 @@ export function isAnonymous(purpose: Purpose): boolean {
 
 export function isClient(purpose: Purpose): boolean {
   return purpose === 'client' || purpose === 'relay-client'
-}
-
-/** Returns true if a peer that does not know the purpose takes it for a probe. */
-export function looksLikeProbe(purpose: Purpose): boolean {
-  return kinds.includes(purpose)
 }
 
 /** Identifies a link: by the process that it belongs to, and by its number there. */
@@ -71,7 +65,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   magic.copy(bytes)
   bytes.writeUInt16BE(hello.versions.min, 8)
   bytes.writeUInt16BE(hello.versions.max, 10)
-  bytes.writeUInt8(purposes.indexOf(looksLikeProbe(hello.purpose) ? 'probe' : hello.purpose), 12)
+  bytes.writeUInt8(purposes.indexOf(kinds.includes(hello.purpose) ? 'probe' : hello.purpose), 12)
   bytes.writeUInt8(hello.from, 13)
   bytes.writeUInt8(hello.to, 14)
   bytes.writeUInt8(Math.max(0, kinds.indexOf(hello.purpose)), 15)

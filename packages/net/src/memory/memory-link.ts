@@ -69,12 +69,12 @@ export class MemoryLinkEnd {
     const ofLiveness = messages.filter((message) => laneOf(message) === 'liveness')
     try {
       if (ofData.length > 0) {
-        const bytes = Buffer.concat(codec.encodeData(ofData, this.remote.version))
+        const bytes = Buffer.concat(codec.encodeData(ofData))
         this.#post('data', bytes, limits.maxDataQueueBytes)
         this.#count.sent += bytes.length
       }
       if (ofLiveness.length > 0) {
-        const frame = codec.encodeLiveness({ ...this.#count }, ofLiveness, this.remote.version)
+        const frame = codec.encodeLiveness({ ...this.#count }, ofLiveness)
         this.#post('liveness', frame, limits.maxLivenessQueueBytes)
       }
     } catch (error) {

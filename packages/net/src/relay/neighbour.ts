@@ -21,7 +21,6 @@ export interface NeighbourHost {
   countHere(key: string): number
   onMessages(frame: MessagesFrame): void
   onGap(reason: RelayGap): void
-  onOutdated(): void
   /** `isAwaited`, `hasAll` or `isForgotten` may have changed. */
   onChanged(): void
 }
@@ -147,10 +146,7 @@ export class Neighbour {
       return
     }
     this.#clearSuspicion()
-    if (failure === 'outdated') {
-      this.#state = 'left'
-      this.#host.onOutdated()
-    } else if (this.#state === 'new') this.#state = 'away'
+    if (this.#state === 'new') this.#state = 'away'
     this.#stopWaiting()
     this.#host.onChanged()
   }

@@ -19,8 +19,6 @@ export interface RelayOptions {
   readonly clock: Clock
   /** Returns the peer's transport, or `null` for a standalone peer. Only called once the relay is used. */
   readonly network: () => RelayNetwork | null
-  /** A member runs a version without a relay. Called once for each. */
-  readonly onOutdated: (peer: PeerId) => void
 }
 
 export class Relay {
@@ -195,8 +193,7 @@ export class Relay {
   #neighbourOf(peer: PeerId): Neighbour {
     const known = this.#neighbours.get(peer)
     if (known !== undefined) return known
-    const { clock, network, onOutdated } = this.#options
-    let isReported = false
+    const { clock, network } = this.#options
     const neighbour: Neighbour = new Neighbour({
       clock,
       hello: () => ({ boot: (this.#boot ??= newId()), position: this.#position }),
@@ -205,10 +202,6 @@ export class Relay {
       countHere: (key) => this.#countHere(key),
       onMessages: (frame) => this.#deliver(frame, this.counts.received),
       onGap: (reason) => this.#onGap(reason),
-      onOutdated: () => {
-        if (!isReported) onOutdated(peer)
-        isReported = true
-      },
       onChanged: () => this.#advance(),
     })
     if (this.#phase === 'left') neighbour.leave()

@@ -103,22 +103,18 @@ export class Link {
   /** Writes at the end of this tick. Breaks the link if a lane cannot take its messages. */
   send(messages: readonly Message[]): void {
     if (this.#broken) return
-    const { liveness, data, codec, limits, remote } = this.#options
+    const { liveness, data, codec, limits } = this.#options
     const ofData = messages.filter((message) => laneOf(message) === 'data')
     const ofLiveness =
       ofData.length === 0 ? messages : messages.filter((message) => laneOf(message) === 'liveness')
     try {
       // Heartbeats carry the byte counts of the data lane. Write the data first, so that those counts include it.
       if (ofData.length > 0) {
-        this.#write(
-          data,
-          codec.encodeData(ofData, remote.protocolVersion),
-          limits.maxDataQueueBytes,
-        )
+        this.#write(data, codec.encodeData(ofData), limits.maxDataQueueBytes)
       }
       if (ofLiveness.length > 0) {
         const count = { sent: data.sentBytes, received: data.receivedBytes }
-        const frame = codec.encodeLiveness(count, ofLiveness, remote.protocolVersion)
+        const frame = codec.encodeLiveness(count, ofLiveness)
         this.#write(liveness, [frame], limits.maxLivenessQueueBytes)
       }
       this.#beginTicks()

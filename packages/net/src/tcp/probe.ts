@@ -38,7 +38,6 @@ export interface ProberOptions {
 interface Reached {
   readonly connection: Connection
   readonly localHost: string | undefined
-  readonly hello: Hello
 }
 
 interface Refused extends RefusalFacts {
@@ -47,8 +46,7 @@ interface Refused extends RefusalFacts {
 
 /** How the attempt of a client to connect has ended. */
 export type ClientEntry =
-  /** `socket` is `null` if the peer is too old for the purpose. */
-  | { readonly announcement: Announcement; readonly socket: Socket | null }
+  | { readonly announcement: Announcement; readonly socket: Socket }
   /** `claimed` is who the other side says it is, without proof. */
   | {
       readonly code: RefusalCode
@@ -118,16 +116,18 @@ export class Prober {
     const at = formatAddress(address)
     const reached = await this.#authenticate(address, purpose)
     if ('code' in reached) return { ...reached, failure: describeRefusal(reached, at) }
-    const { connection, hello } = reached
+    const { connection } = reached
     const announcement = await this.#run<Announcement | string>((resolve) => {
       receiveAnnouncement(connection, this.#time, resolve)
       return () => connection.destroy()
     })
-    const hasFailed = typeof announcement === 'string'
-    const socket = !hasFailed && hello.purpose === purpose ? connection.detach() : null
-    if (socket === null) connection.destroy()
-    if (hasFailed) return { code: 'NOT_A_PEER', failure: `${at}: ${announcement}` }
-    return { announcement, socket }
+    if (typeof announcement !== 'string') {
+      const socket = connection.detach()
+      if (socket !== null) return { announcement, socket }
+    }
+    connection.destroy()
+    const why = typeof announcement === 'string' ? announcement : 'the connection has ended'
+    return { code: 'NOT_A_PEER', failure: `${at}: ${why}` }
   }
 
   close(): void {
@@ -161,8 +161,7 @@ export class Prober {
         onRefused: (refusal) => (facts = refusal),
         onFailed: () => resolve({ ...facts, claimed: handshake?.claimed }),
         onProved: (proved) => {
-          for (const { connection, remote } of proved.values())
-            resolve({ connection, localHost, hello: remote.hello })
+          for (const { connection } of proved.values()) resolve({ connection, localHost })
         },
       })
       attempt.begin()

@@ -44,10 +44,8 @@ export class RelayDialler {
             })
             if (isOnlyAddress && vacantErrors.includes(systemError)) failure = 'vacant'
           },
-          // The link reports all refusals. A peer without a relay takes this connection for a probe.
-          onRefused: ({ code }) => {
-            if (code === 'NO_DISCOVERY') failure = 'outdated'
-          },
+          // The link reports all refusals.
+          onRefused: () => undefined,
           onFailed: () => end(failure),
           onProved: (proved) => {
             for (const one of proved.values()) end(this.#streamOf(one))
@@ -64,12 +62,7 @@ export class RelayDialler {
   }
 
   #streamOf(proved: ProvedConnection): Stream | DialFailure {
-    const { connection, remote } = proved
-    if (remote.hello.purpose !== 'relay') {
-      connection.destroy()
-      return 'outdated'
-    }
-    const socket = connection.detach()
+    const socket = proved.connection.detach()
     if (socket === null) return 'unreachable'
     this.#onProved(proved)
     return socketStream(socket)

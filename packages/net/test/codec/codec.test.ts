@@ -64,22 +64,6 @@ const writes = (count: number, bytes: number): Message => ({
 })
 
 describe('the codec', () => {
-  test('a peer with version 4 gets no leader-ack', () => {
-    const messages = sampleMessages.filter(({ type }) => ['leader-ack', 'commit'].includes(type))
-    const frames = framesOf(Buffer.concat(codec.encodeData(messages, 4)))
-
-    expect(frames.flatMap((frame) => codec.decodeData(frame))).toEqual(
-      messages.filter(({ type }) => type === 'commit'),
-    )
-  })
-
-  test('a peer with version 6 gets no message about saves', () => {
-    const messages = sampleMessages.filter(({ type }) => /^(save|relief|commit)/.test(type))
-    const frames = framesOf(Buffer.concat(codec.encodeData(messages, 6)))
-
-    expect(frames.flatMap((frame) => codec.decodeData(frame))).toMatchObject([{ type: 'commit' }])
-  })
-
   test('every message arrives as it was sent', () => {
     fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 8 }), (messages) => {

@@ -228,7 +228,9 @@ describe('the handshake', () => {
       step.type === 'refused' ? describeRefusal(step.facts, 'h:1') : '',
     )
 
-    expect(words[0]).toMatch(/speaks version 1 of the protocol, we speak versions 2 to 3; upgrade/)
+    expect(words[0]).toMatch(
+      /before 0.10.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.10.0 first/,
+    )
     expect(words[1]).toMatch(/speaks versions 2 to 3 of the protocol, we speak version 1; upgrade/)
   })
 })

@@ -183,7 +183,7 @@ test('no sequence of frames makes a relay or a client throw, or harms another cl
       roster: () => ({ id: ownId, peers: [] }),
       dialRelay: () => Promise.resolve('vacant' as const),
     }
-    const relay = new Relay({ clock, network: () => network, onOutdated: () => undefined })
+    const relay = new Relay({ clock, network: () => network })
     const [good, asClient, asNeighbour, asRelay] = [
       heldStream(),
       heldStream(),

@@ -9,7 +9,7 @@ import { FakeClock } from '../fake-clock.ts'
 
 function start(network: RelayNetwork | null = null) {
   const clock = new FakeClock()
-  const relay = new Relay({ clock, network: () => network, onOutdated: () => undefined })
+  const relay = new Relay({ clock, network: () => network })
   async function pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 100) {
       clock.advance(100)

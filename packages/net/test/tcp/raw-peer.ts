@@ -1,7 +1,11 @@
 /** A peer that is only a socket. It can complete a handshake, and then send any bytes. */
 import { connect, type Socket } from 'node:net'
 import { encodeFrame, FrameSplitter, type Frame, type FrameName } from '../../src/frame.ts'
-import { DiallerHandshake, type HandshakeSelf } from '../../src/handshake/handshake.ts'
+import {
+  DiallerHandshake,
+  protocolVersions,
+  type HandshakeSelf,
+} from '../../src/handshake/handshake.ts'
 import type { Purpose } from '../../src/handshake/hello.ts'
 
 const everyFrame = Object.fromEntries(
@@ -74,7 +78,7 @@ export class RawPeer {
 export function rawSelf(id: number, secret: string, boot = `${id}`): HandshakeSelf {
   return {
     identity: { id, ensembleId: 0, configuration: null },
-    versions: { min: 1, max: 1 },
+    versions: protocolVersions,
     boot: Buffer.alloc(8, boot).toString('hex'),
     secret: Buffer.from(secret),
     tlsFaultOf: () => null,

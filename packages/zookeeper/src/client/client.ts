@@ -14,7 +14,7 @@ import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
-import type { SaveRequest } from '../messages/saves.ts'
+import type { SaveProgress, SaveRequest } from '../messages/saves.ts'
 import type { WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import { ArmedWatches } from './armed-watches.ts'
@@ -28,7 +28,7 @@ import type {
   SessionEnding,
 } from './client-options.ts'
 import { syncRequest } from './requests.ts'
-import { ServerConnection, type ConnectionListener, type SaveAnswer } from './server-connection.ts'
+import { ServerConnection, type ConnectionListener } from './server-connection.ts'
 import { nameOf, ServerList, type Server } from './server-list.ts'
 import { SessionLease } from './session-lease.ts'
 import { Silence, silentShare } from './silence.ts'
@@ -64,7 +64,7 @@ export class Client implements ConnectionListener {
   #connection: ServerConnection | undefined
   /** The unanswered save ping. It is sent again on each new connection. */
   #save:
-    | { readonly request: SaveRequest; readonly resolve: (answer: SaveAnswer) => void }
+    | { readonly request: SaveRequest; readonly resolve: (answer: SaveProgress | null) => void }
     | undefined
   #cancelDial: (() => void) | undefined
   #cancelTick: (() => void) | undefined
@@ -161,7 +161,7 @@ export class Client implements ConnectionListener {
   }
 
   /** Sends a save ping. Await its answer before the next one. The promise stays pending if the session ends. */
-  save(request: SaveRequest): Promise<SaveAnswer> {
+  save(request: SaveRequest): Promise<SaveProgress | null> {
     return new Promise((resolve) => {
       this.#save = { request, resolve }
       if (this.isConnected) this.#connection?.savePing(request)
@@ -309,7 +309,7 @@ export class Client implements ConnectionListener {
     this.#lease.onPong(leaseMs)
   }
 
-  onSaveAnswer(answer: SaveAnswer): void {
+  onSaveAnswer(answer: SaveProgress | null): void {
     this.#save?.resolve(answer)
     this.#save = undefined
   }

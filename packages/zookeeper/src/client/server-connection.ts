@@ -12,7 +12,7 @@
  * Over a Conclave peer's local socket, writes carry sequence numbers for deduplication: see messages/connect.ts.
  */
 import { Fifo, isZxid, type Zxid } from '@conclave/core/internal'
-import type { Clock } from '@conclave/runtime'
+import { tooOld, type Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import type { Long } from '../jute/long.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
@@ -49,9 +49,6 @@ import { SaslExchange } from './sasl-exchange.ts'
 import type { Server } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
 
-/** The answer to a save ping: `null` from a server without a bucket, and `older-peer` from a peer up to 0.7.0. */
-export type SaveAnswer = SaveProgress | null | 'older-peer'
-
 /** Receives what a server sends. */
 export interface ConnectionListener {
   /** The name and password for SASL, if the client uses it. */
@@ -74,7 +71,8 @@ export interface ConnectionListener {
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live. */
   onPong(leaseMs: number | undefined): void
-  onSaveAnswer(answer: SaveAnswer): void
+  /** A save ping was answered; with `null` by a server without shared storage. */
+  onSaveAnswer(answer: SaveProgress | null): void
   /** Replies have arrived, so more requests may be sent. */
   sendNext(): void
   onBroken(connection: ServerConnection, why: string): void
@@ -330,18 +328,11 @@ export class ServerConnection implements WireListener {
         break
       case xids.pendingPing:
       case xids.spreadPing:
-        this.#onInquired(
-          this.#takePing(header.xid),
-          reader.remaining > 0 ? reader.bool() : undefined,
-        )
-        return
       case xids.savePing:
-        this.#takePing(xids.savePing)
-        this.#listener.onSaveAnswer(reader.remaining > 0 ? readSaveProgress(reader) : 'older-peer')
+        this.#onPeerPong(header.xid, reader)
         return
       case xids.leasePing:
-        this.#takePing(xids.leasePing)
-        this.#listener.onPong(reader.remaining > 0 ? reader.int() : undefined)
+        this.#onPeerPong(header.xid, reader)
         break
       case xids.auth:
         this.#listener.onAuthenticated(header.error)
@@ -367,20 +358,22 @@ export class ServerConnection implements WireListener {
     if (zxid !== undefined) this.#listener.onZxid(zxid)
   }
 
-  #takePing(xid: number): SentPing | undefined {
+  /** Handles the answer of a Conclave peer to one of the pings that ZooKeeper does not know. */
+  #onPeerPong(xid: number, body: JuteReader): void {
+    if (body.remaining === 0) return this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
     const at = this.#pings.findIndex((ping) => ping.xid === xid)
-    return at < 0 ? undefined : this.#pings.splice(at, 1)[0]
+    const ping = at < 0 ? undefined : this.#pings.splice(at, 1)[0]
+    if (xid === xids.leasePing) this.#listener.onPong(body.int())
+    else if (xid === xids.savePing) this.#listener.onSaveAnswer(readSaveProgress(body))
+    else ping?.resolve?.(body.bool())
   }
 
   #onPlainPong(ping: SentPing | undefined): void {
-    if (ping?.resolve !== undefined) this.#onInquired(ping, undefined)
-    else if (ping?.xid === xids.savePing) this.#listener.onSaveAnswer(null)
+    if (ping?.resolve !== undefined) {
+      this.#answersInquiries = false
+      ping.resolve(false)
+    } else if (ping?.xid === xids.savePing) this.#listener.onSaveAnswer(null)
     else this.#listener.onPong(undefined)
-  }
-
-  #onInquired(ping: SentPing | undefined, result: boolean | undefined): void {
-    this.#answersInquiries = result !== undefined
-    ping?.resolve?.(result ?? false)
   }
 
   /** Fails all in-flight calls with "authentication required". The server replies only once, but has processed none. */

@@ -5,7 +5,7 @@
  *
  * A Conclave peer replies to a ping with the remaining lease, as confirmed by a quorum (host/local-deadlines.ts).
  *
- * Apache ZooKeeper and older peers only report active sessions to the leader periodically. So the client waits one
+ * Apache ZooKeeper only reports active sessions to the leader periodically. So the client waits one
  * reporting interval after a ping, then sends a no-op write. If that write commits, the leader knows of the ping, and
  * any later leader starts with a full timeout. See ADR 0028.
  *
@@ -32,12 +32,6 @@ const shares = {
   worthWriting: 0.19,
   /** ZooKeeper's servers report to their leader twice per tick, and a timeout has at least two ticks. */
   report: 0.28,
-  /**
-   * An older peer reports a session with its next heartbeat, unless it did so recently. After that heartbeat, the
-   * leader's last-contact time for the session lags by at most `peerLag`.
-   */
-  peerHeartbeat: 0.05,
-  peerLag: 0.25,
 } as const
 
 const checkRoot = multiRequest([{ type: 'check', path: '/', version: -1 }])
@@ -105,9 +99,8 @@ export class SessionLease {
     const mayBePeer = typeof sessionId === 'number'
     this.#pingXid = mayBePeer ? xids.leasePing : xids.ping
     if (isNew) this.#extend(this.#sentMs + this.#ms('trusted'))
-    else if (mayBePeer) this.#noteContact(this.#ms('peerHeartbeat'), this.#ms('peerLag'))
-    // A server of ZooKeeper asks its leader before it resumes a session.
-    else this.#noteContact(0)
+    // Only a server of ZooKeeper asks its leader before it resumes a session. With a peer, this counts as a ping.
+    else this.#noteContact(mayBePeer ? this.#ms('report') : 0)
   }
 
   /** Handles a ping reply. `leaseMs` is `undefined` if the server does not report leases. */
@@ -167,11 +160,9 @@ export class SessionLease {
     })
   }
 
-  /**
-   * Records an answered ping or handshake. The leader learns of it within `reportMs`, dated up to `lagMs` too early.
-   */
-  #noteContact(reportMs: number, lagMs = 0): void {
-    this.#contacts.push({ sentMs: this.#sentMs - lagMs, reportedMs: this.#nowMs() + reportMs })
+  /** Records an answered ping or handshake. The leader learns of it within `reportMs`. */
+  #noteContact(reportMs: number): void {
+    this.#contacts.push({ sentMs: this.#sentMs, reportedMs: this.#nowMs() + reportMs })
   }
 
   #extend(untilMs: number): void {

@@ -12,8 +12,6 @@ const moveShare = 1 / 4
 const leastMoveMs = 2_500
 /** A replica that wakes from a stall may answer a new connection first. The old one then gets this long. */
 const graceMs = 500
-/** Replicas up to 0.9.0 send nothing while a request arrives, and more than this may still be on a slow uplink. */
-const maxUploadBytes = 16 * 1024
 
 export class Silence {
   readonly #finder: ServerFinder | undefined
@@ -41,7 +39,6 @@ export class Silence {
       return false
     }
     if (this.#finder.knowsOthers) return true
-    if (connection.sentBytes > maxUploadBytes) return false
     const trial = (this.#trial ??= { end: this.#try(this.#finder) })
     if (this.#isAnswered) trial.answeredMs ??= nowMs
     return nowMs >= (trial.answeredMs ?? Infinity) + graceMs

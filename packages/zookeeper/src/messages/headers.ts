@@ -25,16 +25,16 @@ export const xids = {
   dismissal: -100,
   /**
    * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
-   * Older peers reply without it, and ZooKeeper replies as to any ping.
+   * ZooKeeper replies to this and to the other pings below as to any ping.
    */
   leasePing: -101,
-  /** A ping with a record of saves.ts. Peers up to 0.7.0 reply without a record, and ZooKeeper as to any ping. */
+  /** A ping with a record of saves.ts. */
   savePing: -102,
   /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
   announcement: -103,
   /**
    * A ping with a path. The reply has a bool: whether the peer has received a write of that znode that it has not
-   * applied. Peers up to 0.9.0 reply without it, and ZooKeeper as to any ping.
+   * applied.
    */
   pendingPing: -110,
   /** A ping that is answered once all that the peer has applied has reached the others. Its reply has a bool likewise. */

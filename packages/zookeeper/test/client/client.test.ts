@@ -336,14 +336,13 @@ describe('a connection', () => {
   )
 
   test.each([
-    ['stays silent', 0, false, true],
-    ['answers too', 0, true, false],
-    ['may still carry an upload', 100_000, false, false],
+    ['stays silent', false, true],
+    ['answers too', true, false],
   ])(
     'the only replica answers a second connection, and the first one %s',
-    (_, bytes, isAnswered, isClosed) => {
+    (_, isAnswered, isClosed) => {
       const { world, searches, answerPings } = foundWorld(false)
-      set(world, `/${'a'.repeat(bytes + 1)}`)
+      set(world, '/a')
       world.clock.advance(2_700)
       searches[1]?.({ host: 'a', port: 1, socket: new Socket() } as FoundServer)
       const first = world.wire

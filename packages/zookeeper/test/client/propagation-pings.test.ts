@@ -21,19 +21,27 @@ test('a held spread ping delays no answer about pending writes', async () => {
   await spreading
 })
 
-test.each([
-  ['a peer of 0.9.0', xids.pendingPing],
-  ['ZooKeeper', xids.ping],
-])('%s is asked once, and nothing waits for it', async (_, xid) => {
+test('ZooKeeper is asked once, and nothing waits for it', async () => {
   const { client, wire } = upWorld()
   const first = client.isPending('/a')
   wire.take()
-  wire.reply(xid, 1)
+  wire.reply(xids.ping, 1)
 
   expect([await first, await client.isPending('/a')]).toEqual([false, false])
   await client.spread()
   expect([wire.take(), wire.isClosed]).toEqual([[], false])
 })
+
+test.each([xids.leasePing, xids.savePing, xids.pendingPing, xids.spreadPing])(
+  'a peer that answers the ping %i without a result is too old, and the client says so',
+  (xid) => {
+    const { client, wire } = upWorld()
+    wire.reply(xid, 1)
+
+    expect(wire.isClosed).toBe(true)
+    expect(client.trouble).toContain('before 0.10.0; upgrade it to 0.10.0 first')
+  },
+)
 
 test('a broken connection ends the waits, and then any write may be pending', async () => {
   const { client, wire } = upWorld()

@@ -100,21 +100,30 @@ describe('S8: the lease of a session', () => {
     expect(world.client.deadlineMs).toBe(deadlineMs)
   })
 
-  test.each([
-    ['ZooKeeper', {}, tickMs, 0],
-    ['an older peer', ofPeer, 2 * tickMs, timeoutMs / 4],
-  ])('is extended by a new connection to %s only after a write', (_, response, afterMs, lagMs) => {
-    const world = opened(response)
+  test('is extended by a new connection to ZooKeeper only after a write', () => {
+    const world = opened()
     serve(world, 0.6 * timeoutMs)
     const { deadlineMs } = world.client
     world.breakAndDial()
-    world.up(response)
+    world.up()
     const resumedMs = world.clock.nowMs()
-    serve(world, afterMs - tickMs, { write: 0 })
     expect(world.client.deadlineMs).toBe(deadlineMs)
     serve(world, tickMs, { write: 0 })
 
-    expect(world.client.deadlineMs).toBe(resumedMs - lagMs + trustedMs)
+    expect(world.client.deadlineMs).toBe(resumedMs + trustedMs)
+  })
+
+  test('is not extended by a new connection to a peer, until that tells the lease', () => {
+    const world = opened(ofPeer)
+    serve(world, 0.6 * timeoutMs, { leaseMs: 0 })
+    const { deadlineMs } = world.client
+    world.breakAndDial()
+    world.up(ofPeer)
+    serve(world, 3 * tickMs, { leaseMs: 0, write: 0 })
+    expect(world.client.deadlineMs).toBe(deadlineMs)
+    serve(world, tickMs, { leaseMs: 8_000 })
+
+    expect(leftMs(world)).toBeGreaterThan(8_000 - tickMs)
   })
 
   test('gets shorter by the time that the machine has slept', () => {

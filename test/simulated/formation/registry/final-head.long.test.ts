@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'
 import type { Deployment } from './deployment.ts'
-import { deployed, deployedWithObserver, replaced, withVersion } from './steps.ts'
+import { deployed, deployedWithObserver, replaced } from './steps.ts'
 
 const driverOf = ({ replica }: Pod): Pod['replica']['inside']['started']['driver'] =>
   replica.inside.started.driver
@@ -140,13 +140,6 @@ describe('after a final head, processes that live on', () => {
 })
 
 describe('the head does not become final', () => {
-  test('beside a member of 0.8.0', async () => {
-    const deployment = await withVersion(7)
-    await deployment.exit(deployment.pods)
-
-    expect(isFinal(deployment)).toBe(false)
-  })
-
   test('if the bucket hangs, which delays the exit by a second', async () => {
     const deployment = await deployed(1)
     const { world, pods } = deployment

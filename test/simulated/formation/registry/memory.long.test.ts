@@ -99,7 +99,7 @@ describe('a full replica keeps its vote, and limits the data', () => {
   test.each([
     ['beside one with the same limit', [256]],
     ['beside one with a slightly higher limit', [300]],
-    ['beside one that does not announce its memory, as 0.9.0', [undefined]],
+    ['beside one that has not measured its memory', [undefined]],
     ['if it is one of two small voters of three', [1_024, 256]],
   ])('%s', async (_, limits) => {
     const deployment = await deployed(limits.length + 1)

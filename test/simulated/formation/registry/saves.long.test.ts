@@ -1,7 +1,8 @@
 /** B12 and B13: writes that wait for the bucket, and processes that end without `close()`. */
 import type { Session } from 'conclave'
 import { describe, expect, test } from 'vitest'
-import { encodeHead, headKey } from '../../../../packages/storage/src/archive/head-file.ts'
+import { savedUpToIn } from '../../../../packages/core/src/formation/archive/own-data.ts'
+import { headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { DurableWork } from '../archive/durable-work.ts'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'
@@ -9,14 +10,7 @@ import { create, has } from '../recovery/steps.ts'
 import { viewOf } from '../oracle.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import {
-  deployed,
-  deployedWithObserver,
-  ownersIn,
-  pretendVersion,
-  replaced,
-  withVersion,
-} from './steps.ts'
+import { deployed, deployedWithObserver, ownersIn, replaced } from './steps.ts'
 
 const sessionOn = ({ replica }: Pod): Promise<Session> => replica.peer.session()
 const rolesIn = (pod: Pod): unknown => factsOf(pod).configuration?.members.map(({ role }) => role)
@@ -33,9 +27,6 @@ async function save(
   expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
   return world.nowMs - sinceMs
 }
-
-/** The version of the protocol in 0.7.0. */
-const olderVersion = 6
 
 describe('a save', () => {
   test('is quick on every replica, and callers share two requests in 1.1 s', async () => {
@@ -116,47 +107,27 @@ describe('a save', () => {
     expect(await saving).toMatchObject({ outcome: 'unknown' })
   })
 
-  test('reads the head under an older leader, and trusts only its own history', async () => {
-    const deployment = await withVersion(olderVersion)
-    const { bucket, pods } = deployment
-    const session = await sessionOn(pods[1]!)
-    await save(deployment, session)
-    expect(await save(deployment, session)).toBeGreaterThan(5_000)
+  test('counts no write of a chain that is being rewound', async () => {
+    const deployment = await deployed(1)
+    await save(deployment, await sessionOn(deployment.pods[0]!))
+    const head = deployment.bucket.head!
 
-    deployment.denyBucket([pods[0]!], 'refuses')
-    const { stat } = await session.create('/unsaved')
-    const { end } = pods[1]!.replica.inside.started.core.replica
-    const head = bucket.head!
-    const others = [
-      { ...head, chain: { ...head.chain!, end: { last: end.last, crc: 1 } } },
-      { ...head, chain: { ...head.chain!, end }, lineage: [7], uploader: 7 },
-      { ...head, chain: { ...head.chain!, end }, generation: 2 },
-    ]
-    deployment.world.oracle.onWritten = () => undefined
-    for (const other of others) {
-      await bucket.place.put(headKey, encodeHead(other))
-      await expect(session.saved!({ upTo: stat.czxid, timeoutMs: 3_000 })).rejects.toMatchObject({
-        code: 'TIMEOUT',
-      })
-    }
+    expect(savedUpToIn(head)).toBe(head.chain?.end.last)
+    expect(savedUpToIn({ ...head, generation: head.generation + 1 })).toBe(0)
   })
 
-  test.each(['a current', 'an older'])(
-    'does not block a rollout that adds the bucket, and warns: %s leader',
-    async (age) => {
-      const deployment = new Deployment(newWorld(), { discover: () => [], bootstrap: 1 })
-      const { world, service, bucket } = deployment
-      if (age === 'an older') pretendVersion(deployment, olderVersion)
-      world.oracle.onWritten = () => undefined
-      await service.add({ backup: undefined })
-      await world.settle()
-      const session = await sessionOn(await service.add())
-      await bucket.place.put('chains/left-over', Buffer.from(''))
-      await session.saved!({ timeoutMs: 1_000 })
+  test('does not block a rollout that adds the bucket, and warns', async () => {
+    const deployment = new Deployment(newWorld(), { discover: () => [], bootstrap: 1 })
+    const { world, service, bucket } = deployment
+    world.oracle.onWritten = () => undefined
+    await service.add({ backup: undefined })
+    await world.settle()
+    const session = await sessionOn(await service.add())
+    await bucket.place.put('chains/left-over', Buffer.from(''))
+    await session.saved!({ timeoutMs: 1_000 })
 
-      expect(world.warningTexts.join()).toContain('the leader lacks the option backup')
-    },
-  )
+    expect(world.warningTexts.join()).toContain('the leader lacks the option backup')
+  })
 })
 
 describe('an exit', () => {
@@ -278,11 +249,11 @@ describe('an exit', () => {
     expect(await service.timeToWrite(10_000)).toBeLessThan(2_000)
   })
 
-  test('does not wait for an older leader, or without any', async () => {
-    const deployment = await withVersion(olderVersion)
-    const { world, service, pods } = deployment
+  test('does not wait in a process that has never had a leader', async () => {
+    const deployment = await deployed(2)
+    const { world, service } = deployment
     const sinceMs = world.nowMs
-    await deployment.exit([pods[1]!, await service.add()])
+    await deployment.exit([await service.add()])
 
     expect(world.nowMs - sinceMs).toBeLessThan(200)
   })

@@ -25,31 +25,6 @@ export async function onDatabase(count: number, policy?: Policy): Promise<Deploy
 export const deployedWithObserver = (policy?: Policy): Promise<Deployment> =>
   deployed(2, { voters: 1, ...policy })
 
-/** Lets the replicas take each other for peers with this version of the protocol. */
-export function pretendVersion(deployment: Deployment, protocolVersion: number): void {
-  deployment.service.adapt = (_, given) => ({
-    ...given,
-    openTransport: (identity, listener, ...rest) =>
-      given.openTransport(
-        identity,
-        {
-          ...listener,
-          onLinkUp: (peer, remote) => listener.onLinkUp(peer, { ...remote, protocolVersion }),
-        },
-        ...rest,
-      ),
-  })
-}
-
-/** Two replicas that do so. */
-export async function withVersion(protocolVersion: number): Promise<Deployment> {
-  const deployment = new Deployment(newWorld())
-  pretendVersion(deployment, protocolVersion)
-  await deployment.service.addMany(2)
-  await deployment.settle()
-  return deployment
-}
-
 export const waitOf = ({ replica }: Pod): string | undefined => replica.peer.status().waitsFor
 export const ownersIn = ({ bucket }: Deployment): readonly number[] => bucket.head?.lineage ?? []
 

@@ -214,17 +214,17 @@ export const durableWorkMutants: readonly Mutant[] = [
   },
   {
     id: 'X1485',
-    bug: 'an older peer counts as one without a bucket',
+    bug: 'a peer that is too old counts as one without a bucket',
     origin: '',
     expects: [],
     edits: [
       {
-        file: 'packages/conclave/src/session/remote/remote-saves.ts',
-        from: 'return olderPeer',
-        to: 'return null',
+        file: 'packages/zookeeper/src/client/server-connection.ts',
+        from: 'if (body.remaining === 0) return',
+        to: 'if (body.remaining === 0) return this.#listener.onSaveAnswer(null),',
       },
     ],
-    found: failing(pings, 'an older peer confirms nothing'),
+    found: failing(pings, 'too old to answer confirms nothing'),
   },
   {
     id: 'X1486',

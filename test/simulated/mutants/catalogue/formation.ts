@@ -411,8 +411,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/membership/readiness.ts`,
-        from: 'heard.reached?.includes(own.boot) === false',
-        to: 'heard.reached?.includes(0) === true',
+        from: '!heard.reached.includes(own.boot)',
+        to: 'heard.reached.includes(0)',
       },
     ],
     found: failing(votes, 'the leader cannot reach'),

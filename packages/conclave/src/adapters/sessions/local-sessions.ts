@@ -166,7 +166,7 @@ export class LocalSessions {
     const local = view.isFresh() ? await this.#findOnReplica(id) : undefined
     if (local === undefined) return this.#findOnQuorum(id)
     if (local.isLoggedIn) return local
-    // Its user may just have logged in on a replica of 0.9.0, or while this one lags too far to be awaited.
+    // Its user may just have logged in while this replica lags too far to be awaited.
     return this.#findOnQuorum(id).catch((error: unknown) => {
       if (view.isFresh(local.currentMs)) return local
       throw error

@@ -224,7 +224,5 @@ function refusalOf(
 }
 
 async function showMetrics({ peer }: RouteRequest): Promise<Answer> {
-  const readings = await readingsOf(peer)
-  if (readings.failure !== undefined) throw readings.failure
-  return { status: 200, type: prometheusType, body: prometheusText(readings) }
+  return { status: 200, type: prometheusType, body: prometheusText(await readingsOf(peer)) }
 }

@@ -102,7 +102,7 @@ export interface OtherEnsemble {
  */
 export type Membership = 'voter' | 'observer' | 'none'
 
-/** The status report that each peer sends about once a second. Peers of older versions send none. */
+/** The status report that each peer sends about once a second. */
 export interface PeerReport {
   /** The id of the peer. */
   readonly id: number
@@ -121,8 +121,8 @@ export interface PeerReport {
    */
   readonly loopDelayMs: number | undefined
   /**
-   * The name of its machine or pod, as last reported, even if the link is down now. A standalone peer, and one of
-   * 0.8.0 or earlier, reports none.
+   * The name of its machine or pod, as last reported, even if the link is down now. A standalone peer reports
+   * none.
    */
   readonly hostname?: string | undefined
 }
@@ -196,7 +196,7 @@ export interface Status {
   readonly ready: boolean
   /** A human-readable reason why the peer is in this phase. */
   readonly reason: string
-  /** @internal Set if `reason` is a step of a normal start or failover. A shared peer of 0.7.0 or earlier does not say. */
+  /** @internal Set if `reason` is a step of a normal start or failover. */
   readonly routineStep?: 'starting' | 'joining' | 'becoming-leader' | 'restoring' | undefined
   /** The last zxid in this peer's log. */
   readonly lastLogged: Zxid
@@ -249,7 +249,7 @@ export interface Status {
    * until this peer is ready again.
    */
   readonly refusals: readonly string[]
-  /** @internal The id of the peer in each of `refusals`; 0 for a stranger. A shared peer of 0.7.0 or earlier does not say. */
+  /** @internal The id of the peer in each of `refusals`; 0 for a stranger. */
   readonly refusedPeers?: readonly number[] | undefined
   /** The ports for ZooKeeper clients; `undefined` without the option `zookeeper`. */
   readonly zookeeper: ZooKeeperPorts | undefined

@@ -89,21 +89,13 @@ export function inspected(peer: Peer | SharedPeer | undefined): MonitoredPeer {
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
-/**
- * Reads a peer's metrics from the application's thread. A closed or failed peer reports only `conclave.peer.ready` = 0.
- * If a process with an older Conclave hosts the shared peer, the result has `failure` and no metrics.
- */
-export async function readingsOf(
-  peer: MonitoredPeer,
-): Promise<Metrics & { readonly failure?: CoordinationError }> {
+/** Reads a peer's metrics from the application's thread. A closed or failed peer reports only `conclave.peer.ready` = 0. */
+export async function readingsOf(peer: MonitoredPeer): Promise<Metrics> {
   try {
     const { id, values } = await peer.inspect({ about: 'metrics' })
     const all = new Map(values).set(lockWaits.name, readLockWaits())
     return { id, values: all.set(lockTimeouts.name, readLockTimeouts()) }
-  } catch (failure) {
-    if (failure instanceof CoordinationError && failure.code === 'UNIMPLEMENTED') {
-      return { id: peer.id, values: new Map(), failure }
-    }
+  } catch {
     return { id: peer.id, values: new Map([['conclave.peer.ready', 0]]) }
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Exchanges status reports with the other peers once a second, and tracks which of them are connected. This is for
- * monitoring and for the memory budget; the protocol does not depend on it. Peers of older versions send no reports.
+ * monitoring and for the memory budget; the protocol does not depend on it.
  */
 import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'

@@ -1,6 +1,7 @@
 /** The settings that say which service a peer belongs to. It tells them to the processes that share its directory. */
 import type { RequestListener } from 'node:http'
 import { formatAddress } from '@conclave/core/internal'
+import { protocolVersions } from '@conclave/net'
 import { endpointOf } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { fingerprinter } from '../archive/fingerprints.ts'
@@ -16,6 +17,8 @@ export interface ServiceSettings {
   /** The bucket and prefix, with the server if one is named. */
   readonly bucket: string | null
   readonly fingerprints: readonly string[]
+  /** The highest version of the peers' protocol. Version 0.10.0 does not say. */
+  readonly protocolVersion?: number
 }
 
 export function settingsOf(options: PeerOptions): ServiceSettings {
@@ -28,6 +31,7 @@ export function settingsOf(options: PeerOptions): ServiceSettings {
     name: discovery?.name || null,
     bucket: archive && archive.label.replace(/\/+$/, '') + server,
     fingerprints: fingerprinter(secrets)(0),
+    protocolVersion: protocolVersions.max,
   }
 }
 

@@ -1,4 +1,4 @@
-/** `Propagation` over the wire. ZooKeeper and peers up to 0.9.0 cannot tell, so nothing waits there. */
+/** `Propagation` over the wire. ZooKeeper cannot tell, so nothing waits there. */
 import type { Clock } from '@conclave/runtime'
 import type { Chroot, Client } from '@conclave/zookeeper'
 import type { Propagation } from '../propagation.ts'

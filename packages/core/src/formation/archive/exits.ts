@@ -3,7 +3,6 @@
  * directory, so membership/policy.ts waits longer for it than for one that has just fallen silent.
  */
 import type { PeerId } from '../../ids.ts'
-import { saveProtocolVersion } from '../../step/messages.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
 import { leaderlessMs } from '../support/timing.ts'
@@ -12,8 +11,6 @@ import type { SaveRequest } from './save-requests.ts'
 interface ExitParts {
   readonly state: ZabState
   readonly zab: Zab
-  /** The version of the protocol on the last link to each peer. */
-  readonly versions: ReadonlyMap<PeerId, number>
 }
 
 export class Exits {
@@ -43,12 +40,9 @@ export class Exits {
 
   /** A leader has nobody to ask for a save, so it sends its own request to the learners, one of which will lead. */
   step(own: SaveRequest): void {
-    const { state, zab, versions } = this.#parts
+    const { state, zab } = this.#parts
     if (own.isExiting === this.#hasTold) return
     this.#hasTold = own.isExiting
-    for (const id of zab.syncedLearners) {
-      if ((versions.get(id) ?? Infinity) >= saveProtocolVersion)
-        state.send(id, { type: 'save-request', ...own })
-    }
+    for (const id of zab.syncedLearners) state.send(id, { type: 'save-request', ...own })
   }
 }

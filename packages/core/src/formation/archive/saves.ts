@@ -7,29 +7,19 @@
  */
 import type { PeerId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
-import type { ArchiveOptions, Head, SaveEvent } from '../../step/archive.ts'
-import { saveProtocolVersion } from '../../step/messages.ts'
+import type { ArchiveOptions, SaveEvent } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { Zab } from '../../zab/zab.ts'
-import { samePageEnd, type Zxid } from '../../zxid.ts'
+import type { Zxid } from '../../zxid.ts'
 import { leaderlessMs } from '../support/timing.ts'
-import type { HeadAccess } from './head-access.ts'
-import { assertSaved } from './invariants.ts'
-import type { MarkerAccess } from './marker-access.ts'
-import { ownerOf, savedUpToIn } from './own-data.ts'
-import { describeBlocker } from './reasons.ts'
 import type { SaveReply, SaveRequest } from './save-requests.ts'
-import { headGapMs, rewarnMs } from './timing.ts'
+import { rewarnMs } from './timing.ts'
 
 interface SaveParts {
   readonly state: ZabState
   readonly zab: Zab
   readonly options: ArchiveOptions
-  readonly access: HeadAccess
-  readonly marker: MarkerAccess
   readonly replica: () => Replica
-  /** The version of the protocol on the last link to each peer. */
-  readonly versions: ReadonlyMap<PeerId, number>
 }
 
 export class Saves {
@@ -46,7 +36,6 @@ export class Saves {
   #exitUpTo: Zxid | null = null
   #warnedMs = -Infinity
   #syncedMs = -Infinity
-  #nextReadMs = -Infinity
 
   constructor(parts: SaveParts) {
     this.#parts = parts
@@ -95,44 +84,18 @@ export class Saves {
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
-  #onHeadRead(): void {
-    const { state, zab, access, marker, options } = this.#parts
-    if (!this.isWaiting || !this.#isOlder(zab.followed)) return
-    const { reading, failure } = access
-    this.#failure =
-      failure === undefined
-        ? `the leader runs an older version, which uploads to ${options.label} every 10 s if it has the option backup`
-        : describeBlocker({ type: 'failing', failure }, options.label)
-    if (reading === undefined) return
-    if (reading.head === null) {
-      // Listed members announce nothing, but this service has never used an archive.
-      if (!reading.hasChains && marker.applied === null) this.onRefusal()
-      return
-    }
-    const upTo = this.#savedUpToBy(reading.head)
-    if (upTo > this.savedUpTo) assertSaved(upTo, reading, state.ensembleId)
-    this.#confirm(upTo)
-  }
-
-  /** `leaderWithoutArchive` is the leader, if discovery has shown that it has no archive. */
-  step(leaderWithoutArchive: PeerId | undefined): void {
+  step(): void {
     const { state, zab } = this.#parts
     const leader = zab.followed
     if (leader !== 0 || zab.servedLearners !== null) this.#syncedMs = state.nowMs
     if (leader === 0) this.#sent = null
-    else if (this.#isOlder(leader)) this.#maybeReadHead(leader === leaderWithoutArchive)
     else this.#maybeAsk(leader)
-    if (this.#exitUpTo !== null) this.#maybeGiveUpExit(leader)
-  }
-
-  /** Returns true if the peer knows no `save-request`. */
-  #isOlder(peer: PeerId): boolean {
-    return (this.#parts.versions.get(peer) ?? Infinity) < saveProtocolVersion
+    if (this.#exitUpTo !== null) this.#maybeGiveUpExit()
   }
 
   /** Ends an exit for which no leader's release will come. */
-  #maybeGiveUpExit(leader: PeerId): void {
-    if (this.#isOlder(leader) || this.#syncedMs === -Infinity) this.#finishExit()
+  #maybeGiveUpExit(): void {
+    if (this.#syncedMs === -Infinity) this.#finishExit()
     else if (this.#parts.state.nowMs - this.#syncedMs > leaderlessMs)
       this.#finishExit('the ensemble has no leader')
   }
@@ -143,26 +106,6 @@ export class Saves {
     if (request === this.#sent || !matters) return
     this.#sent = request
     this.#parts.state.send(leader, { type: 'save-request', ...request })
-  }
-
-  /** An older leader would not answer, so this peer reads the head until a regular upload is there. */
-  #maybeReadHead(isLeaderWithoutArchive: boolean): void {
-    const { state, access } = this.#parts
-    if (!this.isWaiting) return
-    if (isLeaderWithoutArchive) return this.onRefusal()
-    if (access.isBusy || state.nowMs < this.#nextReadMs) return
-    this.#nextReadMs = state.nowMs + headGapMs
-    access.read('read', 0, { onAnswer: () => this.#onHeadRead() })
-  }
-
-  #savedUpToBy(head: Head): number {
-    const { ensembleId, currentEpoch, history } = this.#parts.state
-    if (head.chain === null || ownerOf(head) !== ensembleId || head.epoch !== currentEpoch) return 0
-    // An older copy of the disks can reach the same zxids with other writes.
-    const { end } = head.chain
-    const own = history.find(end.last)
-    const isOwnHistory = own === undefined ? end.last < history.start.last : samePageEnd(own, end)
-    return isOwnHistory ? savedUpToIn(head) : 0
   }
 
   #confirm(upTo: number): void {

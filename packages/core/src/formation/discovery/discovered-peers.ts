@@ -244,12 +244,7 @@ export class DiscoveredPeers {
     const { directoryId, sightings } = announcement
     const before = this.#heard.get(directoryId)
     const address = announcement.address ?? reachedAt ?? before?.address
-    // Older versions send no sightings, so assume that a peer which probes us also lists us. That peer may hold the
-    // last copy of the data, and must prevent a bootstrap.
-    const listsUs =
-      sightings?.some((one) => one.directoryId === this.#own) ?? reachedAt === undefined
-    const formerMs = sightings === undefined ? before?.listsUsMs : undefined
-    const listsUsMs = listsUs ? nowMs : (formerMs ?? -Infinity)
+    const listsUsMs = sightings.some((one) => one.directoryId === this.#own) ? nowMs : -Infinity
     const firstMs = before?.boot === announcement.boot ? before.firstMs : nowMs
     this.#heard.set(directoryId, { ...announcement, address, atMs: nowMs, firstMs, listsUsMs })
   }
@@ -273,7 +268,7 @@ export class DiscoveredPeers {
     const reporters = (adoptsSightings && !this.hasRegistry ? this.heard : []).filter(
       (one) => one.ensembleId === 0 && (this.#sightings.has(one.directoryId) || this.#listsUs(one)),
     )
-    const indirect = reporters.flatMap(({ sightings = [] }) => sightings)
+    const indirect = reporters.flatMap(({ sightings }) => sightings)
     this.#indirectSightings = new Map(indirect.map((one) => [one.directoryId, one]))
   }
 

@@ -38,7 +38,7 @@ export function joiningObstacle(
 ): Obstacle | null {
   if (id === own.id) return null
   if (heard === undefined || heard.atMs <= syncedSinceMs) return { type: 'awaiting-stable-voters' }
-  if (heard.reached?.includes(own.boot) === false) {
+  if (!heard.reached.includes(own.boot)) {
     const isLate = heard.atMs - syncedSinceMs > reachMs
     return isLate
       ? { type: 'unreachable-from-leader', leader: id, at: own.address }

@@ -84,7 +84,6 @@ export class AutoRecovery {
   announcedState(hasData: boolean): HealingClaims {
     const { state, options } = this.#parts
     return {
-      view: this.#hold.view,
       holdMs: this.#hold.holdMs,
       hasAgreed: this.pending?.inMs === 0,
       isDamaged: state.damaged !== null,

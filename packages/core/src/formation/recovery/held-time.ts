@@ -3,8 +3,8 @@
  * liveness probe that needs a quorum may restart them more often than one hold takes.
  *
  * Each replica measures only the time in which it runs and agrees, so no wall clock is involved. It announces a hold that
- * is shorter by that time, and the longest announced hold applies to all. So a newcomer, an older version or a lost
- * record costs time, but never safety.
+ * is shorter by that time, and the longest announced hold applies to all. So a newcomer or a lost record
+ * costs time, but never safety.
  *
  * Invariant F14: the time counts only for the same directories, and is forgotten at any sign that data may exist.
  */

@@ -4,7 +4,7 @@
  *
  * Each replica announces a hash of the replicas that it sees, and replicas agree if their hashes are equal. An "empty"
  * replica has no data, or only a corrupt store. The "actor" is the replica that will start the new ensemble. A replica announces its
- * hashes and its countdown in the field `healing`.
+ * hash and its countdown in the field `healing`.
  *
  * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
@@ -65,8 +65,6 @@ export interface PendingRecovery extends RecoveryPlan {
 }
 
 export class Hold {
-  /** The hash of all replicas, or 0 while some do not answer. Older versions compare only this hash. */
-  view = 0
   /** The hash of the replicas that must agree throughout the hold, or 0. */
   dataView = 0
   holdMs = recoveryHoldMs
@@ -154,8 +152,7 @@ export class Hold {
     if (!this.isRunning)
       this.#earlierMs = someHaveData ? this.#watchedMs : this.#held.msOf(replicas)
     this.#setHoldMs('actor' in plan && plan.isUrgent)
-    this.view = problems.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
-    const dissenting = others.filter((one) => !this.#agrees(one))
+    const dissenting = others.filter(({ healing }) => healing?.dataView !== this.dataView)
     if (dissenting.some((one) => required.includes(one))) this.#agreedSinceMs = Infinity
     if (delay !== undefined) return delay
     if (!('actor' in plan)) return plan
@@ -213,7 +210,6 @@ export class Hold {
   }
 
   #reset(): void {
-    this.view = 0
     this.dataView = 0
     this.#agreedSinceMs = Infinity
     this.#absences.clear()
@@ -238,11 +234,6 @@ export class Hold {
     const leftMs = this.#parts.applicant?.hasOwnerEnded === true ? 0 : usualMs - this.#earlierMs
     const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
     this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs - waitedMs)
-  }
-
-  #agrees({ healing }: Announcement): boolean {
-    if (healing?.dataView !== undefined) return healing.dataView === this.dataView
-    return this.view !== 0 && healing?.view === this.view
   }
 
   /**

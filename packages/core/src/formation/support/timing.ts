@@ -102,8 +102,6 @@ export const maxReserveMs = defaultCloseMs / 5
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
 /** The time that a voter in overtime still gets once a successor votes, to hand over its own vote. */
 export const afterSuccessorMs = 2 * maxReserveMs
-/** Older versions do not announce that their deadline is near, so assume the default close timeout. */
-export const legacyNearDeadlineMs = defaultCloseMs - 2 * maxReserveMs
 /** Replicas that start closing within this time count as one shutdown of the service, so the voters do not shrink. */
 export const fullStopMs = 1_000
 /**
