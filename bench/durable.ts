@@ -14,7 +14,7 @@ import type { Cloud } from '../test/system/acceptance/bucket/server.ts'
 import { bucketName as Bucket } from '../test/system/acceptance/bucket/vendor.ts'
 import {
   Fleet,
-  replicaBeforeDurable,
+  releasedReplica,
   withBuiltPackage,
 } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
@@ -195,7 +195,7 @@ async function exception(): Promise<void> {
 
 /** Only requests are counted, so the four services run at the same time. */
 async function unused(): Promise<void> {
-  const released = await replicaBeforeDurable()
+  const released = await releasedReplica()
   const countedMs = durationMs / 5
   const lines = [Infinity, 1_000].flatMap((pauseMs) =>
     [true, false].map((isReleased) =>
@@ -209,7 +209,7 @@ async function unused(): Promise<void> {
         const { requests } = fleet.relay
         requests.length = 0
         await sleep(countedMs)
-        return `three ${pauseMs === Infinity ? 'idle' : 'writing'} replicas of ${isReleased ? '0.7.0' : 'this version'} without durable: ${requests.length} requests in ${seconds(countedMs)}, of which ${requests.filter(isPut).length} are PUTs`
+        return `three ${pauseMs === Infinity ? 'idle' : 'writing'} replicas of ${isReleased ? 'the last release' : 'this version'} without durable: ${requests.length} requests in ${seconds(countedMs)}, of which ${requests.filter(isPut).length} are PUTs`
       }),
     ),
   )

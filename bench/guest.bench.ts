@@ -3,13 +3,13 @@ import { releasedProgram } from '../test/system/acceptance/released-program.ts'
 import { Ensemble } from '../test/support/processes/ensemble.ts'
 import { nodeCommand } from '../test/support/processes/service-process.ts'
 import { sleep } from '../test/support/processes/waiting.ts'
+import { lastRelease } from '../test/support/releases.ts'
 import type { GuestRequest, Usage } from './guest-peer.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { startPeers } from './processes.ts'
 
 type Guests = Ensemble<GuestRequest>
 
-const release = '00a49da'
 /** Until V8 has compiled the code of a heartbeat, and has collected the garbage of the start. */
 const idleWarmUpMs = 30_000
 const lockCount = 1_000_000
@@ -17,7 +17,7 @@ const lockCount = 1_000_000
 const startGuests = (): Promise<Guests> => startPeers<GuestRequest>('guest-peer.ts', {})
 
 async function startReleased(): Promise<Guests> {
-  const command = nodeCommand(await releasedProgram('bench/guest-peer.ts', release))
+  const command = nodeCommand(await releasedProgram('bench/guest-peer.ts'))
   return Ensemble.start<GuestRequest>({
     parent: benchDirectory(),
     launch: () => ({ command }),
@@ -49,14 +49,14 @@ async function whileIdle(guests: Guests, conditions: string, seconds: number): P
 
 export const idleBench: Bench = {
   name: 'idle',
-  about: `three services that do nothing, beside three of release ${release}`,
+  about: `three services that do nothing, beside three of ${lastRelease}`,
   async run({ seconds, runs }) {
     const [present, released] = [await startGuests(), await startReleased()]
     try {
       await sleep(idleWarmUpMs)
       const results: Figures[][] = []
       while (results.length < runs) {
-        const both = [whileIdle(present, 'now', seconds), whileIdle(released, release, seconds)]
+        const both = [whileIdle(present, 'now', seconds), whileIdle(released, lastRelease, seconds)]
         results.push(await Promise.all(both))
       }
       return medianRun(results)

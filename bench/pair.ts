@@ -5,7 +5,7 @@
 import { parseArgs } from 'node:util'
 import { bundled } from '../test/support/processes/one-file.ts'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
-import { Fleet, replicaBeforePairs } from '../test/system/acceptance/registry/fleet.ts'
+import { Fleet, releasedReplica } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
 import { runParts } from './fleet-parts.ts'
 import { median } from './harness.ts'
@@ -131,7 +131,7 @@ function underFaults(name: string, count: number, fault: Fault): Promise<void> {
   })
 }
 
-/** `work` gets two replicas after a rollout, the leader first. Both vote then, also in 0.8.0. */
+/** `work` gets two replicas after a rollout, the leader first. */
 function withRolledOut(
   program: string,
   work: (fleet: Fleet, ids: number[]) => Promise<void>,
@@ -150,7 +150,7 @@ function withRolledOut(
 
 /** Both services run at the same time, and write by turns. The first turn only warms up. */
 async function latency(): Promise<void> {
-  const programs = { current: await bundled(script), released: await replicaBeforePairs(script) }
+  const programs = { current: await bundled(script), released: await releasedReplica(script) }
   await withRolledOut(programs.current, (current, currentIds) =>
     withRolledOut(programs.released, async (released, releasedIds) => {
       for (const [at, role] of ['leader', 'follower'].entries()) {
@@ -167,7 +167,7 @@ async function latency(): Promise<void> {
         const [now, before] = sides.map(({ timesMs }) => median(timesMs).toFixed(2))
         printRow(
           `median latency of a write on the ${role}, after a rollout`,
-          `${now} ms; 0.8.0: ${before} ms`,
+          `${now} ms; the last release: ${before} ms`,
         )
       }
     }),

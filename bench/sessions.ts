@@ -1,5 +1,5 @@
 /**
- * `npm run bench:sessions -- [flags] [parts]`: sessions with `read: 'local'`, and the memory of a quiet replica, beside 0.9.0.
+ * `npm run bench:sessions -- [flags] [parts]`: sessions with `read: 'local'`, and the memory of a quiet replica, beside the last release.
  * README.md lists the parts and their flags.
  */
 import { spawn } from 'node:child_process'
@@ -23,7 +23,7 @@ const { values, positionals } = parseArgs({
     beside: { type: 'string', multiple: true, default: [] },
   },
 })
-const versions = ['0.9.0', 'current'] as const
+const versions = ['released', 'current'] as const
 
 async function flows(): Promise<void> {
   const count = Number(values.flows)
@@ -66,7 +66,7 @@ async function byTurns(columns: readonly (() => Promise<number[]>)[]): Promise<n
 
 async function reads(): Promise<void> {
   const endings: (() => Promise<unknown>)[] = []
-  await using old = await timedShop('0.9.0', 2)
+  await using old = await timedShop('released', 2)
   await using current = await timedShop('current', 2)
   const { port } = await startDurableRedis(endings)
   const [oldMs = NaN, currentMs = NaN, redisMs = NaN] = await byTurns([
@@ -77,20 +77,20 @@ async function reads(): Promise<void> {
   const cell = (ms: number): string =>
     `${ms.toFixed(3)} ms, ${(ms / redisMs).toFixed(2)} times Redis`
   console.log(
-    `a read at 100 a second: 0.9.0 ${cell(oldMs)}; current ${cell(currentMs)}; Redis ${redisMs.toFixed(3)} ms`,
+    `a read at 100 a second: released ${cell(oldMs)}; current ${cell(currentMs)}; Redis ${redisMs.toFixed(3)} ms`,
   )
 }
 
 async function saves(): Promise<void> {
   for (const count of [2, 3]) {
-    await using old = await timedShop('0.9.0', count)
+    await using old = await timedShop('released', count)
     await using current = await timedShop('current', count)
     for (const [at, role] of ['leader', 'follower'].entries()) {
       const [oldMs = NaN, currentMs = NaN] = await byTurns(
         [old, current].map((shop) => () => ask(shop, at, { type: 'saves', count: 200 })),
       )
       console.log(
-        `a save on the ${role} of ${count}: 0.9.0 ${oldMs.toFixed(3)} ms, current ${currentMs.toFixed(3)} ms, ratio ${(currentMs / oldMs).toFixed(2)}`,
+        `a save on the ${role} of ${count}: released ${oldMs.toFixed(3)} ms, current ${currentMs.toFixed(3)} ms, ratio ${(currentMs / oldMs).toFixed(2)}`,
       )
     }
   }

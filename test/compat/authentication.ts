@@ -12,7 +12,6 @@ import { ServiceProcess } from '../support/processes/service-process.ts'
 import { until } from '../support/processes/waiting.ts'
 import { servingEnsemble } from './ensemble.ts'
 import { classPath, output, pathOf, python } from './programs.ts'
-import { saslUpgrade } from './sasl-upgrade.ts'
 
 const jaasFile = pathOf('java/jaas.conf')
 const javaOptions = [
@@ -134,5 +133,4 @@ export const authenticating: Readonly<Record<string, OwnProgram>> = {
 /** These take longer. */
 export const namedOnly: Readonly<Record<string, OwnProgram>> = {
   kafka: (onApache) => protectedBy(onApache, kafka),
-  'sasl-upgrade': saslUpgrade,
 }

@@ -6,7 +6,7 @@
  * The programs named `-survives` share three peers, whose leader is killed every five seconds,
  * three times or as often as `--kills` says. `--survive` runs only these.
  *
- * The programs of authentication.ts start their own servers. `kafka` and `sasl-upgrade` run only if they are named.
+ * The programs of authentication.ts start their own servers. `kafka` runs only if it is named.
  * `--short` leaves out `session-3.5`.
  *
  * `--apache` runs everything on a server of Apache ZooKeeper, without kills. This shows that the

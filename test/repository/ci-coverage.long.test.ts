@@ -104,7 +104,7 @@ describe('scripts and programs', () => {
     /npm run faults$/,
     /npm run faults -- --soak /,
     /^npm run fuzz -- --scenarios$/,
-    /released\/run\.ts$/,
+    /npm run test:stored-data$/,
     /kubernetes\/run\.ts$/,
     /kubernetes\/run\.ts --registry$/,
     /bucket\/google-failures\.ts$/,

@@ -1,7 +1,7 @@
-/** Messages send their readers to the manual. What a released version prints must still lead somewhere. */
+/** Messages send their readers to the manual. What the last release prints must still lead somewhere. */
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { releases } from '../support/releases.ts'
+import { commits, lastRelease } from '../support/releases.ts'
 import { readText, root } from '../support/source-files.ts'
 
 /** `docs/page.md`, `docs/page.md#anchor`, or `"Heading" in docs/page.md`. */
@@ -13,8 +13,8 @@ const anchorOf = (heading: string): string =>
     .replace(/[^\w -]/g, '')
     .replaceAll(' ', '-')
 
-test('each page and section that a released version prints exists', () => {
-  const search = ['grep', '-h', 'docs/', ...releases, '--', 'packages/*/src/*']
+test('each page and section that the last release prints exists', () => {
+  const search = ['grep', '-h', 'docs/', commits[lastRelease], '--', 'packages/*/src/*']
   const lines = execFileSync('git', search, { cwd: root, encoding: 'utf8' })
   const printed = [...lines.replace(/^\s*(\/\/|\/?\*).*/gm, '').matchAll(reference)]
 

@@ -1,4 +1,4 @@
-/** The commits that count as released, and their files. Later versions must run their programs and open their data. */
+/** The commits that count as released, and their files. Today's code must open the data of each. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -23,14 +23,12 @@ export const versions = Object.keys(commits) as Version[]
 export const releases = Object.values(commits)
 export type Release = (typeof releases)[number]
 
+/** The only release whose programs must keep working, and whose peers share an ensemble with today's. */
+export const lastRelease = '0.10.0'
+
 /** Returns true if the version is `first` or a later one. */
 export function isAtLeast(version: Version, first: Version): boolean {
   return versions.indexOf(version) >= versions.indexOf(first)
-}
-
-/** Returns this release and all later ones, oldest first. */
-export function releasesSince(first: Release): Release[] {
-  return releases.slice(releases.indexOf(first))
 }
 
 const root = fileURLToPath(new URL('../../', import.meta.url))

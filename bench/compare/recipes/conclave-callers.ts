@@ -52,10 +52,8 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   const lockWithSignal = (name: string): Promise<unknown> =>
     app.lock(name, ({ signal }) => signal.aborted)
-  // Version 0.8.0 refuses the option, and is measured without it.
-  const early = { awaitRelease: false }
-  const earlyCall = await app.lock('probe', () => early, early).catch(() => undefined)
-  const lockEarly = (name: string): Promise<unknown> => app.lock(name, () => 1, earlyCall)
+  const lockEarly = (name: string): Promise<unknown> =>
+    app.lock(name, () => 1, { awaitRelease: false })
   return {
     ...keyvCallsOf(
       new KeyvConclave(app, 'cache'),
@@ -118,12 +116,7 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
 function webCallsOf(app: App): Calls {
   const limiter = app.limiter('requests', { ...rate, exact: false })
   const confirmed = fastifySessionStore(app, 'sessions')
-  let sessions = confirmed
-  try {
-    sessions = fastifySessionStore(app, 'sessions', { read: 'local' })
-  } catch {
-    // Version 0.8.0 refuses the option, and is measured without it.
-  }
+  const sessions = fastifySessionStore(app, 'sessions', { read: 'local' })
   return {
     ...limitCallsOf(async (key) => (await limiter.take(key)).isAllowed),
     ...routeCallsOf(() => ({ limits: { store: fastifyRateLimitStore(app, 'routes') }, sessions })),

@@ -1,17 +1,17 @@
-/** Buckets that a release has written, and buckets that it must restore after a rollback. */
+/** Buckets that the last release has written, and buckets that it must restore after a rollback. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { bundled } from '../../support/processes/one-file.ts'
-import { releasesSince } from '../../support/releases.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 
 const script = 'test/compat/released/use-bucket.ts'
 const current = await bundled(script)
+const released = fileURLToPath(await releasedProgram(script))
 
 /** Runs the programs one after the other on one bucket, each with an empty directory. */
 async function expectEachRestores(programs: readonly string[]): Promise<void> {
@@ -32,14 +32,10 @@ async function expectEachRestores(programs: readonly string[]): Promise<void> {
   }
 }
 
-describe.each(releasesSince('c1f951e4'))('the release %s', (release) => {
-  test('begins a bucket that this version restores, and restores it after a rollback', async () => {
-    const released = fileURLToPath(await releasedProgram(script, release))
-    await expectEachRestores([released, current, released])
-  })
+test('the last release begins a bucket that this version restores, and restores it after a rollback', async () => {
+  await expectEachRestores([released, current, released])
+})
 
-  test('restores a bucket that this version has begun, and hands it back', async () => {
-    const released = fileURLToPath(await releasedProgram(script, release))
-    await expectEachRestores([current, released, current])
-  })
+test('the last release restores a bucket that this version has begun, and hands it back', async () => {
+  await expectEachRestores([current, released, current])
 })

@@ -1,11 +1,9 @@
-/** Directories that the release has written, and restored ones that it has used. */
-import { execFile, execFileSync } from 'node:child_process'
+/** The offline tools on a directory of the oldest store format. stored-data/ opens the directories of all releases. */
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import { open } from 'conclave'
 import {
   backupDirectory,
@@ -16,13 +14,15 @@ import {
 } from 'conclave/backup'
 import { expect, onTestFinished, test } from 'vitest'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
-import { freePorts } from '../../support/processes/free-ports.ts'
+import { commits } from '../../support/releases.ts'
 
-test('a directory of the release is read, backed up and restored', async () => {
+test('a directory of the preview is read, backed up and restored', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'conclave-released-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const dir = join(folder, 'old')
-  const program = fileURLToPath(await releasedProgram('test/compat/released/write-data.ts'))
+  const program = fileURLToPath(
+    await releasedProgram('test/compat/released/write-data.ts', commits.preview),
+  )
   const written = JSON.parse(
     execFileSync(process.execPath, [program, dir], { encoding: 'utf8' }),
   ) as object
@@ -41,32 +41,4 @@ test('a directory of the release is read, backed up and restored', async () => {
   const backup = join(folder, 'again')
   await restore(peer.backup(), { id: 1, dir: backup, ensemble: 'standalone' })
   expect((await readDirectory(backup)).znodeCount).toBe(stopped.znodeCount)
-})
-
-test('an ensemble that was restored here runs with the release, and back again', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'conclave-restored-'))
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const old = await open({ id: 1, dir: join(folder, 'old'), ensemble: 'standalone' })
-  onTestFinished(() => old.close())
-  const session = await old.session()
-  await session.create('/kept')
-  const backup = join(folder, 'backup')
-  await writeFile(backup, old.backup())
-
-  const ports = await freePorts(3)
-  const ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-  const dirOf = (id: number): string => join(folder, String(id))
-  for (const { id } of ensemble) await restore(backup, { id, dir: dirOf(id), ensemble })
-  const program = fileURLToPath(await releasedProgram('test/compat/released/write-as-ensemble.ts'))
-  await promisify(execFile)(process.execPath, [program, folder, ...ports.map(String)])
-
-  // The release has taken part in the ensemble, so a quorum is enough now.
-  for (const { id } of ensemble.slice(1)) {
-    const peer = await open({ id, dir: dirOf(id), ensemble, secret: 'of a test', thread: 'inline' })
-    onTestFinished(() => peer.close({ timeoutMs: 1 }))
-    if (id === 2) continue
-    await peer.ready({ timeoutMs: 60_000 })
-    const reader = await peer.session()
-    expect(await reader.children('/')).toEqual(['kept', 'written-by-the-release', 'zookeeper'])
-  }
 })

@@ -1,57 +1,66 @@
-/**
- * `.ci/run all-released`: checks that the programs of each released commit compile and run with today's package, installed
- * from its tarball. It continues after a failure, so that one run shows all that is broken. With `--tests`, it runs only the
- * tests of the releases. With `--short`, as for each commit, it checks only the last release.
- */
+/** Checks that the documented examples of the last release compile and run with today's package, installed from its tarball. */
 import assert from 'node:assert/strict'
-import { symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import ts from 'typescript'
+import { checkHosts } from '../../package/install/hosts.ts'
 import { run } from '../../package/install/project.ts'
-import { installedProgram, installedProject } from '../../support/processes/installed-program.ts'
-import { releases } from '../../support/releases.ts'
+import { checkReportJob } from '../../package/install/report-job.ts'
+import { installedProject } from '../../support/processes/installed-program.ts'
+import { commits, lastRelease, releaseFolder } from '../../support/releases.ts'
 import { root } from '../../support/source-files.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
-import { checkDeclarations } from './declarations.ts'
-import { checkExamples } from './examples.ts'
-import { checkTests, testsToRun } from './tests.ts'
 
-async function check(name: string, fn: () => string | Promise<string>): Promise<void> {
-  try {
-    console.log(`${name}: ${await fn()}`)
-  } catch (error) {
-    console.log(`${name}: FAILED: ${(error as Error).message}`)
-    process.exitCode = 1
-  }
+/** The settings of a strict application. */
+const applicationOptions: ts.CompilerOptions = {
+  strict: true,
+  noEmit: true,
+  skipLibCheck: true,
+  allowImportingTsExtensions: true,
+  experimentalDecorators: true,
+  target: ts.ScriptTarget.ES2022,
+  lib: ['lib.es2023.d.ts', 'lib.es2024.string.d.ts', 'lib.esnext.disposable.d.ts'],
+  module: ts.ModuleKind.NodeNext,
+  types: ['node'],
 }
+/** These use the sources of their repository, not the package. */
+const ofRepository = /streams[\\/](launcher|main)\.ts$/
 
-const running = process.argv.includes('--short') ? releases.slice(-1) : releases
 const project = await installedProject()
 // The project finds test tools and the hosts of adapters one folder up.
 symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
+const released = join(releaseFolder(commits[lastRelease]), 'examples')
+const folder = join(project.folder, lastRelease)
+cpSync(released, join(folder, 'examples'), {
+  recursive: true,
+  filter: (path) => !ofRepository.test(path),
+})
+writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n')
+const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) =>
+  path.endsWith('.ts'),
+)
+const read = (path: string): string => readFileSync(join(folder, path), 'utf8')
 
-// The tests often wait, and the compiler uses only one core.
-await Promise.all([checkAllTests(), process.argv.includes('--tests') || checkPrograms()])
-
-async function checkAllTests(): Promise<void> {
-  for (const [release, files] of await testsToRun(running)) {
-    await check(`tests of ${release}`, () => checkTests(project, release, files))
-  }
+function compile(): void {
+  const files = paths.map((path) => join(folder, path))
+  const diagnostics = ts.getPreEmitDiagnostics(ts.createProgram(files, applicationOptions))
+  const errors = ts.formatDiagnostics(diagnostics, ts.createCompilerHost({}))
+  assert.ok(errors === '', errors)
 }
 
-async function checkPrograms(): Promise<void> {
-  await check('contexts as the options of calls', async () => {
-    const program = 'test/compat/released/contexts.ts'
-    for (const file of [
-      await releasedProgram(program, '00a49da'),
-      await installedProgram(program),
-    ]) {
-      assert.equal(await run('node', [fileURLToPath(file)]), 'done\n')
-    }
-    return 'accepted, as by 00a49da'
-  })
-  for (const release of running) {
-    await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
-    await check(`examples of ${release}`, () => checkExamples(project, release))
-  }
+/** The first program must print with the installed package what it prints with its own release. */
+async function checkFirstSteps(): Promise<void> {
+  project.write('first-steps.mjs', read('examples/first-steps.ts'))
+  const itself = await releasedProgram(relative(root, join(released, 'first-steps.ts')))
+  const printed = await run('node', [fileURLToPath(itself)], { cwd: mkdtempSync(`${folder}-`) })
+  assert.equal(await project.runFresh('', 'first-steps.mjs'), printed)
 }
+
+compile()
+await checkFirstSteps()
+for (const path of paths.filter((one) => one.endsWith('.test.ts')))
+  await run('node', ['--import', 'tsx', '--test', path], { cwd: folder })
+await checkReportJob(project, ['node'], read('examples/report-job.ts'))
+await checkHosts(project, '', read)
+console.log(`the examples of ${lastRelease} compile and run`)

@@ -1,4 +1,4 @@
-/** Apps of 3cd0727 and of this version share locks, jobs, stored schedules, `once` and barriers. */
+/** Apps of the last release and of this version share locks, jobs, stored schedules, `once` and barriers. */
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { beforeAll, expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { releasedProgram } from '../../system/acceptance/released-program.ts'
 let joinReleased: typeof join
 
 beforeAll(async () => {
-  const program = await releasedProgram('test/compat/released/recipes-entry.ts', '3cd0727')
+  const program = await releasedProgram('test/compat/released/recipes-entry.ts')
   joinReleased = ((await import(program.href)) as { readonly join: typeof join }).join
 })
 
@@ -22,7 +22,6 @@ async function appsOf(group: TestEnsemble, errors: unknown[] = []): Promise<read
 test('a lock has one holder, whom the newer app can name and remove', async () => {
   await using group = await ensemble({ peers: 1 })
   const [old, app] = await appsOf(group)
-  expect(old).not.toHaveProperty('holder')
   const held = await old.acquire('a')
 
   await expect(app.lock(['a', 'b'], () => 1, { timeoutMs: 100 })).rejects.toMatchObject({
@@ -93,7 +92,7 @@ test('both get the result of once, and pass a barrier together', async () => {
   await expect(Promise.all(apps.map((app) => app.barrier('a', 2)))).resolves.toHaveLength(2)
 })
 
-test('no retry of a stored schedule waits for an older app, which takes no offers', async () => {
+test('every retry of a stored schedule runs, in one of the two apps', async () => {
   await using group = await ensemble({ peers: 1 })
   const done: string[] = []
   const [plans] = (await appsOf(group)).map((app) =>

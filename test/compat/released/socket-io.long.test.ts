@@ -1,18 +1,17 @@
-/** Socket.IO servers of 0.3.0 and of this version hear each other, as during a rollout. */
+/** Socket.IO servers of the last release and of this version hear each other, as during a rollout. */
 import { expect, test } from 'vitest'
 import { nextEvent, socketIoReplicas, untilMet } from '../../support/socket-io-replicas.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
-import type * as Entry from './socket-io-entry.ts'
+import type * as Entry from './stores-entry.ts'
 
 type Answer = (value: unknown) => void
 
 test('broadcasts and requests pass in both directions, also beside a new worker', async () => {
-  const program = await releasedProgram('test/compat/released/socket-io-entry.ts', '75241d0f')
+  const program = await releasedProgram('test/compat/released/stores-entry.ts')
   const version = (await import(program.href)) as typeof Entry
   const { start, errors } = await socketIoReplicas()
   const [old, current] = [await start({ version }), await start()]
   await untilMet(old, current, await start({ isWorker: true }))
-  expect(old.io.of('/').adapter).not.toHaveProperty('handles')
 
   for (const [from, to] of [
     [old, current],

@@ -1,4 +1,4 @@
-/** Replicas of 0.4.0 or 0.5.0 and of this version share their stores, as during a rollout. */
+/** Replicas of the last release and of this version share their stores, as during a rollout. */
 import { promisify } from 'node:util'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
@@ -8,14 +8,13 @@ import { storedText } from '../../support/stored-text.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 import * as current from './stores-entry.ts'
 
-const program = await releasedProgram('test/compat/released/stores-entry.ts', '108b8216')
+const program = await releasedProgram('test/compat/released/stores-entry.ts')
 const released = (await import(program.href)) as typeof current
-const laterProgram = await releasedProgram('test/compat/released/stores-entry.ts', 'e714c01c')
-const later = (await import(laterProgram.href)) as typeof current
 
-test('hashKeys takes effect when the last replica of 0.4.0 has left', async () => {
+test('with hashKeys, both versions share sessions and limits, and neither stores a key in plain', async () => {
   await using group = await ensemble({ peers: 1 })
-  const start = async (version: typeof current, options: object) => {
+  const start = async (version: typeof current) => {
+    const options = { hashKeys: true }
     const app = await version.join(group.peer(1), '/shop', { clock: group.clock })
     const store = version.fastifySessionStore(app, 'sessions', options)
     const limits = [true, false].map((exact) =>
@@ -33,22 +32,16 @@ test('hashKeys takes effect when the last replica of 0.4.0 has left', async () =
     }
     return { app, visit }
   }
-  const [old, next] = [await start(released, {}), await start(current, { hashKeys: true })]
-  await next.visit('early')
-  expect(await old.visit('early')).toEqual([2, 2, 2])
-  await old.app.close()
-  await group.advance(100)
-
-  await next.visit('a-credential')
-  expect(await next.visit('early')).toEqual([3, 3, 3])
+  const [old, next] = [await start(released), await start(current)]
+  expect(await old.visit('a-credential')).toEqual([1, 1, 1])
+  expect(await next.visit('a-credential')).toEqual([2, 2, 2])
+  expect(await old.visit('a-credential')).toEqual([3, 3, 3])
   expect(await storedText(next.app)).not.toContain('a-credential')
 })
 
 test.each([
-  ['0.4.0', released, current],
+  ['the last release', released, current],
   ['this version', current, released],
-  ['0.5.0', later, current],
-  ['the successor of 0.5.0', current, later],
 ])('the other version sweeps and counts what %s has written', async (_, writer, sweeper) => {
   await using group = await ensemble({ peers: 1 })
   const options = { clock: group.clock }
@@ -64,22 +57,24 @@ test.each([
   expect(await app.stores()).toMatchObject([{ keyCount: 1 }])
 })
 
-test('a Socket.IO client recovers the broadcasts of a server of 0.4.0, which ignores the new messages', async () => {
+test.each([
+  ['the last release', released, current],
+  ['this version', current, released],
+])('a Socket.IO client of %s recovers at the other version', async (_, first, second) => {
   const { start, errors } = await socketIoReplicas()
   const options = { connectionStateRecovery: {} }
-  const [old, one, other] = [
-    await start({ version: released }),
-    await start(options),
-    await start(options),
+  const [one, other] = [
+    await start({ ...options, version: first }),
+    await start({ ...options, version: second }),
   ]
-  await untilMet(old, one, other)
-  const [client, ofOld] = [await one.client({ reconnection: false }), await old.client()]
+  await untilMet(one, other)
+  const client = await one.client({ reconnection: false })
   one.io.emit('first', 1)
-  const [plain] = await Promise.all([nextEvent(ofOld, 'first'), nextEvent(client, 'first')])
+  await nextEvent(client, 'first')
   await Promise.all([nextEvent(client, 'disconnect'), one.io.close()])
-  old.io.emit('missed', 2)
-  await old.io.fetchSockets()
+  other.io.emit('missed', 2)
+  await other.io.fetchSockets()
   const [missed] = await Promise.all([nextEvent(client, 'missed'), moveTo(other, client)])
 
-  expect([plain, missed[0], client.recovered, errors]).toEqual([[1], 2, true, []])
+  expect([missed[0], client.recovered, errors]).toEqual([2, true, []])
 })

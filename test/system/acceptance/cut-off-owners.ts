@@ -55,7 +55,7 @@ async function openProxies(ends: Ends): Promise<Proxies> {
 }
 
 export const cutOffOwners: Program = async ({ partitionCount }, say) => {
-  const [file, older] = [await asOneFile(program), await releasedProgram(program, '00a49da')]
+  const [file, older] = [await asOneFile(program), await releasedProgram(program)]
   await apacheClassPath('3.9.5')
   const ends: Ends = []
   try {
@@ -136,11 +136,8 @@ async function peerEnsemble(
   how: 'thread' | 'inline' | 'share()' | 'older',
 ): Promise<Subject> {
   const proxies = await openProxies(ends)
-  // The older version runs inline, with the timing of a peer in a thread.
   const thread =
-    how === 'inline' || how === 'older'
-      ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } }
-      : {}
+    how === 'inline' ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } } : {}
   const ensemble = await Ensemble.start<OwnerRequest>({
     launch({ id, options, clientPort }) {
       const zookeeper = { host: '127.0.0.1', port: clientPort }
@@ -150,7 +147,7 @@ async function peerEnsemble(
   })
   ends.push(() => ensemble.end())
   const addressOf = (id: number): string => `zk://127.0.0.1:${ensemble.member(id).clientPort}`
-  const suffix = how === 'older' ? ' to peers of 00a49da' : ''
+  const suffix = how === 'older' ? ' to peers of the last release' : ''
   const remote = [
     { name: `zk://${suffix}`, via: addressOf },
     { name: `unix:${suffix}`, via: (id: number) => `unix:${ensemble.member(id).dir}` },

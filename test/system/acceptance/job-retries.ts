@@ -2,8 +2,7 @@
  * Three services run jobs whose attempts often fail, and are killed at random. Each scheduled time must end as done, or
  * with its attempts used up, and no two attempts may overlap.
  *
- * A fourth service of 00a49da is in their group, and shares as many other jobs with them. It does not wait for their
- * further attempts, so those jobs only promise that nothing overlaps or runs twice.
+ * A fourth service runs the last release, joins through `zk://`, and shares the jobs.
  */
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
@@ -18,8 +17,7 @@ import type { Program } from './programs.ts'
 import { releasedProgram } from './released-program.ts'
 
 const entry = 'test/system/acceptance/jobs-process.ts'
-const ownJobs = ['a', 'b', 'c', 'd', 'e']
-const sharedJobs = ['v', 'w', 'x', 'y', 'z']
+const jobs = ['a', 'b', 'c', 'd', 'e']
 /** For each job. */
 const plannedCount = 40
 const everyMs = 2_000
@@ -34,21 +32,15 @@ const nameOf = (one: Attempt): string => `${timeOf(one)} #${one.attempt}`
 const isReleased = ({ by }: Attempt): boolean => by.startsWith('released')
 
 export const jobRetries: Program = async (_, say) => {
-  const [present, released] = [
-    await installedProgram(entry),
-    await releasedProgram(entry, '00a49da'),
-  ]
+  const [present, released] = [await installedProgram(entry), await releasedProgram(entry)]
   const ensemble = await Ensemble.create<'histories', { by: string; startCount: number }>({
     parent: process.env['ACCEPTANCE_DIR'],
     stateOf: () => ({ by: '', startCount: 0 }),
     launch({ id, options, clientPort, state }) {
       const isHost = id <= 3
       state.by = `${isHost ? `host-${id}` : 'released'}.${(state.startCount += 1)}`
-      const own = isHost
-        ? { source: { ...options, zookeeper: { port: clientPort } }, attempts }
-        : { source: `zk://${servers}`, attempts: undefined }
-      const jobs = isHost ? [...ownJobs, ...sharedJobs] : sharedJobs
-      const all: JobServiceOptions = { by: state.by, file, jobs, everyMs, ...own }
+      const source = isHost ? { ...options, zookeeper: { port: clientPort } } : `zk://${servers}`
+      const all: JobServiceOptions = { by: state.by, file, jobs, everyMs, source, attempts }
       return { command: nodeCommand(isHost ? present : released, JSON.stringify(all)) }
     },
     started: (service) => service.process.nextNotice(),
@@ -79,7 +71,7 @@ export const jobRetries: Program = async (_, say) => {
       const later = lines().flatMap((one) =>
         'job' in one && one.plannedMs > upToMs ? one.job : [],
       )
-      return new Set(later).size === ownJobs.length + sharedJobs.length
+      return new Set(later).size === jobs.length
     })
     const history = await ensemble.member(1).ask<readonly Attempt[]>('histories')
     const noted = lines()
@@ -87,8 +79,8 @@ export const jobRetries: Program = async (_, say) => {
       (one): one is Attempt => 'job' in one && times.includes(one.plannedMs),
     )
     say(checkOrder(noted))
-    say(checkOwnJobs(times, history, within))
-    say(checkSharedJobs(times, within))
+    say(checkEndings(times, history, within))
+    say(checkVersions(within))
   } finally {
     await ensemble.end()
   }
@@ -113,7 +105,6 @@ function checkOrder(lines: readonly Line[]): string {
     if (last === undefined) continue
     assert.ok(last.plannedMs <= line.plannedMs, `${nameOf(line)} follows ${nameOf(last)}`)
     const isAgain = timeOf(last) === timeOf(line)
-    assert.ok(!isAgain || !isReleased(last), `${nameOf(line)} repeats a run of 00a49da`)
     if (last.state === 'running') cutCount += 1
     if (killed.has(last.by)) continue
     assert.notEqual(last.state, 'running', `${nameOf(line)} overlaps ${nameOf(last)}`)
@@ -124,15 +115,15 @@ function checkOrder(lines: readonly Line[]): string {
 }
 
 /** Throws unless the history and the file agree that each time has ended as done, or with its attempts used up. */
-function checkOwnJobs(
+function checkEndings(
   times: readonly number[],
   history: readonly Attempt[],
   lines: readonly Attempt[],
 ): string {
   const kept = new Set(history.map(nameOf))
   const done = new Set(lines.filter(({ state }) => state === 'done').map(nameOf))
-  const planned = ownJobs.flatMap((job) => times.map((plannedMs) => timeOf({ job, plannedMs })))
-  for (const line of lines.filter(({ job }) => ownJobs.includes(job))) {
+  const planned = jobs.flatMap((job) => times.map((plannedMs) => timeOf({ job, plannedMs })))
+  for (const line of lines) {
     assert.ok(kept.has(nameOf(line)), `${nameOf(line)} is not in the history`)
   }
   let doneCount = 0
@@ -147,11 +138,9 @@ function checkOwnJobs(
 }
 
 /** Throws unless both versions have taken part. `checkOrder` has checked the rest. */
-function checkSharedJobs(times: readonly number[], lines: readonly Attempt[]): string {
-  const firsts = lines.filter(
-    ({ job, state, attempt }) => sharedJobs.includes(job) && state === 'running' && attempt === 1,
-  )
-  const releasedCount = firsts.filter(isReleased).length
-  assert.ok(releasedCount > 0 && releasedCount < firsts.length, 'only one version has run them')
-  return `${times.length * sharedJobs.length} more times shared with 00a49da: it began ${releasedCount}, this version ${firsts.length - releasedCount}; none ran twice`
+function checkVersions(lines: readonly Attempt[]): string {
+  const begun = lines.filter(({ state }) => state === 'running')
+  const releasedCount = begun.filter(isReleased).length
+  assert.ok(releasedCount > 0 && releasedCount < begun.length, 'only one version has run them')
+  return `the last release began ${releasedCount} attempts, this version ${begun.length - releasedCount}`
 }

@@ -1,4 +1,4 @@
-/** A service of job-retries.ts, of this version or of 00a49da. It appends each beginning and end of an attempt to a shared file. */
+/** A service of job-retries.ts, of this version or of the last release. It appends each beginning and end of an attempt to a shared file. */
 import { appendFileSync } from 'node:fs'
 import { open, type OpenOptions } from 'conclave'
 import { join, type JobRecord, type JobRun } from 'conclave/recipes'
@@ -14,8 +14,7 @@ export interface JobServiceOptions {
   readonly source: OpenOptions | string
   readonly jobs: readonly string[]
   readonly everyMs: number
-  /** `undefined` for 00a49da, which does not know the option. */
-  readonly attempts: number | undefined
+  readonly attempts: number
 }
 
 /** An attempt in the shared file, or in the history of its job. */
@@ -39,7 +38,7 @@ const app = await join(host, '/acceptance', {
 })
 
 async function work(job: string, run: JobRun): Promise<void> {
-  const attempt = attempts === undefined ? 1 : run.attempt
+  const { attempt } = run
   const note = (state: Attempt['state']): void => {
     const line: Attempt = { state, job, plannedMs: run.plannedAt.getTime(), attempt, by }
     appendFileSync(file, `${JSON.stringify(line)}\n`)
@@ -51,11 +50,10 @@ async function work(job: string, run: JobRun): Promise<void> {
   if (fails) throw new Error('this attempt fails')
 }
 
-const newer =
-  attempts === undefined ? {} : { retry: { attempts, backoffMs: 100 }, historySize: 100 }
+const options = { missed: 'all', retry: { attempts, backoffMs: 100 }, historySize: 100 } as const
 const jobs = given.jobs.map((job) => ({
   job,
-  handle: app.schedule(job, { everyMs }, (run) => work(job, run), { missed: 'all', ...newer }),
+  handle: app.schedule(job, { everyMs }, (run) => work(job, run), options),
 }))
 
 // The only request asks for the histories, the oldest attempt first.

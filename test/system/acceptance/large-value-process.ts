@@ -1,4 +1,4 @@
-/** A process that reads or replaces one large value, for large-value.ts. It also runs with the sources of 00a49da. */
+/** A process that reads or replaces one large value, for large-value.ts. */
 import { createCipheriv } from 'node:crypto'
 import { open, type OpenOptions, type Session } from 'conclave'
 import { join } from 'conclave/recipes'

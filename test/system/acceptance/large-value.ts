@@ -19,7 +19,6 @@ import type {
   ValueRequest,
 } from './large-value-process.ts'
 import type { Program } from './programs.ts'
-import { releasedProgram } from './released-program.ts'
 
 type ValueProcess = ServiceProcess<ValueRequest>
 type Say = (line: string) => void
@@ -41,9 +40,9 @@ class Clients {
     this.#servers = servers
   }
 
-  async start(isLarge = true, program = this.#program): Promise<ValueProcess> {
+  async start(isLarge = true): Promise<ValueProcess> {
     const options: ValueProcessOptions = { source: `zk://${this.#servers}`, isLarge }
-    const client = new ServiceProcess<ValueRequest>({ command: commandOf(program, options) })
+    const client = new ServiceProcess<ValueRequest>({ command: commandOf(this.#program, options) })
     this.#all.push(client)
     await client.nextNotice()
     return client
@@ -109,7 +108,6 @@ const reportOf = (one: ValueProcess): Promise<ValueReport> => one.ask({ type: 'r
 
 async function check(clients: Clients, readers: ValueProcess[], count: number, say: Say) {
   await using session = await clients.connect()
-  const released = await clients.start(false, await releasedProgram(source, '00a49da'))
   const plain = await clients.start(false)
   const times: number[] = []
   for (let round = 0; round < count; round += 1) {
@@ -127,11 +125,9 @@ async function check(clients: Clients, readers: ValueProcess[], count: number, s
   await until('no chunk is left', async () => (await session.children(path)).length === 2)
   say(`left: ${(await session.children(path)).join(', ')}`)
   await checkReaders(readers, count, say)
-  for (const [name, reader] of Object.entries({ '00a49da': released, 'without large': plain })) {
-    const { generations, errors } = await reportOf(reader)
-    assert.deepEqual(generations, [0])
-    say(`a reader (${name}) keeps its value, and reports: ${errors.at(-1) ?? assert.fail()}`)
-  }
+  const { generations, errors } = await reportOf(plain)
+  assert.deepEqual(generations, [0])
+  say(`a reader without \`large\` keeps its value, and reports: ${errors.at(-1) ?? assert.fail()}`)
   await checkLimit(readers[0]!, session, say)
 }
 

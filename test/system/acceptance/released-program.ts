@@ -1,6 +1,6 @@
 /**
- * Bundles service.ts, or another program, with the sources of the release, for ensembles of old and new peers. Every
- * later version must understand the files and messages of the release.
+ * Bundles service.ts, or another program, with the sources of a release: the last one for ensembles of old and new
+ * peers, and any for its stored data.
  */
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
 import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
 import { buildProgram } from '../../simulated/mutants/plant.ts'
-import { releaseFolder, type Release } from '../../support/releases.ts'
+import { commits, lastRelease, releaseFolder, type Release } from '../../support/releases.ts'
 
 interface Manifest {
   readonly name: string
@@ -39,7 +39,7 @@ const releasedPackages = (directory: string): Plugin => ({
   },
 })
 
-/** 00a49da keeps the program of a peer's thread as text, which its own build makes. */
+/** 0.1.0 keeps the program of a peer's thread as text, which its own build makes. */
 const releasedThread = (directory: string): Plugin => ({
   name: 'released-thread',
   setup(bundling) {
@@ -69,7 +69,7 @@ const releasedWorker = (directory: string): Plugin =>
   })
 
 /** Returns the plugins with which a program is bundled with the sources of the release. */
-export function releasePlugins(release: Release): Plugin[] {
+function releasePlugins(release: Release): Plugin[] {
   const directory = releaseFolder(release)
   return [releasedPackages(directory), releasedThread(directory), releasedWorker(directory)]
 }
@@ -77,7 +77,7 @@ export function releasePlugins(release: Release): Plugin[] {
 /** Each process bundles a program once: a second build would rewrite the file while another test starts it. */
 export function releasedProgram(
   program = 'test/system/acceptance/service.ts',
-  release: Release = '58022bf',
+  release: Release = commits[lastRelease],
 ): Promise<URL> {
   const key = `${release} ${program}`
   const file = bundles.get(key) ?? bundle(program, release)

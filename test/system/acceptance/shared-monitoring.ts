@@ -1,5 +1,5 @@
 /**
- * Probes, metrics, pages and backups of a shared peer that another process runs: one of the release, and one of this
+ * Probes, metrics, pages and backups of a shared peer that another process runs: one of the last release, and one of this
  * version. Both take turns with this process, and are killed.
  */
 import assert from 'node:assert/strict'
@@ -21,12 +21,11 @@ import type { Program } from './programs.ts'
 import { releasedProgram } from './released-program.ts'
 
 const program = 'test/system/acceptance/sharing-process.ts'
-const probes = ['/livez', '/readyz', '/v1/backup']
-const readings = ['/metrics', '/v1/status', '/commands/ruok', '/']
+const paths = ['/livez', '/readyz', '/v1/backup', '/metrics', '/v1/status', '/commands/ruok', '/']
 
 export const sharedMonitoring: Program = async (_extent, say) => {
   const dir = join(await mkdtemp(join(tmpdir(), 'conclave-')), 'peer')
-  const files = { older: await releasedProgram(program, '00a49da'), own: await asOneFile(program) }
+  const files = { older: await releasedProgram(program), own: await asOneFile(program) }
   const started: ServiceProcess<'place'>[] = []
   const start = async (file: URL): Promise<ServiceProcess<'place'>> => {
     const one = new ServiceProcess<'place'>({ command: nodeCommand(file, dir) })
@@ -41,7 +40,7 @@ export const sharedMonitoring: Program = async (_extent, say) => {
       ['own', files.older],
     ] as const) {
       await using peer = await share({ id: 1, dir, ensemble: 'standalone' })
-      const count = await askAcrossKill(peer, host, version === 'older')
+      const count = await askAcrossKill(peer, host)
       say(`${version} version: ${count} answers until the peer ran here after kill -9, all 200`)
       host = await start(next)
       assert.equal(await host.ask('place'), 'elsewhere')
@@ -55,34 +54,29 @@ export const sharedMonitoring: Program = async (_extent, say) => {
 }
 
 /** Asks all routes, kills the host, and continues asking until the peer runs here. Returns the number of those answers. */
-async function askAcrossKill(
-  peer: SharedPeer,
-  host: ServiceProcess<'place'>,
-  isOlder: boolean,
-): Promise<number> {
+async function askAcrossKill(peer: SharedPeer, host: ServiceProcess<'place'>): Promise<number> {
   const [routes, pages] = [httpHandler(peer, { writable: true }), dashboard(peer)]
   await using server = createServer((request, response) =>
     routes(request, response, () => pages(request, response)),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const ask = async (path: string, status: number, text = /./): Promise<void> => {
+  const ask = async (path: string): Promise<void> => {
     const response = await fetch(
       `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`,
       { headers: { connection: 'close' }, signal: AbortSignal.timeout(30_000) },
     )
     const body = await response.text()
-    assert.equal(response.status, status, `${path}: ${body}`)
-    assert.match(body, path === '/metrics' && status === 200 ? /^conclave_znodes/m : text)
+    assert.equal(response.status, 200, `${path}: ${body}`)
+    assert.match(body, path === '/metrics' ? /^conclave_znodes/m : /./)
   }
   await peer.ready()
   await inspectBackup(Readable.from(peer.backup()))
-  for (const path of probes) await ask(path, 200)
-  for (const path of readings) await (isOlder ? ask(path, 503, /older version/) : ask(path, 200))
+  for (const path of paths) await ask(path)
   await host.kill()
   const counts = await Promise.all(
-    [...probes, ...readings].map(async (path) => {
+    paths.map(async (path) => {
       let count = 0
-      for (; count === 0 || peer.status().peer?.ready !== true; count += 1) await ask(path, 200)
+      for (; count === 0 || peer.status().peer?.ready !== true; count += 1) await ask(path)
       return count
     }),
   )

@@ -1,5 +1,5 @@
 /**
- * Upgrades an ensemble of the release to this version, peer by peer, while all of them write. `rollback` goes back to
+ * Upgrades an ensemble of the last release to this version, peer by peer, while all of them write. `rollback` goes back to
  * the release, and forth again.
  */
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'

@@ -1,7 +1,6 @@
 /**
- * Rolls three replicas from a release to this version and back while 10,000 stored schedules run. Exits with 1 if a
+ * Rolls three replicas from the last release to this version and back while 10,000 stored schedules run. Exits with 1 if a
  * scheduled time is lost or repeated. The replicas differ in `concurrency`, so that they claim each other's runs.
- * An argument, such as `0.5.0`, selects one release.
  */
 import assert from 'node:assert/strict'
 import { Ensemble } from '../../../support/processes/ensemble.ts'
@@ -17,14 +16,7 @@ const everyMs = 10_000
 const deadlineMs = 600_000
 const script = 'test/compat/released/rollout/schedules-service.ts'
 const current = await asOneFile(script)
-const releases = {
-  '0.4.0': '108b8216',
-  '0.5.0': 'e714c01c',
-  '0.6.0': 'c1f951e4',
-  '0.7.0': '48584076',
-  '0.8.0': '12086014',
-  '0.9.0': '55af8566',
-} as const
+const released = await releasedProgram(script)
 
 const attempts: string[] = []
 const doneTimes = new Map<string, number[]>()
@@ -47,7 +39,7 @@ function scheduleOf(at: number, startMs: number): Schedule {
   }
 }
 
-async function rollOut(name: string, released: URL): Promise<void> {
+async function rollOut(): Promise<void> {
   let program = released
   const replicas = await Ensemble.start<Request>({
     launch: () => ({ command: nodeCommand(program), onNotice, deadlineMs }),
@@ -69,7 +61,7 @@ async function rollOut(name: string, released: URL): Promise<void> {
         deadlineMs,
       )
       program = step < 3 ? current : released
-      const version = program === current ? 'this version' : name
+      const version = program === current ? 'this version' : 'the last release'
       await member.ask({ type: 'close' })
       await member.kill()
       await member.start()
@@ -102,11 +94,5 @@ function checkRuns(): void {
   )
 }
 
-const chosen = Object.entries(releases).filter(([name]) => (process.argv[2] ?? name) === name)
-assert.ok(chosen.length > 0, `the release must be ${Object.keys(releases).join(' or ')}`)
-for (const [name, commit] of chosen) {
-  attempts.length = 0
-  doneTimes.clear()
-  await rollOut(name, await releasedProgram(script, commit))
-  checkRuns()
-}
+await rollOut()
+checkRuns()

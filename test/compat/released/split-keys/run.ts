@@ -1,6 +1,6 @@
 /**
  * Lets 0.5.0 delete znodes during slow backups until its directory has split keys (ADR 0064). That directory must stay
- * whole through 200,000 writes of today's code and a restart, and 0.6.0 must open the result.
+ * whole through 200,000 writes of today's code and a restart, and the last release must open the result.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -11,12 +11,13 @@ import { fileURLToPath } from 'node:url'
 import { countSplitKeys } from '@conclave/storage/suite'
 import { checkDirectory, readDirectory } from 'conclave/backup'
 import { asOneFile } from '../../../support/processes/one-file.ts'
+import { commits } from '../../../support/releases.ts'
 import { releasedProgram } from '../../../system/acceptance/released-program.ts'
 
 const source = 'test/compat/released/split-keys/churn.ts'
 const programs = {
-  '0.5.0': await releasedProgram(source, 'e714c01c'),
-  '0.6.0': await releasedProgram(source, 'c1f951e4'),
+  '0.5.0': await releasedProgram(source, commits['0.5.0']),
+  released: await releasedProgram(source),
   today: await asOneFile(source),
 }
 
@@ -52,14 +53,14 @@ try {
     assert.equal(await countSplitKeys(join(dir, 'snapshot', '1')), 0)
 
     cpSync(dir, rolledBack, { recursive: true })
-    const older = churn('0.6.0', rolledBack, '20000')
+    const older = churn('released', rolledBack, '20000')
     assert.deepEqual(older, { before: digest, after: (await readDirectory(rolledBack)).digest })
 
     const { after } = churn('today', dir, '200000')
     assert.equal((await readDirectory(dir)).digest, after)
     assert.equal(churn('today', dir).before, after)
     console.log(
-      `${name} directory: ${count} split keys, whole after 200,000 writes, and with 0.6.0`,
+      `${name} directory: ${count} split keys, whole after 200,000 writes, and after a rollback`,
     )
   }
 } finally {

@@ -16,7 +16,13 @@ import { restore } from 'conclave/backup'
 import { startPostgres } from '../../../support/postgres/postgres-server.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { bundled } from '../../../support/processes/one-file.ts'
-import { commits, isAtLeast, versions, type Version } from '../../../support/releases.ts'
+import {
+  commits,
+  isAtLeast,
+  lastRelease,
+  versions,
+  type Version,
+} from '../../../support/releases.ts'
 import { answerHelp } from '../../../support/usage.ts'
 import { releasedProgram } from '../../../system/acceptance/released-program.ts'
 import type { Task } from './program.ts'
@@ -123,7 +129,7 @@ for (const name of positionals)
 
 function isChosen(version: Version, storage: string): boolean {
   if (positionals.length > 0 && !positionals.includes(version)) return false
-  if (values.short !== true || version === versions.at(-1)) return true
+  if (values.short !== true || version === lastRelease) return true
   return storage === 'a directory' && ['preview', '0.2.0', '0.5.0'].includes(version)
 }
 

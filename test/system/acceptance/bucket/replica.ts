@@ -16,7 +16,6 @@ const network = {
   listen: { host: '127.0.0.1', port: Number(PORT) },
   ensemble: { discover, volumes: false },
 }
-// This program also runs with 0.5.0, which does not know the option.
 const options = { dir: DIR, secret: 'a'.repeat(64), ...(BACKUP && { backup: BACKUP }), ...network }
 const report = (one: Report): unknown => process.send?.(one)
 

@@ -182,12 +182,12 @@ const truncations: ProgramOf<Extent> = (_, say) =>
     say('a run that is cut short costs its writes, with a warning')
   })
 
-/** The second rollout that adds the option finds a bucket that 0.5.0 has left behind, and must not go back to it. */
+/** The second rollout that adds the option finds a bucket that the replicas without it have left behind, and must not go back to it. */
 const rollouts: ProgramOf<Extent> = (_, say) =>
   Shop.run(async (shop) => {
-    await shop.start({}, '0.5.0')
+    await shop.start({}, 'released')
     await shop.serving()
-    for (const version of ['current', '0.5.0', 'current'] as const) {
+    for (const version of ['current', 'released', 'current'] as const) {
       const [before, begunMs] = [shop.counts.length, nowMs()]
       shop.failures = []
       await shop.roll(version)
@@ -196,7 +196,7 @@ const rollouts: ProgramOf<Extent> = (_, say) =>
       assert.deepEqual(shop.failures, [])
       assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED|CONCLAVE_BACKUP_FAILED/)
       say(
-        `a rollout to ${version} in ${seconds(nowMs() - begunMs)}: ${counts.length - before} calls, and none fails or is lost`,
+        `a rollout to the ${version} version in ${seconds(nowMs() - begunMs)}: ${counts.length - before} calls, and none fails or is lost`,
       )
       if (version !== 'current') continue
       assert.deepEqual(await shop.stop('SIGTERM'), [0, 0, 0])
@@ -224,7 +224,7 @@ const runner = new Runner(
   { rounds: 20, outageMs: 300_000 },
   { rounds: 1, outageMs: 45_000 },
 )
-const onlyForBuckets = isDatabase(cloud) ? ['rollouts', 'truncations', 'contract'] : []
+const onlyForBuckets = isDatabase(cloud) ? ['truncations', 'contract'] : []
 const all = Object.keys(programs).filter((name) => !onlyForBuckets.includes(name))
 const usual = runner.isShort ? ['kills', 'stops', 'mistakes'] : all
 await runner.run(runner.named.length > 0 ? runner.named : usual, 2)

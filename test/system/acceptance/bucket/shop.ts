@@ -16,10 +16,11 @@ type Environment = Readonly<Record<string, string | undefined>>
 type Version = keyof typeof settings
 
 const script = 'test/system/acceptance/bucket/replica.ts'
-const settings = { current: {}, '0.5.0': { BACKUP: undefined } }
+/** The last release runs without the option `backup`. */
+const settings = { current: {}, released: { BACKUP: undefined } }
 
 const programOf = (version: Version): Promise<string | URL> =>
-  version === 'current' ? bundled(script) : releasedProgram(script, 'e714c01c')
+  version === 'current' ? bundled(script) : releasedProgram(script)
 const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode === null && signalCode === null
 const isReady = (status: Report | undefined): boolean =>

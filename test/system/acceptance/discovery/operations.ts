@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import type { Release } from '../../../support/releases.ts'
+import { lastRelease } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
 import { inSeconds, variantsOf, type Program } from './extent.ts'
 import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } from './replicas.ts'
@@ -147,15 +147,13 @@ async function startTwoFirst(
   await replicas.settled()
 }
 
-/** The first release with discovery. */
-export const formerRelease = rolloutFrom('3cd0727', '')
-/** The last release without the setting `volumes`. */
-export const volumesRollout = rolloutFrom('75241d0f', '?volumes=false')
+export const formerRelease = rolloutTo('')
+export const volumesRollout = rolloutTo('?volumes=false')
 
-/** Replicas of a release are replaced by new ones with these settings, and these by old ones again. */
-function rolloutFrom(release: Release, query: string): Program {
+/** Replicas of the last release are replaced by new ones with these settings, and these by old ones again. */
+function rolloutTo(query: string): Program {
   return async ({ checksTime, hasVariants }, say) => {
-    const released = fileURLToPath(await releasedProgram(replicaProgram, release))
+    const released = fileURLToPath(await releasedProgram(replicaProgram))
     const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
       const add = async (count: number, program: string | undefined): Promise<void> => {
         const added = await replicas.create(count)
@@ -176,6 +174,8 @@ function rolloutFrom(release: Release, query: string): Program {
       }
       assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
     })
-    say(`${release} → this version${query}${hasVariants ? ` → ${release}` : ''}: ${summary}`)
+    say(
+      `${lastRelease} → this version${query}${hasVariants ? ` → ${lastRelease}` : ''}: ${summary}`,
+    )
   }
 }

@@ -1,4 +1,4 @@
-/** How an ensemble with discovery begins: from empty replicas, or from a listed ensemble of the release. */
+/** How an ensemble with discovery begins: from empty replicas, or from a listed ensemble of the last release. */
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, until } from '../../../support/processes/waiting.ts'
@@ -38,11 +38,11 @@ async function startBeforeRecords({ dns }: Replicas, all: readonly Replica[]): P
 }
 
 /**
- * Moves a listed ensemble of the release to discovery by rolling restarts: with version and options changed together, and
+ * Moves a listed ensemble of the last release to discovery by rolling restarts: with version and options changed together, and
  * one after the other. Then replaces all its members, so the counter's value must have reached empty disks.
  */
 export const upgrade: Program = async (extent, say) => {
-  const released = fileURLToPath(await releasedProgram(replicaProgram, '00a49da'))
+  const released = fileURLToPath(await releasedProgram(replicaProgram))
   for (const passes of variantsOf(extent, [['discovery'], ['list', 'discovery']])) {
     const summary = await withReplicas({ checksTime: extent.checksTime }, async (replicas) => {
       const listed = await replicas.create(3)
@@ -67,6 +67,6 @@ export const upgrade: Program = async (extent, say) => {
       await replicas.add(3)
       await replicas.remove(listed)
     })
-    say(`00a49da → ${passes.join(' → ')} → three empty replicas: ${summary}`)
+    say(`the last release → ${passes.join(' → ')} → three empty replicas: ${summary}`)
   }
 }

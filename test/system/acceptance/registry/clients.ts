@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { bucketName } from '../bucket/vendor.ts'
-import { replicaBeforeDurable, type Fleet } from './fleet.ts'
+import { releasedReplica, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 
 type Say = (line: string) => void
@@ -41,14 +41,12 @@ type WorkingClient = ReturnType<Fleet['startClient']> & {
   readonly assertSameSession: () => Promise<void>
 }
 
-/** Starts a confined client, and waits for its first write. `meanwhile` gets its id. */
+/** Starts a confined client, and waits for its first write. */
 export async function workingClient(
   fleet: Fleet,
   env: NodeJS.ProcessEnv = {},
-  meanwhile?: (id: number) => Promise<void>,
 ): Promise<WorkingClient> {
   const { id, process } = fleet.startClient({ ...readOnlyKey(fleet), ...env }, confined)
-  await meanwhile?.(id)
   await fleet.written([id])
   const session = await process.ask('session')
   const assertSameSession = async (): Promise<void> => {
@@ -66,19 +64,15 @@ function untilWarned({ history }: Fleet, id: number, cause: RegExp): Promise<voi
 
 export async function clientAfterUpgrade(fleet: Fleet, say: Say): Promise<void> {
   const current = fleet.program
-  fleet.program = await replicaBeforeDurable()
+  fleet.program = await releasedReplica()
   await fleet.start(3)
   await fleet.settled()
   fleet.program = current
-  const client = await workingClient(fleet, { INVOICES: 'durable' }, async (id) => {
-    await untilWarned(fleet, id, /runs Conclave 0\.7\.0/)
-    await fleet.start()
-  })
-  await fleet.stop(fleet.ids.slice(0, 1))
+  const client = await workingClient(fleet, { INVOICES: 'durable' })
   await fleet.roll()
   await client.assertSameSession()
   assert.deepEqual(fleet.history.of('failure'), [])
-  say('a client names 0.7.0, works from the first new replica on, and keeps its session')
+  say('a client works with the last release, and keeps its session through the rollout')
   await fleet.stop([client.id])
 }
 

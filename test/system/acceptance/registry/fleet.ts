@@ -8,7 +8,6 @@ import type { SharedPeer } from 'conclave'
 import { buildSync } from 'esbuild'
 import { ServiceProcess, type Launch } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import type { Release } from '../../../support/releases.ts'
 import { root } from '../../../support/source-files.ts'
 import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
@@ -39,25 +38,10 @@ export function withBuiltPackage(entry: string): string {
   return outfile
 }
 
-/** The programs of releases that form no pair. */
-const releasedReplicas = new Set<string>()
-
-async function withRelease(entry: string, release: Release): Promise<string> {
-  const path = fileURLToPath(await releasedProgram(entry, release))
-  releasedReplicas.add(path)
-  return path
+/** Returns the path of a replica's program with the last release. */
+export async function releasedReplica(entry = script): Promise<string> {
+  return fileURLToPath(await releasedProgram(entry))
 }
-
-/** Returns the path of replica.ts with 0.7.0. */
-export const replicaBeforeDurable = (): Promise<string> => withRelease(script, '48584076')
-
-/** Returns the path of a replica's program with 0.8.0. */
-export const replicaBeforePairs = (entry = script): Promise<string> =>
-  withRelease(entry, '12086014')
-
-/** Returns the path of replica.ts with 0.9.0, the first release that forms pairs. */
-export const replicaWithPairs = async (): Promise<string> =>
-  fileURLToPath(await releasedProgram(script, '55af8566'))
 
 const currentReplica = withBuiltPackage(script)
 
@@ -292,11 +276,8 @@ export class Fleet {
 
   #isPair(ids: readonly number[]): boolean {
     const formsPairs = (id: number): boolean => {
-      const { command, env } = this.#launches.get(id)!
-      const isReleased = command.some((word) => releasedReplicas.has(word))
-      return (
-        !isReleased && env?.['BACKUP'] === undefined && !env?.['ENSEMBLE']?.includes('voters=1')
-      )
+      const { env } = this.#launches.get(id)!
+      return env?.['BACKUP'] === undefined && !env?.['ENSEMBLE']?.includes('voters=1')
     }
     return ids.length === 2 && ids.every(formsPairs)
   }

@@ -1,10 +1,9 @@
 /** The manual's procedures for an operator. Their commands and programs are taken from the pages. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { releaseFolder } from '../../../support/releases.ts'
-import { readCode, root } from '../../../support/source-files.ts'
+import { readCode } from '../../../support/source-files.ts'
 import { workingClient } from './clients.ts'
 import type { Fleet } from './fleet.ts'
 
@@ -82,28 +81,6 @@ export function restoreFile(ending: 'stop' | 'lose'): Procedure {
       )
     }
   }
-}
-
-/** The script in the manual of 0.8.0, which operators have copied. It refuses while a replica runs. */
-export async function restoreByScript(fleet: Fleet): Promise<void> {
-  const page = relative(root, join(releaseFolder('12086014'), 'docs/backup.md'))
-  writeFileSync(join(fleet.folder, 'restore.mjs'), block(page, 'await restore(', 'js'))
-  const command = block(page, 'node restore.mjs')
-  const count = await backUp(fleet)
-  const spoiltMs = nowMs()
-  await fleet.start(2)
-
-  const tooEarly = fleet.shell(command)
-  const refusal = 'this data was restored from a file, and another ensemble uses'
-  await until('the script refuses', () => tooEarly.text.includes(refusal), 120_000)
-  await tooEarly.kill()
-  await fleet.written()
-  fleet.history.assertNoLoss([0, 0])
-
-  await fleet.stop(fleet.ids)
-  assert.match(await run(fleet, command), /^The bucket has the file$/m)
-  await fleet.start(2)
-  await untilBackAt(fleet, count, spoiltMs)
 }
 
 export async function restoreWhileRunning(fleet: Fleet): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * A replica with the options of the README. It campaigns for a leadership, and raises a counter under a lock, with a pause of
  * `argv[2]` ms between two calls. With `Infinity` it is idle after the first. With the variable `INVOICES` it also does the work
- * of invoices.ts, which 0.7.0 cannot. With `CLIENT` it is no replica.
+ * of invoices.ts. With `CLIENT` it is no replica.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -57,7 +57,6 @@ const { ENSEMBLE = '', SECRET, BACKUP, INVOICES, CLIENT } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
-// 0.7.0 refuses the option, even as `true`.
 const source = CLIENT === undefined ? options : { ...options, replica: false }
 export const app = await join(source, '/shop', { closeOnSignals: true })
 // The replica counts as ready at its first write, so the migration comes before that.

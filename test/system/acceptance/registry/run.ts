@@ -12,14 +12,13 @@ import { alerts } from './alerts.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
 import { eitherOfTwo, exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
 import { databaseEvents, underEvent } from './database-events.ts'
-import { replicaBeforeDurable, type Fleet } from './fleet.ts'
+import { releasedReplica, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { moves, movesWithDump } from './moves.ts'
 import {
   bucketAccess,
   drill,
   recoverMap,
-  restoreByScript,
   restoreFile,
   restoreWhileRunning,
   rewind,
@@ -73,7 +72,7 @@ const failoverAndRollout: Steps = async (fleet, say) => {
 
 /**
  * All replicas but one lose that one and the bucket. They have a quorum and the leadership, and keep running. `released`
- * says which run 0.7.0. Two replicas have `voters=1`, because the leader of a pair has no quorum alone.
+ * says which run the last release. Two replicas have `voters=1`, because the leader of a pair has no quorum alone.
  */
 function isolatedVoters(
   replicaCount: number,
@@ -85,9 +84,9 @@ function isolatedVoters(
     const current = fleet.program
     const setting = isDatabase(cloud) ? 'conclave.voters=1' : 'voters=1'
     if (replicaCount === 2) fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting}` }
-    fleet.program = released === 'first' ? await replicaBeforeDurable() : current
+    fleet.program = released === 'first' ? await releasedReplica() : current
     await fleet.start()
-    fleet.program = released === 'others' ? await replicaBeforeDurable() : current
+    fleet.program = released === 'others' ? await releasedReplica() : current
     await fleet.start(replicaCount - 1)
     fleet.program = current
     await sleep(5_000)
@@ -173,21 +172,21 @@ const move: Steps = async (fleet, say) => {
   }
 }
 
-/** The first new replica awaits a durable `once` while 0.7.0 leads, which never answers such a request. */
+/** From the last release and back, under durable work. */
 function upgrade(replicaCount: number): Steps {
   return async (fleet, say) => {
-    const current = { program: fleet.program, invoices: 'durable' }
-    const released = { program: await replicaBeforeDurable(), invoices: undefined }
-    Object.assign(fleet, released)
+    const [current, released] = [fleet.program, await releasedReplica()]
+    fleet.invoices = 'durable'
+    fleet.program = released
     await fleet.start(replicaCount)
     await fleet.settled()
-    Object.assign(fleet, current)
-    say(await withoutFailure(fleet, 'a rollout from 0.7.0'))
+    fleet.program = current
+    say(await withoutFailure(fleet, 'a rollout from the last release'))
     await working(fleet)
     say(await fleet.audit())
-    Object.assign(fleet, released)
+    fleet.program = released
     say(await withoutFailure(fleet, 'the rollback'))
-    Object.assign(fleet, current)
+    fleet.program = current
   }
 }
 
@@ -225,7 +224,6 @@ const programs = {
   'client-flood': program('ipv4', floodingClients),
   restore: program('ipv4', restoreFile('stop')),
   'restore-after-kill': program('ipv4', restoreFile('lose')),
-  'restore-by-script': program('ipv4', restoreByScript),
   'restore-while-running': program('ipv4', restoreWhileRunning),
   rewind: program('ipv4', rewind),
   'recover-map': program('ipv4', recoverMap),
@@ -255,8 +253,7 @@ const sample = [
   'kills-1-of-1',
   'either-of-two',
   'interfaces',
-  // No release knows a database.
-  ...(isDatabase(cloud) ? [] : ['upgrade-1']),
+  'upgrade-1',
 ]
 const usual = runner.isShort ? sample : Object.keys(isDatabase(cloud) ? databasePrograms : programs)
 await runner.run(runner.named.length > 0 ? runner.named : usual, 4)

@@ -50,20 +50,16 @@ const flows: ProgramOf<Extent> = async ({ flowCount }, say) => {
   }
 }
 
-/** A replica of 0.9.0 can read stale data, so each version only serves its own users. */
+/** The last release leads, and then follows. */
 const mixed: ProgramOf<Extent> = async ({ flowCount }, say) => {
   const orders: Version[][] = [
-    ['0.9.0', 'current', 'current'],
-    ['current', 'current', '0.9.0'],
+    ['released', 'current', 'current'],
+    ['current', 'current', 'released'],
   ]
   for (const versions of orders) {
     await using shop = await shopOf(versions, 5)
-    for (const replica of shop.replicas)
-      assert.deepEqual(await failuresAt({ replicas: [replica] }, 'express', 'own', flowCount), [])
-    const replicas = shop.replicas.filter((_, at) => versions[at] === 'current')
-    if (versions[0] === 'current')
-      assert.deepEqual(await failuresAt({ replicas }, 'express', 'own', flowCount), [])
-    say(`${versions.join(', ')}: every replica serves its flows`)
+    assert.deepEqual(await failuresAt(shop, 'express', 'own', flowCount), [])
+    say(`${versions.join(', ')}: none of ${flowCount} flows has lost a change`)
   }
 }
 

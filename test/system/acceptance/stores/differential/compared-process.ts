@@ -17,11 +17,10 @@ export interface Settings {
   readonly options: OpenOptions
   readonly port: number
   readonly redisUrl: string
-  readonly isReleased: boolean
   readonly names: readonly ServiceName[]
 }
 
-const { options, port, redisUrl, isReleased, names } = JSON.parse(process.argv[2] ?? '') as Settings
+const { options, port, redisUrl, names } = JSON.parse(process.argv[2] ?? '') as Settings
 // The stores look for the versions of their hosts beside the main program.
 process.argv[1] = 'main.js'
 const app = await join(options, '/shop', { sessionTimeoutMs: 60_000 })
@@ -31,7 +30,7 @@ const listeners = new Map<string, RequestListener>()
 for (const service of names) {
   for (const kind of ['redis', 'default', 'strict'] satisfies Kind[]) {
     const name = `${service}.${kind}`
-    const hashing = kind === 'strict' && !isReleased ? ({ hashKeys: true } as const) : {}
+    const hashing = kind === 'strict' ? ({ hashKeys: true } as const) : {}
     listeners.set(name, await services[service]({ kind, name, app, hashing, redis, redisUrl }))
   }
 }

@@ -27,8 +27,8 @@ const entry = 'test/system/acceptance/stores/differential/compared-process.ts'
 const statuses = ['200', '200', '400']
 const ofSessions = ['visit', 'visit', 'visit', 'read', 'read', 'remember', 'renew', 'logout']
 const ofCaches = ['set', 'set', 'set-lasting', 'set-brief', 'delete', 'clear', 'has', 'get', 'get']
-/** The requests to the services that 0.4.0 supports, and to the others. */
-const released: Paths = {
+/** The requests to each service. */
+const requests: Paths = {
   express: statuses,
   'express-skip-successful': statuses,
   'express-skip-failed': statuses,
@@ -38,23 +38,19 @@ const released: Paths = {
   'express-session': ofSessions,
   'fastify-session': ofSessions,
   keyv: ofCaches,
-}
-const added: Paths = {
   'express-function': statuses,
   'express-slow-down': statuses,
   'fastify-continue': statuses,
   'fastify-backoff': statuses,
 }
 
-/** With `isUpgrade`, the rollout replaces replicas of 0.4.0. */
+/** With `isUpgrade`, the rollout replaces replicas of the last release. */
 export function comparison(
   hosts: Readonly<Record<string, string>>,
   isUpgrade = false,
 ): ProgramOf<unknown> {
   const isKeyvRedis5 = hosts['@keyv/redis']?.startsWith('5') === true
-  const paths = isUpgrade
-    ? released
-    : { ...released, ...added, keyv: isKeyvRedis5 ? ofCaches : [...ofCaches, 'delete-many'] }
+  const paths = isKeyvRedis5 ? requests : { ...requests, keyv: [...ofCaches, 'delete-many'] }
   return async (_, say) => {
     say(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }).trim())
     const scratch = mkdtempSync(`${tmpdir()}/conclave-stores-`)
@@ -89,14 +85,14 @@ export function comparison(
 
 async function start(cwd: string, settings: object, isUpgrade: boolean): Promise<Replicas> {
   const current = await bundled(entry)
-  const first = isUpgrade ? fileURLToPath(await releasedProgram(entry, '108b8216')) : current
+  const first = isUpgrade ? fileURLToPath(await releasedProgram(entry)) : current
   const startedIds = new Set<number>()
   return new Replicas(
     await Ensemble.start({
       launch({ id, options, clientPort: port }) {
         const program = startedIds.has(id) ? current : first
         startedIds.add(id)
-        const own = { ...settings, options, port, isReleased: program !== current }
+        const own = { ...settings, options, port }
         return { cwd, command: [process.execPath, program, JSON.stringify(own)] }
       },
       started: (member) => member.process.nextNotice(),

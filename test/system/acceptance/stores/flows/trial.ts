@@ -1,4 +1,4 @@
-/** Runs the flows against a shop of this checkout, or with replicas of 0.9.0. */
+/** Runs the flows against a shop of this checkout, or with replicas of the last release. */
 import { fileURLToPath } from 'node:url'
 import { bundled } from '../../../../support/processes/one-file.ts'
 import { releasedProgram } from '../../released-program.ts'
@@ -7,13 +7,11 @@ import type { ShopRequest, Via } from './shop-process.ts'
 import { startShop, type Shop } from './shop.ts'
 import type { Framework } from './sites.ts'
 
-export type Version = 'current' | '0.9.0'
+export type Version = 'current' | 'released'
 
 /** Returns the path of a program that is bundled with this version. */
 export async function programOf(entry: string, version: Version): Promise<string> {
-  return version === 'current'
-    ? bundled(entry)
-    : fileURLToPath(await releasedProgram(entry, '55af8566'))
+  return version === 'current' ? bundled(entry) : fileURLToPath(await releasedProgram(entry))
 }
 
 export async function shopOf(
