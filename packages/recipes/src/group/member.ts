@@ -33,7 +33,7 @@ export interface Member extends MemberDetails {
 }
 
 const maxWeight = 1_000_000
-/** Tells the other members which stored formats this version reads. */
+/** A process of 0.10.0 ignores `hashKeys`, and stores session ids in plain text, unless every member announces this. */
 const format = 2
 const keys = ['name', 'address', 'version', 'weight', 'data'] as const
 
@@ -89,15 +89,6 @@ export function decodeMember(id: string, { data: bytes, stat }: ReadResult): Mem
     ...(data === undefined ? {} : { data }),
     joinedMs: stat.ctime,
     joinedAt: stat.czxid,
-  }
-}
-
-/** Returns the format that a member has announced. Up to 0.4.0 a member announced none, which counts as 1. */
-export function formatOf({ data }: ReadResult): number {
-  try {
-    return (JSON.parse(new TextDecoder().decode(data)) as { format?: number }).format ?? 1
-  } catch {
-    return 1
   }
 }
 

@@ -3,7 +3,6 @@
  * of that entry. taker.ts decides whether a take is allowed, and grants.ts defines the entry's format. An update with
  * `isStrict` is linearizable even if it writes nothing.
  */
-import type { DigestGate } from '../table/digest-gate.ts'
 import { nameOf } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import type { Table, Tables } from '../table/table.ts'
@@ -34,20 +33,11 @@ export class ExactCounts implements Counts {
   readonly #name: string
   readonly #path: string
   readonly #capacity: Capacity
-  readonly #digests: DigestGate | undefined
+  readonly #hashesKeys: boolean
 
-  /**
-   * `name` is for errors, such as `limiter logins`. `digests` is set with the option `hashKeys`, and opens once all
-   * processes can read hashed keys.
-   */
-  constructor(
-    tables: Tables,
-    name: string,
-    path: string,
-    capacity: Capacity,
-    digests: DigestGate | undefined,
-  ) {
-    this.#digests = digests
+  /** `name` is for errors, such as `limiter logins`. */
+  constructor(tables: Tables, name: string, path: string, capacity: Capacity, hashesKeys: boolean) {
+    this.#hashesKeys = hashesKeys
     this.#tables = tables
     this.#name = name
     this.#path = path
@@ -137,12 +127,11 @@ export class ExactCounts implements Counts {
     const table = this.#tables.use(this.#name, this.#path)
     const what = `${method} of ${this.#name}`
     const { layout } = table.reader
-    const digests = this.#digests
-    if (digests === undefined) return table.change(what, layout.pathOf(key), change, call)
+    if (!this.#hashesKeys) return table.change(what, layout.pathOf(key), change, call)
     // If the key already has an entry under its unhashed name, keep using that entry until it expires.
-    return Promise.all([table.find(what, key, call), digests.known(what, call)]).then(([plain]) => {
-      const isHashed = plain === undefined && digests.isOpen === true
-      const path = isHashed ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)
+    return table.find(what, key, call).then((plain) => {
+      const path =
+        plain === undefined ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)
       return table.change(what, path, change, call)
     })
   }

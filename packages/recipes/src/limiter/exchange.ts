@@ -43,8 +43,6 @@ const spareMs = 5_000
 /** The callbacks from the exchange into its limiter. */
 export interface ExchangeListener {
   readonly hasDeltas: () => boolean
-  /** Resolves when the first message may be sent. */
-  readonly prepare: (call: Call) => Promise<void> | undefined
   /** Returns all published counts, the heaviest keys first. */
   readonly capture: () => Delta[]
   /** Marks all unpublished usage for sending, so that the final message includes it. */
@@ -185,7 +183,6 @@ export class Exchange {
     this.waitingSinceMs = Math.min(this.waitingSinceMs, this.#sentMs)
     await this.#learnTime(signal)
     await this.#restore(signal)
-    await this.#listener.prepare({ signal, timeoutMs: Infinity })
     this.#mustSend = false
     // No timeout: the publisher retries across sessions, and writes a message exactly once.
     const { published, keyCount } = this.#publish(Infinity)

@@ -50,7 +50,7 @@ export interface LimiterOptions extends SizeLimits {
    */
   readonly exact?: boolean | undefined
   /**
-   * Stores the SHA-256 digest of each key instead of the key, once no process of the app runs version 0.4.0 or older.
+   * Stores the SHA-256 digest of each key instead of the key.
    * Default: false.
    */
   readonly hashKeys?: boolean | undefined
@@ -105,10 +105,10 @@ export class Limiter {
       throw new CoordinationError('BAD_OPTION', message)
     }
     this.#sessions = tables.context.sessions
-    const digests = flagOption(options.hashKeys, 'hashKeys') ? tables.digestGate(path) : undefined
+    const hashesKeys = flagOption(options.hashKeys, 'hashKeys')
     this.#counts = exact
-      ? new ExactCounts(tables, this.#name, path, capacity, digests)
-      : locals.use(tables, name, path, capacity.maxKeys, digests)
+      ? new ExactCounts(tables, this.#name, path, capacity, hashesKeys)
+      : locals.use(tables, name, path, capacity.maxKeys, hashesKeys)
   }
 
   /**

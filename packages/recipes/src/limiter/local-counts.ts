@@ -14,7 +14,6 @@
 import { CoordinationError, type Call } from '@conclave/core'
 import type { TableSessions } from '../table/table-context.ts'
 import { nameOf } from '../table/layout.ts'
-import type { DigestGate } from '../table/digest-gate.ts'
 import {
   extensionOf,
   type Admission,
@@ -55,8 +54,8 @@ const maxMessageItems = 2_000
 export class LocalCounts implements Counts {
   readonly waitQueues: Counts['waitQueues'] = new Map()
   readonly admitWaiters: Counts['admitWaiters'] = new Map()
-  /** Set if a caller has given `hashKeys`. */
-  digests: DigestGate | undefined
+  /** True if a caller has given `hashKeys`. */
+  hashesKeys = false
   readonly #tallies: Tallies
   readonly #exchange: Exchange
 
@@ -64,7 +63,6 @@ export class LocalCounts implements Counts {
     this.#tallies = new Tallies(maxKeys)
     this.#exchange = new Exchange(sessions, location, {
       hasDeltas: () => this.#tallies.hasDue,
-      prepare: (call) => this.digests?.known(location.name, call),
       capture: () => this.#capture(),
       onClosing: () => this.#tallies.markAllDue(),
       takeDeltas: (number) => this.#takeDeltas(number),
@@ -181,9 +179,9 @@ export class LocalCounts implements Counts {
     this.#exchange.send()
   }
 
-  /** With `hashKeys`, replaces the keys by their digests, unless a process is known not to support them. */
+  /** With `hashKeys`, replaces the keys by their digests. */
   #maybeHash(): void {
-    if (this.digests !== undefined && this.digests.isOpen !== false) this.#tallies.hashNames()
+    if (this.hashesKeys) this.#tallies.hashNames()
   }
 
   #capture(): Delta[] {

@@ -1,7 +1,6 @@
 /** Keeps the counts of each limiter with `exact: false`, so that all `Limiter` objects of one name share them. */
 import { CoordinationError } from '@conclave/core'
 import { SharedMap } from '../map/shared-map.ts'
-import type { DigestGate } from '../table/digest-gate.ts'
 import type { Tables } from '../table/table.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { Layout } from '../table/layout.ts'
@@ -22,19 +21,16 @@ export class LocalLimiters {
     this.#topic = topic
   }
 
-  /**
-   * Returns the counts of a limiter. Only the first call for a name sets `maxKeys`. `digests` is for the option
-   * `hashKeys`, and tells whether all processes support hashed keys.
-   */
+  /** Returns the counts of a limiter. Only the first call for a name sets `maxKeys`, but any can turn `hashesKeys` on. */
   use(
     tables: Tables,
     name: string,
     path: string,
     maxKeys: number,
-    digests: DigestGate | undefined,
+    hashesKeys: boolean,
   ): LocalCounts {
     const counts = this.#all.get(name) ?? this.#begin(tables, name, path, maxKeys)
-    counts.digests ??= digests
+    counts.hashesKeys ||= hashesKeys
     return counts
   }
 

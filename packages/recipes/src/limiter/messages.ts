@@ -1,7 +1,4 @@
-/**
- * The format of the messages in which the processes of a rate limiter with `exact: false` share their usage. Versions
- * up to 0.4.0 ignore `windowHits`.
- */
+/** The format of the messages in which the processes of a rate limiter with `exact: false` share their usage. */
 
 /** The changes of one key since the sender's last message. */
 export type Delta = [

@@ -17,7 +17,6 @@ import {
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { maxChunkSize } from '../table/cursor.ts'
-import type { DigestGate } from '../table/digest-gate.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import { MapView } from './map-view.ts'
@@ -311,11 +310,6 @@ export class SharedMap<T = unknown> {
       ...this.#capacity,
       isExpendable: ({ payload }) => isExpendable(unpackValue(payload) as T),
     }
-  }
-
-  /** @internal Returns the gate that says whether all processes of the app support hashed keys. */
-  digestGate(): DigestGate {
-    return this.#tables.digestGate(this.#path)
   }
 
   /** @internal Returns a view for reads that may be up to `maxStaleMs` behind. It works until the app closes. */

@@ -9,7 +9,6 @@ import { certainty } from '../support/ownership/ownership.ts'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { Cursor, type Chunk } from './cursor.ts'
-import { DigestGate } from './digest-gate.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
 import { decodeEntry, expiryOf, type Entry } from './layout.ts'
@@ -286,7 +285,6 @@ type SessionRead<T> = (session: Session, signal: AbortSignal) => Promise<T>
 export class Tables {
   readonly context: TableContext
   readonly #open = new Map<string, Table>()
-  #digestGate: DigestGate | undefined
 
   constructor(sessions: TableSessions) {
     this.context = new TableContext(sessions)
@@ -304,15 +302,6 @@ export class Tables {
     const table = this.#open.get(path) ?? this.#begin(name, path)
     table.sweeper.onUsed()
     return table
-  }
-
-  /**
-   * Returns the app's `DigestGate`, which tells whether all processes support hashed keys. It is created on first use.
-   * `path` can be that of any table.
-   */
-  digestGate(path: string): DigestGate {
-    const { sessions, timeouts } = this.context
-    return (this.#digestGate ??= new DigestGate(sessions, timeouts, path))
   }
 
   #begin(name: string, path: string): Table {

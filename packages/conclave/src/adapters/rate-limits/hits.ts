@@ -32,7 +32,7 @@ export interface RateLimitStoreOptions {
    */
   readonly exact?: boolean | undefined
   /**
-   * Stores the SHA-256 digest of each key instead of the key, once no process of the app runs Conclave 0.4.0 or older.
+   * Stores the SHA-256 digest of each key instead of the key.
    * Default: false.
    */
   readonly hashKeys?: boolean | undefined

@@ -143,7 +143,7 @@ async function findRemotely(session: Session, path: string): Promise<Znode | und
   return isPending === true ? session.find(path, { read: 'linearizable' }) : znode
 }
 
-/** Returns `undefined` for a session that an older copy of the package has opened. */
+/** Returns `undefined` for a session of the application's own making. */
 function propagationOf(session: Session): Propagation | undefined {
   return (session as { readonly backend?: { readonly propagation?: Propagation } }).backend
     ?.propagation

@@ -25,7 +25,7 @@ export interface SessionStoreOptions extends MapOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * Stores new sessions under the SHA-256 digests of their ids, once no member of the app is of version 0.4.0 or older.
+   * Stores new sessions under the SHA-256 digests of their ids.
    * Existing sessions stay valid. Default: false.
    */
   readonly hashKeys?: boolean | undefined

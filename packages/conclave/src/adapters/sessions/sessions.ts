@@ -59,8 +59,7 @@ export class Sessions {
   readonly #map: SharedMap<string>
   readonly #ttlMs: number
   readonly #call: { readonly timeoutMs: number | undefined }
-  /** Set with `hashKeys`. This gate opens once every process can read sessions that are stored under digests. */
-  readonly #digests: ReturnType<SharedMap['digestGate']> | undefined
+  readonly #hashesKeys: boolean
   readonly #pending = new PendingWrites()
 
   /** `what` names the public function, for error messages. */
@@ -77,7 +76,7 @@ export class Sessions {
     // A session keeps a finite expiry, so that `touch` can tell when it needs no write.
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.touches = !flagOption(disableTouch, 'disableTouch')
-    this.#digests = flagOption(hashKeys, 'hashKeys') ? this.#map.digestGate() : undefined
+    this.#hashesKeys = flagOption(hashKeys, 'hashKeys')
   }
 
   /**
@@ -131,7 +130,7 @@ export class Sessions {
    */
   async write(id: string, session: Session): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.ttlOf(session.cookie)]
-    return this.#submit(id, async () => {
+    const store = async (): Promise<number> => {
       const [key, other] = this.keysOf(id)
       if (key === undefined || other === undefined) {
         const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
@@ -146,7 +145,8 @@ export class Sessions {
         this.#map.revise(other, () => ({ next: { ...next, ttlMs: 0 }, result: 0 }), this.#call),
       ])
       return expiresMs
-    })
+    }
+    return this.#pending.track(id, store())
   }
 
   /**
@@ -212,7 +212,7 @@ export class Sessions {
 
   async remove(id: string): Promise<void> {
     const keys = isDigest(id) ? [id] : this.keysOf(id)
-    await this.#submit(id, () => Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
+    await this.#pending.track(id, Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
   }
 
   async all(): Promise<object[]> {
@@ -246,7 +246,7 @@ export class Sessions {
    */
   keysOf(id: string): string[] {
     if (isDigest(id)) return []
-    return this.#digests?.isOpen === true ? [digestOf(id), id] : [id, digestOf(id)]
+    return this.#hashesKeys ? [digestOf(id), id] : [id, digestOf(id)]
   }
 
   ttlOf(cookie: Cookie | undefined): number {
@@ -277,16 +277,9 @@ export class Sessions {
       )
     }
     // Try local reads first: one of the two keys is always absent, and only a refusal needs a quorum to confirm it.
-    return this.#submit(id, () =>
-      attempt('local').then((first) => (first.isDone ? first : attempt('linearizable'))),
-    )
-  }
-
-  /** Starts a write once it is known whether new sessions are stored under digests. */
-  #submit<T>(id: string, write: () => Promise<T>): Promise<T> {
     return this.#pending.track(
       id,
-      this.#digests?.known(`update of ${this.#name}`, this.#call).then(write) ?? write(),
+      attempt('local').then((first) => (first.isDone ? first : attempt('linearizable'))),
     )
   }
 }
