@@ -30,8 +30,8 @@ const ofPeers = [
 ].map((name) => `packages/conclave/test/${name}{,.long}.test.ts`)
 
 /**
- * The slowest files, and one that needs the history of the clone. They keep their names, by which mutants and the tests of
- * releases find them. `npm test` must stay at about a minute, and keep tests of every package and recipe.
+ * Slow files without the suffix `.long`, and one that needs the history of the clone. They keep their names, by which mutants
+ * find them. A new slow file takes the suffix instead. `npm test` must stay at about a minute, and keep tests of every package and recipe.
  */
 const slow = [
   'packages/cli/test/{access-commands,documented-settings,dump-commands,ensemble-commands}',
@@ -93,6 +93,11 @@ const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
 /**
+ * Fails where a publisher outruns its receivers (decision 0072). It has a project of its own, so that it hides no other failure.
+ */
+const flood = ['test/system/direct-flood.long.test.ts']
+
+/**
  * The long tests that CI leaves to the groups `all-tests` and `all-scenarios`, to stay within its budget. Every folder keeps
  * at least one file for each commit, and a new file runs for each commit until it is listed here.
  */
@@ -129,7 +134,7 @@ const deferred = [
   'packages/storage/test/snapshot/thread-reader',
   'packages/storage/test/store/{reader-thread,replaced-store,store-install,store-rot}',
   'test/compat/released/{released-bucket,shared-work,socket-io,stores}',
-  'test/package/adapters/{local-sessions,session-flows,socket-io-recovery}',
+  'test/package/adapters/{local-sessions,socket-io-recovery}',
   'test/package/examples/{fastify-service,security,sessions}',
   'test/package/examples/recipes/rate-limit-stores',
   'test/simulated/differential/resending',
@@ -139,7 +144,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,final-head,log,saves,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{direct-channels,discovery-commands,salvage-command,text}',
+  'test/system/{discovery-commands,salvage-command,text}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
@@ -185,9 +190,10 @@ export default defineConfig({
             },
             {
               extends: true,
-              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
+              test: { name: 'long', include: long, exclude: [...simulated, ...flood, ...leftOut] },
             },
             { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
+            { extends: true, test: { name: 'flood', include: flood } },
             { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,

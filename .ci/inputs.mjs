@@ -22,7 +22,11 @@ const existing = new Set(
 )
 /** Everything else is an input of every program. */
 const optional = /^(bench|docs|examples|test|\.github|packages\/[^/]+\/test)(\/|$)|^[^/]+\.md$/
-const inputs = new Set(files.filter((file) => paths.includes('.') || !optional.test(file)))
+/** So are these, but not the programs that they name: each group starts only one of those. */
+const starters = ['test/system/acceptance.ts', 'test/support/run-named.ts']
+const inputs = new Set(
+  files.filter((file) => paths.includes('.') || !optional.test(file) || starters.includes(file)),
+)
 
 const visited = new Set()
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:clients -- [--runs 5] [--clients 1000] [start] [speed] [crowd]`: processes with `replica: false`, beside a
+ * `npm run bench -- clients [--runs 5] [--clients 1000] [start] [speed] [crowd]`: processes with `replica: false`, beside a
  * replica and a client of `zk://`, on MinIO. Needs a build, root, iproute2 and `minio`.
  */
 import { parseArgs } from 'node:util'

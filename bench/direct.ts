@@ -1,5 +1,5 @@
 /**
- * `npm run bench:direct -- [flags] [parts]`: direct channels beside logged ones and Redis, by turns in the same processes.
+ * `npm run bench -- direct [flags] [parts]`: direct channels beside logged ones and Redis, by turns in the same processes.
  * README.md lists the parts and their flags. Needs `redis-server`, and PostgreSQL for the part `wal`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:durable -- [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
+ * `npm run bench -- durable [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
  * exit cost, on MinIO. `--seconds` is the duration of `callers`, and five times that of `unused`. Needs a build, root, iproute2
  * and `minio`. The parts `database-latency`, `-callers`, `-loss` and `-growth` run on PostgreSQL. `-callers` takes a tenth of
  * `--seconds` for each place, and `-growth` all of it. The default history fills after about 5,000 s, one of `--keep-days 0.005` after 1,500 s.

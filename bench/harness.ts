@@ -101,7 +101,7 @@ export function writeResults(
   writeFileSync(file, `${JSON.stringify({ environment: environment(), results }, null, 2)}\n`)
 }
 
-/** Parses `npm run bench -- [names] [--seconds n] [--runs n] [--json file]`. */
+/** Parses `npm run bench -- engine [names] [--seconds n] [--runs n] [--json file]`. */
 export function benchArguments(): BenchOptions & {
   names: readonly string[]
   json: string | undefined

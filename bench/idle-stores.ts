@@ -1,5 +1,5 @@
 /**
- * `npm run bench:idle -- [--seconds 120] [--expiring] [counts]`: the CPU time of three idle replicas with sessions of 1 KiB, and
+ * `npm run bench -- idle-stores [--seconds 120] [--expiring] [counts]`: the CPU time of three idle replicas with sessions of 1 KiB, and
  * the memory that `length()` adds. With `--expiring`, the sessions end evenly over a day, so the sweeper always has work.
  */
 import { setTimeout as sleep } from 'node:timers/promises'

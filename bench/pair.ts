@@ -1,5 +1,5 @@
 /**
- * `npm run bench:pair -- [flags] [parts]`: two replicas on MinIO or PostgreSQL, each in a network namespace. README.md lists the
+ * `npm run bench -- pair [flags] [parts]`: two replicas on MinIO or PostgreSQL, each in a network namespace. README.md lists the
  * parts and their flags. Needs a build, root, iproute2, `minio` and PostgreSQL.
  */
 import { parseArgs } from 'node:util'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:registry -- [--runs 3] [starts] [deploy] [loss] [idle]`: replicas whose option `ensemble` is a bucket of MinIO,
+ * `npm run bench -- registry [--runs 3] [starts] [deploy] [loss] [idle]`: replicas whose option `ensemble` is a bucket of MinIO,
  * each in a network namespace. Needs a build, root, iproute2 and `minio`.
  */
 import { parseArgs } from 'node:util'

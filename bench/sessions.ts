@@ -1,5 +1,5 @@
 /**
- * `npm run bench:sessions -- [flags] [parts]`: sessions with `read: 'local'`, and the memory of a quiet replica, beside the last release.
+ * `npm run bench -- sessions [flags] [parts]`: sessions with `read: 'local'`, and the memory of a quiet replica, beside the last release.
  * README.md lists the parts and their flags.
  */
 import { spawn } from 'node:child_process'

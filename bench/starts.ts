@@ -1,5 +1,5 @@
 /**
- * `npm run bench:starts -- [--runs 5] [CHECKOUT…]`: the CPU time of a process from its start to its first lock, with and without
+ * `npm run bench -- starts [--runs 5] [CHECKOUT…]`: the CPU time of a process from its start to its first lock, with and without
  * a restore. Other built checkouts take turns with this one. Needs a build and `minio`.
  */
 import { execFile } from 'node:child_process'

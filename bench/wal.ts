@@ -1,5 +1,5 @@
 /**
- * `npm run bench:wal -- [--megabytes 24] [--writes 4400] [--restores 3] [--checkout .]`: the WAL that small durable writes cause in
+ * `npm run bench -- wal [--megabytes 24] [--writes 4400] [--restores 3] [--checkout .]`: the WAL that small durable writes cause in
  * PostgreSQL beside so much data, and then the time to read the data back, as a restore does. `--checkout` is a built copy of this
  * repository, such as that of a release. The WAL of `--writes` below the length of a chain includes no snapshot.
  */

@@ -1,5 +1,5 @@
 /**
- * Compares Conclave with Apache ZooKeeper, etcd and Redis on this machine: `npm run bench:compare`. bench/README.md
+ * Compares Conclave with Apache ZooKeeper, etcd and Redis on this machine: `npm run bench -- compare`. bench/README.md
  * explains the lines, the options and the output.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

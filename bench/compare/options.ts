@@ -1,4 +1,4 @@
-/** Reads the command line: `npm run bench:compare -- [lines] [options]`. */
+/** Reads the command line: `npm run bench -- compare [lines] [options]`. */
 import { parseArgs } from 'node:util'
 import { backlogLines } from './backlog/compare-backlogs.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'

@@ -24,9 +24,21 @@ const commandsOf = (groups: string): string[] =>
     .split('\n')
     .map((line) => line.replace(/^\S+ /, ''))
 
-/** Replaces each call of a script with the script's command line. */
+/** The program of each name of `npm run acceptance`. */
+const suites = new Map(
+  [...readText('test/system/acceptance.ts').matchAll(/^ {2}(\w+): \[\s*'(\S+)'/gm)].map(
+    ([, name = '', path = '']) => [name, path],
+  ),
+)
+
+/** Replaces each call of a script with the script's command line, and the name of a suite with its program. */
 const expanded = (command: string): string =>
-  command.replace(scriptCall, (_, name: string) => expanded(scripts[name] ?? `NO-SCRIPT-${name}`))
+  command
+    .replace(scriptCall, (_, name: string) => expanded(scripts[name] ?? `NO-SCRIPT-${name}`))
+    .replace(
+      /test\/system\/acceptance\.ts (\S+)/,
+      (_, name: string) => suites.get(name) ?? `test/NO-SUITE-${name}.ts`,
+    )
 
 const ofCommits = commandsOf('checks')
 const ofLongGroups = commandsOf('proofs')
@@ -35,7 +47,7 @@ const files = listFiles()
 
 describe('scripts and programs', () => {
   /** These check nothing, or only call others. */
-  const others = /^(bench(:.+)?|build(:package)?|chat|check|fix|manual|prepack|prepare|test:long)$/
+  const others = /^(bench|build|chat|check|fix|manual|prepack|prepare|test:long)$/
 
   test('a group runs every script that is a check', () => {
     const namesIn = (command: string): string[] =>
@@ -63,6 +75,14 @@ describe('scripts and programs', () => {
 
     expect(programs.filter((path) => !started.includes(path))).toEqual([])
     expect(named.filter((path) => !files.includes(path))).toEqual([])
+  })
+
+  test('a long group runs every suite of npm run acceptance', () => {
+    const lines = ofLongGroups.map(expanded)
+    const unrun = [...suites].filter(([, path]) => !lines.some((line) => line.includes(path)))
+
+    expect(suites.size).toBeGreaterThan(0)
+    expect(unrun).toEqual([])
   })
 
   const withNames = files.filter(

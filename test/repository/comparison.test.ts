@@ -1,4 +1,4 @@
-/** Checks the table and the chart of `npm run bench:compare`. */
+/** Checks the table and the chart of `npm run bench -- compare`. */
 import { expect, test } from 'vitest'
 import { chartOf } from '../../bench/compare/report/chart.ts'
 import { markdownOf } from '../../bench/compare/report/table.ts'
@@ -59,7 +59,7 @@ test('the chart of a comparison is well-formed, and has colours for a dark page'
 
 test('docs/performance.md has a place for the table of a comparison', () => {
   expect(readText('docs/performance.md')).toMatch(
-    /<!-- Written by bench:compare -->\n\n\|[^]*\n\n<!-- Until here -->\n/,
+    /<!-- Written by bench compare -->\n\n\|[^]*\n\n<!-- Until here -->\n/,
   )
 })
 

@@ -1,4 +1,4 @@
-/** A replica or a client of direct-channels.long.test.ts. */
+/** A replica or a client of direct-channels-replicas.ts. */
 import type { SharedPeer } from 'conclave'
 import { join, type ClientOptions, type DirectChannels } from 'conclave/recipes'
 import { answerRequests, tell } from '../support/processes/ipc.ts'

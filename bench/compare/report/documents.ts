@@ -18,14 +18,14 @@ export function writeDocuments({
 }: Results): void {
   if (requests !== undefined) {
     writeFileSync(`${docs}comparison.svg`, chartOf(requests))
-    replaceTable('<!-- Written by bench:compare -->\n\n', requests)
+    replaceTable('<!-- Written by bench compare -->\n\n', requests)
   }
-  if (recipes !== undefined) replaceTable('<!-- Written by bench:compare: recipes -->\n\n', recipes)
+  if (recipes !== undefined) replaceTable('<!-- Written by bench compare: recipes -->\n\n', recipes)
   if (backlogs !== undefined)
-    replaceTable('<!-- Written by bench:compare: backlogs -->\n\n', backlogs)
-  if (scale !== undefined) replaceTable('<!-- Written by bench:compare: scale -->\n\n', scale)
-  if (memory !== undefined) replaceTable('<!-- Written by bench:compare: memory -->\n\n', memory)
-  if (zones !== undefined) replaceTable('<!-- Written by bench:compare: zones -->\n\n', zones)
+    replaceTable('<!-- Written by bench compare: backlogs -->\n\n', backlogs)
+  if (scale !== undefined) replaceTable('<!-- Written by bench compare: scale -->\n\n', scale)
+  if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)
+  if (zones !== undefined) replaceTable('<!-- Written by bench compare: zones -->\n\n', zones)
   console.log('written to docs')
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- [--short] [--part N/M] [names]`: the faults that an ensemble of real processes must
+ * `npm run acceptance -- listed [--short] [--part N/M] [names]`: the faults that an ensemble of real processes must
  * survive.
  */
 import { blockedOwner } from './blocked-owner.ts'

@@ -1,6 +1,6 @@
 /**
- * `npm run acceptance:stopping`: stops the README's program, with the built package, as platforms do. It takes about ten
- * minutes, and needs the right to use `unshare`.
+ * `npm run acceptance -- stopping`: stops the README's program, with the built package, as platforms do. It takes about ten
+ * minutes, and needs a build and the right to use `unshare`.
  *
  * - As process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
  *   to a running job. It must end in time with 0, and the other replicas must continue.

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance:rollouts -- [names]`: replaces three replicas of each web service one by one, under requests that
+ * `npm run acceptance -- rollouts [names]`: replaces three replicas of each web service one by one, under requests that
  * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
  * ten minutes.
  */

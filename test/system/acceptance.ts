@@ -1,0 +1,15 @@
+/** `npm run acceptance -- NAME [arguments]`: runs one suite of real processes. The first comment of its file has the arguments. */
+import { runNamed } from '../support/run-named.ts'
+
+await runNamed('acceptance', {
+  listed: ['test/system/acceptance/run.ts', 'listed members and their recipes under faults'],
+  discovery: ['test/system/acceptance/discovery/run.ts', 'replicas that find each other by DNS'],
+  bucket: ['test/system/acceptance/bucket/run.ts', 'the option backup on a real object store'],
+  registry: ['test/system/acceptance/registry/run.ts', 'shared storage as the ensemble'],
+  pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
+  passwords: ['test/system/acceptance/passwords/run.ts', 'a database whose password expires'],
+  stopping: ['test/system/acceptance/stopping.ts', "the README's program under signals"],
+  rollouts: ['test/system/acceptance/web-rollouts/run.ts', 'web frameworks in a rollout'],
+  stores: ['test/system/acceptance/stores/run.ts', 'the stores for sessions and rate limits'],
+  memory: ['test/system/memory/run.ts', 'replicas that fill small containers'],
+})
