@@ -39,11 +39,8 @@ describe('the settings admin.* of a zoo.cfg', () => {
     expect((await configured(lines, ['--http-port', '7000'])).http?.port).toBe(7000)
   })
 
-  test('never stop a peer, because earlier versions ignored them', async () => {
-    const { http, notes } = await configured(['admin.serverPort=many'])
-
-    expect(http).toBeUndefined()
-    expect(notes).toEqual([expect.stringContaining('admin.serverPort is many') as string])
+  test('are refused if they are invalid', async () => {
+    await expect(configured(['admin.serverPort=many'])).rejects.toThrow('admin.serverPort is many')
   })
 })
 

@@ -3,7 +3,6 @@
  * give instead. A value that can be a secret is left out.
  */
 import { CoordinationError, show, showType } from '@conclave/core/internal'
-import { warn } from './warning.ts'
 
 export type Bag = Readonly<Record<string, unknown>>
 
@@ -28,22 +27,39 @@ export function requireBag(value: unknown, where: string): Bag {
   throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: expected an object`)
 }
 
-/** Throws `BAD_OPTION` for unknown keys, so that a misspelt option is never ignored silently. */
+/** The fields of every kind of owner: a lock, several locks, a leadership, a partition and a run. */
+const ownerKeys = [
+  ...['token', 'proof', 'release', 'owner', 'publish', 'partition', 'checkpoint', 'commit'],
+  ...['plannedAt', 'attempt', 'isManual', 'key', 'data', 'delete'],
+]
+
+/** Returns true for what a recipe passes to its callback, or a copy of that. */
+export function isOwner(options: object): boolean {
+  if (!('signal' in options)) return false
+  if ('proof' in options && 'token' in options) return true
+  return 'owner' in options && typeof options.owner === 'function'
+}
+
+/**
+ * Throws `BAD_OPTION` for unknown keys, so that no option is ignored. Whatever takes a `signal` also takes an owner, whose
+ * fields are no options. A key that was added to an owner, as in `{ ...run, durable: true }`, must be known.
+ */
 export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = ''): void {
   for (const key in bag) {
-    if (!known.includes(key) && bag[key] !== undefined) throw unknownKey(bag, key, known, prefix)
+    if (known.includes(key) || bag[key] === undefined) continue
+    if (ownerKeys.includes(key) && known.includes('signal') && isOwner(bag)) continue
+    const advice = `there is no such option, ${remedyFor(key, known, prefix)}`
+    throw badSecretOption(`${prefix}${key}`, bag[key], advice)
   }
 }
 
-function unknownKey(bag: Bag, key: string, known: readonly string[], prefix = ''): Error {
+function remedyFor(key: string, known: readonly string[], prefix: string): string {
+  if (key === 'durable') return 'wrap the call in app.durable(() => …), or await session.saved()'
   const near = nearest(key, known)
+  if (near !== undefined) return `did you mean ${prefix}${near}?`
   // A name as short as `ttl` is near to nothing.
   const remedy = known.includes(`${key}Ms`) ? `write ${prefix}${key}Ms, in ms` : 'leave it out'
-  const advice =
-    near === undefined
-      ? `there is no such option, ${remedy}; known are ${known.join(', ')}`
-      : `there is no such option, did you mean ${prefix}${near}?`
-  return badSecretOption(`${prefix}${key}`, bag[key], advice)
+  return known.length === 0 ? remedy : `${remedy}; known are ${known.join(', ')}`
 }
 
 /**
@@ -61,53 +77,25 @@ export function checkOptions(options: unknown, known: readonly string[], where: 
 export const callKeys: readonly string[] = ['signal', 'timeoutMs']
 /** The options of every read. */
 export const readKeys: readonly string[] = ['read', ...callKeys]
-/** The options that say how a call waits, and not what it does. */
-const waitKeys = [...readKeys, 'onWait', 'graceMs']
 const noOptions: Bag = {}
-let hasWarnedOfDurable = false
 
-/**
- * Checks the options of a call, and returns them. Throws `BAD_OPTION`.
- *
- * Applications may pass an `Owner` or their own context object, to cancel the call with its `signal`. Unknown keys of
- * such an object are tolerated, unless they look like a misspelt option or are listed in `mistaken`. If there is no
- * signal, and the call has options beyond `waitKeys`, every unknown key is rejected.
- */
-export function checkCallOptions(
-  options: unknown,
-  known = callKeys,
-  mistaken: readonly string[] = [],
-): Bag {
+/** Checks the options of a call, and returns them. Throws `BAD_OPTION`. */
+export function checkCallOptions(options: unknown, known = callKeys): Bag {
   if (options === undefined) return noOptions
   const bag = requireBag(options, 'the last argument')
-  for (const key in bag) {
-    if (known.includes(key)) continue
-    const mayBeContext = bag['signal'] !== undefined || known.every((one) => waitKeys.includes(one))
-    const isRefused =
-      !mayBeContext ||
-      mistaken.includes(key) ||
-      // Catch a misspelt `timeoutMs` even if the call does not support it.
-      [...known, 'timeoutMs'].some(
-        (one) => one !== key && isMisspelling(key, one) && bag[one] === undefined,
-      )
-    // Read the value last, because the getters of a context can throw.
-    if (isRefused && bag[key] !== undefined) throw unknownKey(bag, key, known)
-    if (key === 'durable') maybeWarnOfDurable(bag)
+  // A regular expression or a `Date` has no keys, and would pass for empty options.
+  if (bag.constructor !== Object && classOf(bag) !== 'Object') {
+    const message = `the last argument is an object of the class ${classOf(bag)}: expected options; known are ${known.join(', ')}`
+    throw new CoordinationError('BAD_OPTION', message)
   }
+  refuseUnknownKeys(bag, known)
   checkCall(bag)
   return bag
 }
 
-/** Warns, once in a process, if the options of a call that ignores `durable` ask for it. */
-export function maybeWarnOfDurable(options: unknown): void {
-  if (!isRecord(options) || hasWarnedOfDurable) return
-  // This calls no getter, which could throw.
-  if (Object.getOwnPropertyDescriptor(options, 'durable')?.value !== true) return
-  hasWarnedOfDurable = true
-  warn(
-    'CONCLAVE_BAD_OPTION',
-    'a call ignores the option durable, and does not wait for the shared storage. Only jobs and once take that option: wrap other calls in app.durable(() => …), or await session.saved()',
-  )
+/** Returns the name of an object's built-in class, such as `Date`, in any realm. For other classes it is `Object`. */
+export function classOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
 /** Returns the value if it is an integer within the bounds, or throws `BAD_OPTION`. */
@@ -173,24 +161,6 @@ export function checkCall(call: object | undefined): void {
       'expected a number of ms above 0, or leave it out to wait',
     )
   }
-}
-
-/**
- * Returns true if a key differs from the name of an option only by its case, its unit, or one typo. It is stricter than
- * `nearest`, because a context can have legitimate keys such as `ready`, `thread` and `session`.
- */
-export function isMisspelling(key: string, name: string): boolean {
-  const [a, b] = [stemOf(key), stemOf(name)]
-  if (a === b || a === `abort${b}`) return true
-  if (Math.abs(a.length - b.length) > 1) return false
-  const sorted = (word: string): string => Array.from(word).sort().join('')
-  if (sorted(a) === sorted(b)) return editDistance(a, b) <= 2
-  // In a short name, one edit often gives an unrelated word: `read`, `ready`, `lead`.
-  return b.length >= 6 && editDistance(a, b) <= 1
-}
-
-function stemOf(key: string): string {
-  return key.toLowerCase().replace(/(?<=.)[_-]|(in)?(ms|millis|milliseconds|secs?|seconds)$/g, '')
 }
 
 /** Returns the known key that a misspelt one probably means, if there is one. */

@@ -5,7 +5,7 @@
 import { emitWarning } from 'node:process'
 
 /** The entries for warnings that were released without a code. A code would change the line that Node prints. */
-type UncodedEntry = 'failed-work' | 'invalid-values' | 'ignored-arguments' | 'warnings-in-tests'
+type UncodedEntry = 'failed-work' | 'invalid-values' | 'warnings-in-tests'
 
 /** `code` must have a heading in docs/warnings.md. */
 export function warn(code: string, message: string): void {

@@ -17,7 +17,7 @@ import {
   type HttpAddress,
 } from './serve-options.ts'
 import { readText } from './text-file.ts'
-import { reasonOf, UsageError } from './usage.ts'
+import { UsageError } from './usage.ts'
 import { ignoredSettings } from './zoo-cfg-ignored.ts'
 import { accessIn, linkTlsIn, securePortIn, type AccessFlags } from './zoo-cfg-security.ts'
 
@@ -79,7 +79,7 @@ export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise
     ...(secure === undefined ? {} : { zookeeper: await secure.renewal() }),
     ...(tls === undefined ? {} : { tls: await tls.renewal() }),
   })
-  const http = adminAddressIn(cfg, notes)
+  const http = adminAddressIn(cfg)
   return {
     options,
     http,
@@ -272,23 +272,17 @@ function numberIn(file: Properties, key: string, max: number, what: string): num
 
 /**
  * Returns the HTTP address from the `admin.*` settings. Unlike in ZooKeeper, the port is off unless configured, and
- * defaults to loopback. Earlier versions ignored these settings, and an upgrade must neither expose a port nor prevent
- * a start, so an invalid value only warns.
+ * defaults to loopback.
  */
-function adminAddressIn(cfg: Properties, notes: string[]): HttpAddress | undefined {
-  try {
-    const isEnabled = cfg.flag('admin.enableServer')
-    const port = cfg.integer('admin.serverPort', 0, 65_535)
-    const host = cfg.text('admin.serverAddress')
-    const commandPath = cfg.text('admin.commandURL') ?? defaultHttpAddress.commandPath
-    if (!(isEnabled ?? port !== undefined)) return undefined
-    return {
-      host: host === undefined ? defaultHttpAddress.host : listenHostOf(host),
-      port: port ?? defaultHttpAddress.port,
-      commandPath: `/${commandPath.replace(/^\/+|\/+$/g, '')}`,
-    }
-  } catch (error) {
-    notes.push(`${reasonOf(error)}; until then there is no port for HTTP`)
-    return undefined
+function adminAddressIn(cfg: Properties): HttpAddress | undefined {
+  const isEnabled = cfg.flag('admin.enableServer')
+  const port = cfg.integer('admin.serverPort', 0, 65_535)
+  const host = cfg.text('admin.serverAddress')
+  const commandPath = cfg.text('admin.commandURL') ?? defaultHttpAddress.commandPath
+  if (!(isEnabled ?? port !== undefined)) return undefined
+  return {
+    host: host === undefined ? defaultHttpAddress.host : listenHostOf(host),
+    port: port ?? defaultHttpAddress.port,
+    commandPath: `/${commandPath.replace(/^\/+|\/+$/g, '')}`,
   }
 }

@@ -137,20 +137,9 @@ export function checkGuard(owner: unknown): Guard['proof'] {
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
-/** Checks the options of a call. `known` lists all valid keys. */
-export function checkBag(options: unknown, known: readonly string[]): Bag {
-  return checkCallOptions(options, known, mistakenKeys)
-}
-
-/** Keys that belong to other calls or libraries, and are rejected. Ignoring `ephemeral: true` would leak a znode. */
-const mistakenKeys = [
-  ...['acl', 'depth', 'initial', 'parents', 'recursive', 'sequential', 'since', 'timeoutMs'],
-  ...['container', 'ephemeral', 'linearizable', 'persistent', 'ttl', 'ttlMs', 'watch'],
-]
-
 /** Checks the arguments of a read. Returns its consistency. */
 export function checkRead(path: string, options: unknown, limits: Limits): Consistency {
-  const bag = checkBag(options, readKeys)
+  const bag = checkCallOptions(options, readKeys)
   const consistency = wordOption(bag['read'], 'read', ['local', 'linearizable'])
   checkPath(path, limits)
   return consistency ?? 'local'

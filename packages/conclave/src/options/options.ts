@@ -1,5 +1,4 @@
 /** Checks the options of `open`, before anything is opened, and fills in the defaults. */
-import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import {
   defaultLimits,
@@ -25,7 +24,6 @@ import {
 import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import type { AskPassword, DatabaseLogin } from '../archive/url/database-password.ts'
 import { isPostgresUrl } from '../archive/url/postgres-url.ts'
-import { warnOnce } from '../platform/warning.ts'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   backupOption,
@@ -319,19 +317,9 @@ export function refuseDatabaseUrl(key: string, path: unknown, expected: string):
   if (isPostgresUrl(path)) throw badOption(key, path, `expected ${expected}, not a database's URL`)
 }
 
-/** Checks the path of a data directory that must exist, and returns it as an absolute one. */
-export function usedDirOption(value: unknown): string {
-  if (isPostgresUrl(value) && !existsSync(value)) refuseDatabaseUrl('dir', value, 'a directory')
-  return dirOption(value)
-}
-
 /** Checks the path of a data directory, and returns it as an absolute one. */
 export function dirOption(value: unknown): string {
-  if (isPostgresUrl(value))
-    warnOnce(
-      'CONCLAVE_BAD_OPTION',
-      "option dir is a database's URL, so the name of the directory, and messages about it, may show the password: pass a path, and the URL as the option ensemble",
-    )
+  refuseDatabaseUrl('dir', value, 'the path of a directory')
   if (typeof value === 'string' && value !== '' && !value.includes('\0')) return resolve(value)
   throw badOption('dir', value, 'expected the path of a directory for this peer only')
 }

@@ -1,8 +1,8 @@
 /** Checks the options of `watch`, and fills in the defaults. */
 import { isZxid, type Limits, type Zxid } from '@conclave/core/internal'
 import type { Depth, WatchOptions } from '@conclave/core'
-import { badOption, flagOption, integerOption } from '@conclave/runtime'
-import { checkBag, checkPath, depthOf } from './call-arguments.ts'
+import { badOption, checkCallOptions, flagOption, integerOption } from '@conclave/runtime'
+import { checkPath, depthOf } from './call-arguments.ts'
 
 /** `WatchOptions`, checked. */
 export interface CheckedWatch {
@@ -23,7 +23,7 @@ export function checkWatch(
   options: WatchOptions | undefined,
   limits: Limits,
 ): CheckedWatch {
-  const bag = checkBag(options, watchKeys)
+  const bag = checkCallOptions(options, watchKeys)
   checkPath(path, limits)
   const depth = depthOf(bag['depth']) ?? 'node'
   const wantsInitial = flagOption(bag['initial'], 'initial')

@@ -4,10 +4,9 @@
  */
 import type { Limits, Operation, TreeRequest } from '@conclave/core/internal'
 import { CoordinationError } from '@conclave/core/internal'
-import { flagOption } from '@conclave/runtime'
+import { checkCallOptions, flagOption } from '@conclave/runtime'
 import {
   checkAcl,
-  checkBag,
   checkPath,
   checkVersion,
   copyData,
@@ -27,7 +26,7 @@ export function createRequestOf(
   options: unknown,
   limits: Limits,
 ): Request<'create'> {
-  const bag = checkBag(options, createKeys)
+  const bag = checkCallOptions(options, createKeys)
   const { mode, sequential, acl } = createShapeOf(bag)
   const parents = flagOption(bag['parents'], 'parents')
   checkPath(path, limits, sequential)
@@ -41,7 +40,7 @@ export function setRequestOf(
   options: unknown,
   limits: Limits,
 ): Request<'set'> {
-  const bag = checkBag(options, setKeys)
+  const bag = checkCallOptions(options, setKeys)
   checkPath(path, limits)
   const version = checkVersion(bag['version'], path)
   const bytes = copyData(requireData(data, path), path, limits)
@@ -49,7 +48,7 @@ export function setRequestOf(
 }
 
 export function deleteRequestOf(path: string, options: unknown, limits: Limits): Request<'delete'> {
-  const bag = checkBag(options, deleteKeys)
+  const bag = checkCallOptions(options, deleteKeys)
   checkPath(path, limits)
   const version = checkVersion(bag['version'], path)
   const recursive = flagOption(bag['recursive'], 'recursive')
@@ -62,7 +61,7 @@ export function setAclRequestOf(
   options: unknown,
   limits: Limits,
 ): Request<'set-acl'> {
-  const bag = checkBag(options, setKeys)
+  const bag = checkCallOptions(options, setKeys)
   checkPath(path, limits)
   const version = checkVersion(bag['version'], path)
   return { type: 'set-acl', path, acl: checkAcl(acl), version }

@@ -26,15 +26,8 @@ import type {
   Watch,
   WatchOptions,
 } from '@conclave/core'
-import { badOption, callKeys, checkCallOptions, isRecord, withCaller } from '@conclave/runtime'
-import {
-  checkBag,
-  checkPath,
-  checkPaths,
-  checkRead,
-  depthOf,
-  scanKeys,
-} from '../options/call-arguments.ts'
+import { badOption, callKeys, checkCallOptions, withCaller } from '@conclave/runtime'
+import { checkPath, checkPaths, checkRead, depthOf, scanKeys } from '../options/call-arguments.ts'
 import { checkWatch } from '../options/watch-options.ts'
 import {
   createRequestOf,
@@ -172,7 +165,7 @@ export class ApplicationSession implements Session {
 
   scan(path: string, options?: ScanOptions): Scan {
     // Copy by name: a rest pattern would drop an inherited getter, such as the `signal` of a lock's owner.
-    const { depth, read, signal, timeoutMs }: ScanOptions = checkBag(options, scanKeys)
+    const { depth, read, signal, timeoutMs }: ScanOptions = checkCallOptions(options, scanKeys)
     const call = { read, signal, timeoutMs }
     checkRead(path, call, this.#limits)
     return this.#backend.scan(path, depthOf(depth) ?? 'children', call)
@@ -217,7 +210,7 @@ export class ApplicationSession implements Session {
 
   saved(options?: SavedOptions): Promise<void> {
     return traced(() => {
-      const { upTo, onWait }: SavedOptions = checkBag(options, savedKeys)
+      const { upTo, onWait }: SavedOptions = checkCallOptions(options, savedKeys)
       if (upTo !== undefined && !isZxid(upTo))
         throw badOption('upTo', upTo, 'expected the zxid of a stat or a commit')
       if (onWait !== undefined && typeof onWait !== 'function')
@@ -229,8 +222,7 @@ export class ApplicationSession implements Session {
   close(call?: Call): Promise<void> {
     // Not traced: every call returns the same promise.
     return attempt(() => {
-      // When `close` is used as an event or signal listener, its argument need not be an options object.
-      const checked: Call = checkCallOptions(isRecord(call) ? call : undefined)
+      const checked: Call = checkCallOptions(call)
       return this.#backend.perform({ type: 'close-session' }, checked)
     })
   }
@@ -280,7 +272,7 @@ export class ApplicationSession implements Session {
     options: Call | undefined,
   ): Promise<CallAnswers[C['type']]> {
     return traced(() => {
-      checkBag(options, callKeys)
+      checkCallOptions(options, callKeys)
       return this.#backend.perform(checked(), options)
     })
   }

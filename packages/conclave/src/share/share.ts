@@ -353,20 +353,7 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
   /** Validates the options of `close()` before anything is closed, and returns its time budget. */
   #checkedClose(given: Call | undefined): CloseBudget {
     const defaultMs = Math.max(closeTimeoutMs(this.#options), defaultCloseMs)
-    try {
-      return closeBudgetOf(given, defaultMs, machineClock)
-    } catch (error) {
-      // Released versions accepted two cases, so these only get a warning: invalid options in a process that does not
-      // run the peer, and a `timeoutMs` of 0 or less with discovery.
-      const isUsedUp = (given?.timeoutMs ?? 1) <= 0
-      const isAccepted = isUsedUp && this.#options.discovery !== null
-      if (this.#keeper.peer !== undefined && !isAccepted) throw error
-      warn(
-        'CONCLAVE_BAD_OPTION',
-        `${this.#describeCall('close()')} closes anyway: ${messageOf(error)}`,
-      )
-      return closeBudgetOf(isUsedUp ? { timeoutMs: 1 } : {}, defaultMs, machineClock)
-    }
+    return closeBudgetOf(given, defaultMs, machineClock)
   }
 
   async #close(budget: CloseBudget): Promise<void> {

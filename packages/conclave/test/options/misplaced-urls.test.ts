@@ -1,7 +1,7 @@
-/** A database's URL in the place of a path: no error and no warning of the library shows its password. */
+/** A database's URL in the place of a path: no error of the library shows its password. */
 import { inspect } from 'node:util'
 import * as backup from 'conclave/backup'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { checkPath } from '../../src/options/call-arguments.ts'
 import { resolveOptions } from '../../src/options/options.ts'
 
@@ -17,6 +17,7 @@ const calls: Record<string, (url: string) => unknown> = {
   recover: (dir) => backup.recover({ dir }),
   orderRecovery: (dir) => backup.orderRecovery({ dir }),
   importZooKeeper: (dataDir) => backup.importZooKeeper({ dataDir }).next(),
+  open: (dir) => resolveOptions({ dir, ensemble: 'standalone' }),
   'a znode': (url) =>
     checkPath(url, resolveOptions({ dir: 'data', ensemble: 'standalone' }).limits),
   "a znode below an app's path": (url) =>
@@ -33,17 +34,4 @@ test.each(Object.entries(calls))('%s fails without the password', async (_, call
     expect(inspect(error)).toContain('postgres')
     expect(inspect(error)).not.toContain('hush')
   }
-})
-
-test('a peer still accepts it as its directory, with a warning', async () => {
-  const messages: string[] = []
-  const note = ({ message }: Error): void => void messages.push(message)
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
-
-  expect(
-    resolveOptions({ dir: 'postgres://ada:hush@db/shop', ensemble: 'standalone' }).dir,
-  ).toMatch(/db.shop$/)
-  await expect.poll(() => messages.join()).toContain("option dir is a database's URL")
-  expect(messages.join()).not.toContain('hush')
 })

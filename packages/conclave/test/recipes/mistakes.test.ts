@@ -18,6 +18,7 @@ test('a mistaken call names the right one', async () => {
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
   const [fn, users] = [vi.fn(), app.channels('users')]
   const topic = app.topic('t') as { subscribe(...args: unknown[]): Promise<unknown> }
+  const untyped = app as unknown as Record<'counter' | 'lead', (...args: unknown[]) => unknown>
   const mistakes = [
     [() => app.map('m').set('k', 1, { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
     [async () => app.map('m', { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
@@ -25,6 +26,11 @@ test('a mistaken call names the right one', async () => {
     [() => app.tryLock(['a', 'b'] as never, fn), 'BAD_ARGUMENT', 'tryLockAll()'],
     [() => topic.subscribe(fn), 'BAD_OPTION', 'for await'],
     [() => topic.subscribe('ada', fn), 'BAD_OPTION', 'app.channels'],
+    [() => topic.subscribe({}, fn), 'BAD_OPTION', 'never calls'],
+    [() => app.map('m').delete('k', { durable: true } as never), 'BAD_OPTION', 'app.durable('],
+    [async () => untyped.counter('c', { initial: 9 }), 'BAD_OPTION', 'option initial'],
+    [async () => untyped.lead('l', fn, { retry: 3 }), 'BAD_OPTION', 'option retry'],
+    [async () => app.map('é'.repeat(1e6)), 'BAD_ARGUMENT', '…, with 1000000 characters'],
     [() => users.subscribe(/a/ as never, fn), 'BAD_ARGUMENT', '{ prefix }'],
     [() => users.subscribe('ada', undefined as never), 'BAD_ARGUMENT', 'expected a function'],
     [() => users.subscribe('ada', fn, { onGap: 1 as never }), 'BAD_OPTION', 'expected a function'],
@@ -37,23 +43,6 @@ test('a mistaken call names the right one', async () => {
       message: expect.stringContaining(text) as string,
     })
   }
-
-  const warningCount = countWarnings('which it never calls')
-  expect(await topic.subscribe({}, fn)).toHaveProperty('offset')
-  expect(await warningCount()).toBe(1)
-})
-
-test('an option that seems to mean prefix warns once, and a context object does not', async () => {
-  await using group = await ensemble({ peers: 1 })
-  const map = (await join(group.peer(1), '/shop', { clock: group.clock })).map('m')
-  const warningCount = countWarnings('so it takes all keys')
-  await map.clear({ user: 'ada', prefix: undefined } as never)
-  expect(await warningCount()).toBe(0)
-
-  await map.keys({ match: 'a*' } as never)
-  await map.keys({ match: 'b*' } as never)
-  await map.clear({ prefx: 'a' } as never)
-  expect(await warningCount()).toBe(2)
 })
 
 test('a program that joins again warns of its old job, and deliberate apps do not', async () => {

@@ -193,19 +193,14 @@ describe('a shared peer', () => {
     },
   )
 
-  test('closes with a warning about invalid options where the peer runs elsewhere', async () => {
+  test('also refuses invalid options of close() where the peer runs elsewhere', async () => {
     const dir = await temporaryFolder()
     await sharedIn(dir)
     const guest = await sharedIn(dir)
     const session = await guest.session()
-    const warnings: unknown[] = []
-    const note = (warning: Error): unknown => warnings.push((warning as { code?: string }).code)
-    process.on('warning', note)
-    onTestFinished(() => void process.off('warning', note))
-    await guest.close({ timeoutMs: 0 })
 
-    expect(session.state).toBe('closed')
-    await vi.waitFor(() => expect(warnings).toContain('CONCLAVE_BAD_OPTION'), patience)
+    await expect(guest.close({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'BAD_OPTION' })
+    expect(session.state).toBe('connected')
   })
 
   test('cannot be opened with the directory of another peer, and says so', async () => {

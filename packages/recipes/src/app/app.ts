@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
-import { checkOptions, maybeWarnOfDurable } from '@conclave/runtime'
+import { checkOptions } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Channels } from '../channels/channels.ts'
@@ -31,6 +31,7 @@ import { withoutDate } from '../jobs/times/date-text.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
 import { LocalLimiters } from '../limiter/local-limiters.ts'
+import { Windows } from '../limiter/windows.ts'
 import type { HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
@@ -127,6 +128,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #locks: AppLocks
   readonly #tables: Tables
   readonly #localLimiters: LocalLimiters
+  readonly #windows = new Windows()
   #topics: Topics | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
@@ -348,10 +350,12 @@ export class App<Peer = any> implements AsyncDisposable {
    * runs it. A member whose function has ended backs off before it is a candidate again; the
    * backoff grows up to a minute.
    */
-  lead(name: string, fn: (leadership: Leadership) => unknown): Work {
+  lead(name: string, fn: (leadership: Leadership) => unknown): Work
+  lead(name: string, fn: (leadership: Leadership) => unknown, given?: unknown): Work {
     const path = this.#pathOf('leaders', name)
     const work = `lead ${name}`
     checkFunction(fn, work)
+    checkOptions(given, [], work)
     const leading = new Leading(work, fn, this.#reconnecting.clock)
     const lead: SupervisedWork = (session, signal, supervisor) =>
       leading.lead(new Election(session, path, this.#queueOptions), supervisor, signal)
@@ -453,8 +457,8 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns a number that all members count up and down. Each `add` is applied once, even across failures. */
   counter(name: string): Counter
-  counter(name: string, ignored?: unknown): Counter {
-    maybeWarnOfDurable(ignored)
+  counter(name: string, options?: unknown): Counter {
+    checkOptions(options, [], `counter ${name}`)
     return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#context)
   }
 
@@ -506,9 +510,17 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Returns a rate limit for each key, over all members:
-   * `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`.
+   * `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. Throws `BAD_OPTION` if this app has used the
+   * name with another `perMs`.
    */
   limiter(name: string, options: LimiterOptions): Limiter {
+    const limiter = this.limiterOfAdapter(name, options)
+    this.#windows.claim(name, options)
+    return limiter
+  }
+
+  /** @internal `limiter`, with any number of windows for a name: a framework gives each route its own keys and window. */
+  limiterOfAdapter(name: string, options: LimiterOptions): Limiter {
     return new Limiter(
       this.#tables,
       this.#localLimiters,

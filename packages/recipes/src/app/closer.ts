@@ -9,7 +9,6 @@ import {
   createController,
   defaultWorkMs,
   durationOption,
-  isRecord,
 } from '@conclave/runtime'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import { shutDown, type CloseOptions, type DrainStep, type OwnedPeer } from './shutdown.ts'
@@ -64,9 +63,7 @@ export class Closer {
   }
 
   /** Implements `App.close`. */
-  close(call: CloseOptions): Promise<void> {
-    // Ignore the argument that `close` receives when it is used as a signal or event listener.
-    const given = isRecord(call) ? call : {}
+  close(given: CloseOptions): Promise<void> {
     const { signal, graceMs, timeoutMs }: CloseOptions = checkCallOptions(given, [
       ...callKeys,
       'graceMs',

@@ -19,7 +19,7 @@ export function checkSubscription(
 ): Route {
   const route = routeOf(name, channel)
   checkFunction(listener, `subscribe to ${name}`)
-  checkCallOptions(options, listenerKeys, ['prefix', 'since'])
+  checkCallOptions(options, listenerKeys)
   const { onGap } = options
   if (onGap !== undefined && typeof onGap !== 'function') {
     throw badOption('onGap', onGap, 'expected a function')

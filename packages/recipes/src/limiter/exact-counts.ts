@@ -93,9 +93,9 @@ export class ExactCounts implements Counts {
     const { key, cost, rate } = request
     const isReset = cost === Infinity
     return this.#change(isReset ? 'reset' : 'giveBack', request, {
-      apply: (entry) => {
-        const payload = isReset ? undefined : withoutLatest(readGrants(entry), cost)
-        const next = payload && { payload, ttlMs: rate.perMs + 1, expiresMs: Infinity }
+      apply: (entry, time) => {
+        const window = { perMs: rate.perMs, time }
+        const next = isReset ? undefined : entry && withoutLatest(entry, cost, window)
         return { entry: next, result: undefined }
       },
       adds: this.#adds(key),

@@ -2,9 +2,13 @@
  * The stored state of one key of an exact rate limiter: a log of *grants* (allowed takes, each with its cost and its
  * time on the leader's clock), and the processes that most recently received a grant. The latest grant takes its time
  * from the znode's `mtime`, so the writer need not know the leader's time in advance.
+ *
+ * Invariant: processes with different windows, as during a rollout, keep each other's grants. A write neither drops a
+ * grant nor ends the entry while the longer window still counts it.
  */
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
-import type { Entry } from '../table/layout.ts'
+import { expiryOf, type Entry } from '../table/layout.ts'
+import type { Time } from '../table/write-set.ts'
 
 /**
  * These bound the size of an entry. Beyond `exactCount` grants, the window is divided into `slotCount` slots, and the
@@ -27,8 +31,17 @@ export interface Grants {
   readonly takers: readonly number[]
 }
 
+/** The window of another writer that is longer than this process's, and when that writer's last grant leaves it. */
+type LongerWindow = [perMs: number, untilMs: number]
+
+/** The window of the process that writes, at the leader's time. */
+export interface Window {
+  readonly perMs: number
+  readonly time: Time
+}
+
 /** `times` lacks the time of the latest grant if this write adds that grant: the znode's `mtime` has it. */
-type Stored = [times: number[], costs: number[], takers: number[]]
+type Stored = [times: number[], costs: number[], takers: number[], longer?: LongerWindow]
 
 /** Returns the grants in an entry. */
 export function readGrants(entry: Entry | undefined): Grants {
@@ -39,27 +52,39 @@ export function readGrants(entry: Entry | undefined): Grants {
   return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
 }
 
-/** Returns the payload with one more grant. Drops the grants made at or before the timestamp `expiredMs`. */
+/** Returns the entry with one more grant. Drops the grants that have left every window. `grants` are those of `entry`. */
 export function withGrant(
+  entry: Entry | undefined,
   { grants, takers }: Grants,
   { cost, taker }: { readonly cost: number; readonly taker: number },
-  { expiredMs, perMs }: { readonly expiredMs: number; readonly perMs: number },
-): Uint8Array {
-  const kept = [...grants.filter(({ atMs }) => atMs > expiredMs), { atMs: Infinity, cost }]
-  const slotMs = kept.length > exactCount ? Math.max(1, perMs / slotCount) : 1
+  window: Window,
+): Entry {
+  const { perMs } = window
+  const { provenMs } = window.time
+  const longer = entry && longerWindowIn(entry, window)
+  const longestMs = longer?.[0] ?? perMs
+  const kept = grants.filter(({ atMs }) => atMs >= provenMs - longestMs)
+  kept.push({ atMs: Infinity, cost })
+  const slotOf = (atMs: number): number => {
+    if (kept.length <= exactCount) return atMs
+    // The slots of the longer window have negative numbers, so that no grant is merged into this window.
+    const spanMs = atMs >= provenMs - perMs ? perMs : longestMs
+    return Math.floor(atMs / Math.max(1, spanMs / slotCount)) * (spanMs === perMs ? 1 : -1)
+  }
   const [times, costs]: [number[], number[]] = [[], []]
   for (const grant of kept) {
-    const isMerged = Math.floor((times.at(-1) ?? NaN) / slotMs) === Math.floor(grant.atMs / slotMs)
+    const isMerged = slotOf(times.at(-1) ?? NaN) === slotOf(grant.atMs)
     if (isMerged) times.pop()
     times.push(grant.atMs)
     costs.push(grant.cost + (isMerged ? (costs.pop() ?? 0) : 0))
   }
   const latest = [...takers.filter((one) => one !== taker), taker].slice(-maxTakers)
-  return packValue([times.slice(0, -1), costs, latest] satisfies Stored, 'the state of a limiter')
+  return entryOf([times.slice(0, -1), costs, latest], window, longer)
 }
 
-/** Returns the payload after refunding `cost` from the newest grants; `undefined` if nothing is left. */
-export function withoutLatest({ grants, takers }: Grants, cost: number): Uint8Array | undefined {
+/** Returns the entry after refunding `cost` from the newest grants; `undefined` if nothing is left. */
+export function withoutLatest(entry: Entry, cost: number, window: Window): Entry | undefined {
+  const { grants, takers } = readGrants(entry)
   let left = grants.reduce((sum, grant) => sum + grant.cost, 0) - cost
   const [times, costs]: [number[], number[]] = [[], []]
   for (const grant of grants) {
@@ -70,7 +95,29 @@ export function withoutLatest({ grants, takers }: Grants, cost: number): Uint8Ar
     left -= grant.cost
   }
   if (costs.length === 0) return undefined
-  return packValue([times, costs, [...takers]] satisfies Stored, 'the state of a limiter')
+  return entryOf([times, costs, [...takers]], window, longerWindowIn(entry, window))
+}
+
+/** Returns the longer window that still counts the entry's grants, if there is one. */
+function longerWindowIn(entry: Entry, { perMs, time }: Window): LongerWindow | undefined {
+  const nowMs = Math.max(time.earliestMs, time.provenMs)
+  // An entry lives 1 ms longer than the window of its writer, unless that writer has noted a longer one.
+  const lifeMs = entry.ttlMs ?? entry.expiresMs - (entry.writtenMs ?? nowMs)
+  if (lifeMs <= perMs + 1) return undefined
+  const [, , , noted] = unpackValue(entry.payload) as Stored
+  const longer = noted ?? [lifeMs - 1, expiryOf(entry, nowMs)]
+  return longer[0] > perMs && longer[1] > time.provenMs ? longer : undefined
+}
+
+function entryOf(stored: Stored, { perMs, time }: Window, longer?: LongerWindow): Entry {
+  let ttlMs = perMs + 1
+  if (longer !== undefined) {
+    stored[3] = longer
+    const leftMs = Math.ceil(longer[1] - Math.max(time.earliestMs, time.provenMs))
+    // The entry outlives this window, which tells the next writer to look for the note.
+    ttlMs = Math.max(ttlMs + 1, Math.min(leftMs, longer[0] + 1))
+  }
+  return { payload: packValue(stored, 'the state of a limiter'), ttlMs, expiresMs: Infinity }
 }
 
 /** Returns the payload of a fixed window: a single grant. The window ends when the entry expires. */

@@ -60,15 +60,14 @@ export class Taker {
     const turnMs = freeMs + maxDelayMs * this.#delayFraction(grants, blockedMs)
     const wasJustRefused = nowMs - (this.#refused.get(key) ?? -Infinity) <= maxDelayMs
     if (nowMs >= (wasJustRefused ? turnMs : freeMs) && time.hasPassed(freeMs)) {
-      const window = { expiredMs: time.provenMs - windowMs, perMs }
-      const payload = withGrant(grants, { cost, taker: this.#tag }, window)
+      const next = withGrant(entry, grants, { cost, taker: this.#tag }, { perMs, time })
       const result = {
         isAllowed: true,
         remaining: remaining - cost,
         retryAfterMs: 0,
         resetMs: resetMs || perMs,
       }
-      return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
+      return { entry: next, result }
     }
     // If the condition below is false, the quota is free by the local estimate, but the leader's clock has not
     // confirmed it. That does not count as a refusal: the batch fetches the leader's time, and calls `take` again.

@@ -66,13 +66,10 @@ export interface CheckedHoldCall extends HoldCall {
 /** Checks the options of a call. Throws `BAD_OPTION`. */
 export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): CheckedHoldCall {
   if (given === undefined) return {}
-  checkCallOptions(given, known, mistakenKeys)
+  checkCallOptions(given, known)
   const { signal, timeoutMs } = given
   return { signal, timeoutMs, ownerSignal: ownerSignalOf(given), ...checkTimeLimits(given) }
 }
-
-/** Options of other lock libraries. They are rejected, so that nobody relies on them. */
-const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
 
 /**
  * Enters the queue, and returns the lock once it is acquired. If `waits` is false, returns `undefined` instead of

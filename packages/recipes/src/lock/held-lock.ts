@@ -1,7 +1,7 @@
 /** An acquired lock: its signal, its fencing token and its release. contend.ts acquires it. */
 import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
-import type { Owner, OwnershipProof } from '../support/ownership/owner.ts'
+import { enumerableGetters, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
 import type { Ownership } from '../support/ownership/ownership.ts'
 import type { LockNode, Acquisition } from './lock-node.ts'
 
@@ -18,6 +18,7 @@ export interface HeldLock extends Owner, AsyncDisposable {
 }
 
 export class Holding implements HeldLock {
+  static readonly #getters = enumerableGetters(this.prototype, ['signal', 'token', 'proof'])
   readonly #acquisition: Acquisition
   readonly #node: LockNode
   readonly #ownership: Ownership
@@ -28,6 +29,7 @@ export class Holding implements HeldLock {
     this.#acquisition = acquisition
     this.#node = node
     this.#ownership = ownership
+    Object.defineProperties(this, Holding.#getters)
   }
 
   get signal(): AbortSignal {

@@ -3,9 +3,12 @@
  * writes.
  */
 import { AsyncResource } from 'node:async_hooks'
+import { isDeepStrictEqual } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import { show, showType } from '@conclave/core/internal'
 import {
+  badOption,
+  badSecretOption,
   callKeys,
   checkCallOptions,
   checkOptions,
@@ -20,7 +23,6 @@ import { maxChunkSize } from '../table/cursor.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import { MapView } from './map-view.ts'
-import { prefixOf, refusePattern } from './prefix.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
@@ -52,7 +54,7 @@ export interface MapWriteOptions extends Call {
 
 /** Options of `keys`, `entries` and `clear`. They take several steps, and `timeoutMs` limits each. */
 export interface PrefixOptions extends Call {
-  /** Selects the keys that begin with this text. It is not a pattern. Default: all keys. */
+  /** Selects the keys that begin with this text. It is not a pattern. `clear` refuses an empty or `undefined` prefix. Default: all keys. */
   readonly prefix?: string | undefined
 }
 
@@ -145,7 +147,7 @@ export class SharedMap<T = unknown> {
   /**
    * Replaces the value with `change(value)`, atomically, and returns the new value. `undefined` stands for an absent
    * key, as argument and as result. `change` must be synchronous and without side effects: it is called again if the
-   * key changes meanwhile.
+   * key changes meanwhile. Rejects with `BAD_ARGUMENT` if `change` modifies its argument and returns `undefined`.
    */
   async update<Next extends T | undefined>(
     key: string,
@@ -158,10 +160,13 @@ export class SharedMap<T = unknown> {
     const caller = new AsyncResource('conclave.update')
     const apply: Mutation<Next>['apply'] = (entry, time) => {
       const old = unexpired(entry, time)
-      const result = this.#refusePromise(
-        caller.runInAsyncScope(change, undefined, this.#valueOf(old)),
-      )
-      if (result === undefined) return { entry: undefined, result }
+      const value = this.#valueOf(old)
+      const result = this.#refusePromise(caller.runInAsyncScope(change, undefined, value))
+      if (result === undefined) {
+        if (isDeepStrictEqual(value, this.#valueOf(old))) return { entry: undefined, result }
+        const message = `the function of an update of ${this.#name} has changed its argument, and returned undefined, which would delete the key: return the value, or leave it unchanged to delete the key`
+        throw new CoordinationError('BAD_ARGUMENT', message)
+      }
       const next = this.#entryOf(result, ttlMs)
       return { entry: ttlMs === undefined ? withExpiryOf(old, next) : next, result }
     }
@@ -170,7 +175,8 @@ export class SharedMap<T = unknown> {
 
   /**
    * Adds `by` to a number, atomically, and returns the sum. An absent key counts as 0, and only such a key gets `ttlMs`,
-   * so the calls share one fixed window. Rejects with `BAD_ARGUMENT` if the value is not a number.
+   * so the calls share one fixed window. Rejects with `BAD_ARGUMENT` if the value is not a number, and with
+   * `LIMIT_EXCEEDED` if the sum is beyond ±(2^53 - 1).
    */
   async increment(key: string, by = 1, options?: MapWriteOptions): Promise<number> {
     const what = `increment of ${this.#name}`
@@ -187,6 +193,10 @@ export class SharedMap<T = unknown> {
         throw new CoordinationError('BAD_ARGUMENT', message)
       }
       const result = value + by
+      if (Math.abs(result) > Number.MAX_SAFE_INTEGER) {
+        const message = `${what} would give ${String(result)}, and sums are exact only between ±(2^53 - 1): for larger numbers, update a bigint`
+        throw new CoordinationError('LIMIT_EXCEEDED', message)
+      }
       return { entry: withExpiryOf(old, this.#entryOf(result, ttlMs)), result }
     }
     return this.#write('increment', key, apply, 0, options)
@@ -212,8 +222,8 @@ export class SharedMap<T = unknown> {
    */
   async *entries(options?: ReadOptions & PrefixOptions): AsyncIterableIterator<[string, T]> {
     const what = `entries of ${this.#name}`
-    const prefix = prefixOf(options, what)
-    checkRead(options)
+    const prefix = prefixOf(options, readKeys)
+    checkConsistency(options?.read)
     const table = this.#table
     for await (const { found } of table.chunks(what, options, () => true, prefix)) {
       for (const { path, znode, entry } of found) {
@@ -230,9 +240,11 @@ export class SharedMap<T = unknown> {
    */
   async clear(call?: PrefixOptions): Promise<void> {
     const what = `clear of ${this.#name}`
-    refusePattern(call, what)
-    const prefix = prefixOf(call, what)
-    checkCallOptions(call)
+    const prefix = prefixOf(call)
+    // A prefix that is built from a missing id must not select all keys.
+    if (prefix === '' && call !== undefined && 'prefix' in call) {
+      throw badOption('prefix', call.prefix, `expected text; to empty ${this.#name}, leave it out`)
+    }
     const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
     const options = { ...limits, read: 'linearizable' } as const
     const paths: string[] = []
@@ -253,8 +265,7 @@ export class SharedMap<T = unknown> {
    */
   async keys(options?: PrefixOptions): Promise<string[]> {
     const what = `keys of ${this.#name}`
-    const prefix = prefixOf(options, what)
-    checkCallOptions(options)
+    const prefix = prefixOf(options, readKeys)
     const limits = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const keys: string[] = []
     const isHashed = (path: string): boolean => plainKeyOf(path) === undefined
@@ -323,7 +334,7 @@ export class SharedMap<T = unknown> {
 
   #find(key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
     checkKey(key, this.#name)
-    if (options !== undefined) checkRead(options)
+    if (options !== undefined) checkConsistency(checkCallOptions(options, readKeys)['read'])
     return this.#table.find(`a read of ${this.#name}`, key, options)
   }
 
@@ -383,6 +394,17 @@ function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {
   return ttlOf(checkCallOptions(options, writeKeys))
 }
 
-function checkRead(options: ReadOptions | undefined): void {
-  wordOption(checkCallOptions(options, readKeys)['read'], 'read', ['local', 'linearizable'])
+function checkConsistency(read: unknown): void {
+  wordOption(read, 'read', ['local', 'linearizable'])
+}
+
+/** Checks options that can have a prefix beside `otherKeys`. Returns the prefix, or `''` for all keys. */
+function prefixOf(options: unknown, otherKeys = callKeys): string {
+  if (typeof options === 'string') {
+    const message = "the options are a string: to select some keys, write { prefix: 'user:' }"
+    throw new CoordinationError('BAD_OPTION', message)
+  }
+  const { prefix = '' } = checkCallOptions(options, ['prefix', ...otherKeys])
+  if (typeof prefix === 'string') return prefix
+  throw badSecretOption('prefix', prefix, 'expected a string')
 }

@@ -11,7 +11,7 @@ export function checkFunction(value: unknown, what: string): void {
 
 /**
  * Splits mixed options into the call's `signal` and `timeoutMs`, and the recipe's own options, whose keys are `known`.
- * As in any call, `options` may be an `Owner` or a context object with a signal. Throws `BAD_OPTION`.
+ * As in any call, `options` may be an `Owner`. Throws `BAD_OPTION`.
  */
 export function splitCall<Options extends Call>(
   options: Options,

@@ -1,13 +1,6 @@
 /** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
 import { CoordinationError, type Call } from '@conclave/core'
-import {
-  callKeys,
-  checkCallOptions,
-  checkOptions,
-  integerOption,
-  isRecord,
-  warnWithoutCode,
-} from '@conclave/runtime'
+import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { encodeMessage } from './batch.ts'
 import { maxNameBytes, maxStoredBytes } from './limits.ts'
 import { cursorOf } from './position.ts'
@@ -108,9 +101,7 @@ export class Topic<T = unknown> {
   subscribe(options: SubscribeOptions = {}, listener?: unknown): Promise<Subscription<T>> {
     if (typeof options === 'function' || typeof listener === 'function') {
       const message = `subscribe to ${this.path} got a function, which it never calls: write for await (const event of await topic.subscribe()), or app.channels(name).subscribe(channel, listener)`
-      if (!isRecord(options)) return Promise.reject(new CoordinationError('BAD_OPTION', message))
-      // With valid options, the caller gets a subscription that works.
-      warnWithoutCode('ignored-arguments', message)
+      return Promise.reject(new CoordinationError('BAD_OPTION', message))
     }
     return this.subscriber(options)
   }

@@ -1,7 +1,7 @@
 /** A number that all members count up and down. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { checkCallOptions, checkOptions, readKeys, withCaller } from '@conclave/runtime'
+import { checkCallOptions, checkOptions, withCaller } from '@conclave/runtime'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/calls/sessions.ts'
@@ -60,7 +60,7 @@ export class Counter {
       const message = `add(${show(by)}): a counter only has integers; pass an integer`
       throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path })
     }
-    checkCallOptions(call, readKeys)
+    checkCallOptions(call)
     return withCaller(
       this.#additions.submit(this.#path, `add(${by}) to ${this.#name}`, by, 0, call),
     )

@@ -131,14 +131,15 @@ export class Value<T> implements AsyncDisposable {
    * Replaces the value with `change(current)`, and returns the new value. If another member is faster, calls `change`
    * again with the new value. Each update takes effect once, even if a reply is lost.
    *
-   * If the stored text is not valid, `change` gets the last valid value. Rejects with `BAD_ARGUMENT` if `parse` would
-   * not accept the new value, and with `LIMIT_EXCEEDED` if that value is too large. If `change` throws, rejects with
-   * its error.
+   * Rejects with `BAD_ARGUMENT` if the stored text is not valid, unless `change` has no parameter. It also does so if
+   * `parse` would not accept the new value. Rejects with `LIMIT_EXCEEDED` if that value is too large, and with the error of
+   * `change` if that throws.
    */
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
     checkFunction(change, `update of value ${this.#path}`)
+    checkCallOptions(call)
     const compute = async (content: Content): Promise<string> =>
-      this.#text.format(await change(this.#valueOf(content)))
+      this.#text.format(await change(this.#baseOf(content, change)))
     const write = this.#createWrite(compute)
     const text = await this.#sessions.writing(this.#name, call, (signal) =>
       this.#writer.inTurn(signal, () =>
@@ -273,11 +274,14 @@ export class Value<T> implements AsyncDisposable {
     return content.text === undefined ? this.#initial : this.#text.parse(content.text)
   }
 
-  #valueOf(content: Content): T {
+  /** Returns the argument for `change`. Only a function without parameters may replace text that is not valid. */
+  #baseOf(content: Content, change: (current: T) => unknown): T {
     try {
       return this.#parse(content)
-    } catch {
-      return this.#current
+    } catch (cause) {
+      if (change.length === 0) return this.#current
+      const message = `${this.#name} was not updated, because its stored text is not valid: ${messageOf(cause)}. Correct the text, or replace it with a function that has no parameter: update(() => value)`
+      throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path, cause })
     }
   }
 }

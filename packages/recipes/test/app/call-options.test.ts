@@ -1,9 +1,9 @@
-/** An owner, or a context of the application, is valid as the options of every call. A likely slip is refused. */
+/** An owner is valid as the options of every call. Any other unknown key is refused. */
 import type { Call } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { memberOf } from '../members-of.ts'
+import { memberOf, serve } from '../members-of.ts'
 
 const calls: Record<string, (app: App, call: Call) => Promise<unknown>> = {
   'counter.add': (app, call) => app.counter('a').add(1, call),
@@ -22,6 +22,23 @@ const calls: Record<string, (app: App, call: Call) => Promise<unknown>> = {
   runNow: (app, call) => app.schedule('a', '@daily', () => 1).runNow(call),
   'plans.set': (app, call) => app.schedules('a').set('b', '@daily', call),
   'plans.list': (app, call) => app.schedules('a').list(call),
+  'plans.delete': (app, call) => app.schedules('a').delete('b', call),
+  'plans.get': (app, call) => app.schedules('a').get('b', call),
+  holder: (app, call) => app.holder('a', call),
+  forceRelease: (app, call) => app.forceRelease('a', call),
+  onceRecord: (app, call) => app.onceRecord('a', call),
+  durable: (app, call) => app.durable(() => 1, call),
+  stores: (app, call) => app.stores(call),
+  'map.get': (app, call) => app.map('a').get('k', call),
+  'map.set': (app, call) => app.map('a').set('k', 1, call),
+  'map.delete': (app, call) => app.map('a').delete('k', call),
+  'map.keys': (app, call) => app.map('a').keys(call),
+  'map.entries': (app, call) => app.map('a').entries(call).next(),
+  'map.clear': (app, call) => app.map('a').clear(call),
+  'limiter.take': (app, call) => app.limiter('a', { limit: 9, perMs: 9 }).take('k', call),
+  'limiter.wait': (app, call) => app.limiter('a', { limit: 9, perMs: 9 }).wait('k', call),
+  'topic.publish': (app, call) => app.topic('a').publish(1, call),
+  'channels.publish': (app, call) => app.channels('a').publish('k', 1, call),
   'session.create': async (app, call) => (await app.session()).create('/a', '', call),
   'session.exists': async (app, call) => (await app.session()).exists('/a', call),
   'session.scan': async (app, call) => (await app.session()).scan('/', call).next(),
@@ -40,42 +57,56 @@ describe.each(Object.entries(calls))('%s', (_, perform) => {
     await expect(perform(app, held)).rejects.toMatchObject({ code: 'ABORTED' })
   })
 
-  test('takes a context whose keys only resemble options', async () => {
+  test('refuses any other key: alone, beside a signal, and added to an owner', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
-    const { signal } = new AbortController()
-    const context = { signal, ready: true, thread: 1, session: {}, time: 5, requestId: 'r' }
-
-    await expect(perform(app, context).then(() => 'accepted')).resolves.toBe('accepted')
-  })
-
-  test.each(['timeout', 'timeoutMS', 'tiemoutMs', 'timeout_seconds'])('refuses %s', async (key) => {
-    await using group = await ensemble({ peers: 1 })
-    const { app } = await memberOf(group)
-    const call = { signal: new AbortController().signal, [key]: 5 }
-
-    await expect(perform(app, call)).rejects.toThrow(`option ${key} is a number: there is no such`)
+    await app.lock('outer', async ({ signal, token, proof }) => {
+      for (const key of ['timeout', 'startsWith', 'requestId']) {
+        for (const base of [{}, { signal }, { signal, token, proof }]) {
+          const refusal = `option ${key} is a number: there is no such`
+          await expect(perform(app, { ...base, [key]: 5 })).rejects.toThrow(refusal)
+        }
+      }
+      await expect(perform(app, { signal, key: 'a' } as Call)).rejects.toThrow('option key')
+      await expect(perform(app, /a/ as Call)).rejects.toThrow('class RegExp')
+    })
   })
 })
 
-test('a session refuses the options of other clients, also beside a signal', async () => {
+test('every kind of owner passes as options, and so does a copy', async () => {
   await using group = await ensemble({ peers: 1 })
-  const session = await group.peer(1).session()
-  const options = { signal: new AbortController().signal, ephemeral: true }
-
-  await expect(session.create('/a', '', options)).rejects.toThrow('option ephemeral')
-})
-
-test('close() of an app and of a session take what a listener gets', async () => {
-  await using group = await ensemble({ peers: 1 })
-  for (const given of ['SIGTERM', new Event('close'), { requestId: 'r' }] as never[]) {
-    const { app } = await memberOf(group)
-    const session = await group.peer(1).session()
-
-    await Promise.all([app.close(given), session.close(given)])
-
-    expect([app.health().state, session.state]).toEqual(['closed', 'closed'])
+  const { app } = await memberOf(group)
+  const results: Promise<unknown>[] = []
+  const use = (owner: Call): Promise<unknown> => {
+    const result = Promise.all([owner, { ...owner }].map((call) => app.map('a').clear(call)))
+    results.push(result)
+    return result
   }
+  const useOnce = async (owner: Call & { signal: AbortSignal }): Promise<void> => {
+    await use(owner)
+    await serve(owner)
+  }
+  await app.lock('a', use)
+  await app.lock('a', () => app.lock('a', use, { reentrant: true }), { reentrant: true })
+  await app.lock(['a', 'b'], use)
+  await app.once('a', use)
+  app.lead('a', useOnce)
+  app.partitions('a', { count: 1 }, useOnce)
+  await app.schedule('a', '@yearly', use).runNow()
+  await app.schedules('a', use).set('b', new Date(group.clock.now()), { data: 1 })
+  await group.until(() => results.length === 8)
+
+  await expect(Promise.all(results)).resolves.toHaveLength(8)
+})
+
+test('close() of an app and of a session refuse an unknown key, and close nothing', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const session = await group.peer(1).session()
+
+  await expect(app.close({ grace: 5 } as never)).rejects.toThrow('did you mean graceMs')
+  await expect(session.close({ force: true } as never)).rejects.toThrow('option force')
+  expect([app.health().state, session.state]).toEqual(['connected', 'connected'])
 })
 
 test.each<[string, (app: App, call: Call) => Promise<unknown>]>([

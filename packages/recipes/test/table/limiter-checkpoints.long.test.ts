@@ -12,7 +12,7 @@ test('a new process counts each take of a long window once, after short windows 
       onError: (error) => errors.push(error),
     })
     const limiterOf = (limit: number, perMs: number) =>
-      app.limiter('l', { limit, perMs, exact: false })
+      app.limiterOfAdapter('l', { limit, perMs, exact: false })
     const daily = limiterOf(200, 86_400_000)
     await daily.ready()
     return { app, daily, brief: limiterOf(5, 100) }

@@ -170,3 +170,32 @@ test('a wait that ends with the signal of its task is no failure of that task', 
 
   expect(errors).toEqual([])
 })
+
+test('an app refuses a second window for a name, but not another limit', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [app] = await appsOf(group)
+  app!.limiter('l', { limit: 10, perMs: 60_000 })
+  app!.limiter('l', { limit: 20, perMs: 60_000 })
+
+  expect(() => app!.limiter('l', { limit: 5, perMs: 1_000 })).toThrow('a window of 60000 ms')
+})
+
+test('a process with a shorter window keeps the takes of one with a longer window', async () => {
+  await using group = await ensemble()
+  const [app, other] = await appsOf(group)
+  const long = app!.limiter('l', { limit: 100, perMs: 60_000 })
+  const short = other!.limiter('l', { limit: 100, perMs: 100 })
+  await long.take('k', { cost: 10 })
+  for (let count = 0; count < 80; count += 1) {
+    await group.advance(250)
+    expect(await short.take('k')).toMatchObject({ isAllowed: true, remaining: 99 })
+  }
+  await short.giveBack('k')
+  await group.advance(30_000)
+
+  expect((await long.peek('k')).remaining).toBe(11)
+  await group.advance(20_000)
+  await short.take('k')
+  await group.advance(1_000)
+  expect((await long.peek('k')).remaining, 'the longer window has ended').toBeGreaterThan(98)
+})

@@ -361,3 +361,29 @@ test('an increment refuses an amount or a value that is no number', async () => 
     await expect(map.increment('ada', by as number)).rejects.toThrow('expected a finite number')
   expect(await map.keys()).toEqual(['text'])
 })
+
+test('a slip in the options of clear, or in an update, deletes nothing', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const carts = app.map<string[]>('carts')
+  await carts.set('ada', ['book'])
+  for (const options of [{ startsWith: 'bob' }, { prefix: '' }, { prefix: undefined }, /bob/]) {
+    await expect(carts.clear(options as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
+  }
+  const withoutReturn = carts.update('ada', (cart) => void cart?.push('pen'))
+
+  await expect(withoutReturn).rejects.toThrow('has changed its argument')
+  expect(await carts.get('ada')).toEqual(['book'])
+  await carts.update('ada', (cart) => (cart?.length === 1 ? undefined : cart))
+  expect(await carts.keys({ prefix: undefined })).toEqual([])
+})
+
+test.each([1, -1])('increment by %i refuses a sum that is not exact', async (by) => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await join(group.peer(1), '/shop', { clock: group.clock })).map('numbers')
+  await map.set('n', by * (Number.MAX_SAFE_INTEGER - 1))
+  await map.increment('n', by)
+
+  await expect(map.increment('n', by)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+  expect(await map.get('n')).toBe(by * Number.MAX_SAFE_INTEGER)
+})

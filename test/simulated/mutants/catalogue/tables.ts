@@ -105,11 +105,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X341',
     'a limiter forgets grants that are still in the window',
-    [
-      'limiter/taker.ts',
-      'expiredMs: time.provenMs - windowMs',
-      'expiredMs: time.provenMs - windowMs / 2',
-    ],
+    ['limiter/grants.ts', 'atMs >= provenMs - longestMs)', 'atMs >= provenMs - longestMs / 2)'],
     inLimiters,
   ),
   mutant(

@@ -165,7 +165,7 @@ export class Hits {
     const id = `${rate.limit}/${rate.perMs}`
     const known = this.#limiters.get(id)
     if (known !== undefined) return known
-    const limiter = this.#app.limiter(this.#name, {
+    const limiter = this.#app.limiterOfAdapter(this.#name, {
       ...this.#options,
       limit: limitOf(rate),
       perMs: Math.max(1, Math.ceil(rate.perMs)),

@@ -14,7 +14,7 @@ import { backupStopped, CorruptionError, StoppedStore } from '@conclave/storage'
 import { machineClock } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
-import { usedDirOption } from '../../options/options.ts'
+import { dirOption } from '../../options/options.ts'
 import { corruptionError } from '../../peer/opening/recovery.ts'
 import type { Member } from '../../peer/api/peer.ts'
 import { shownMember } from '../../peer/addresses.ts'
@@ -86,7 +86,7 @@ export interface DirectoryCheck {
  * large tree takes no longer than a small one. Rejects like `readDirectory`.
  */
 export async function inspectDirectory(dir: string): Promise<DirectoryInfo> {
-  const store = await StoppedStore.open(usedDirOption(dir))
+  const store = await StoppedStore.open(dirOption(dir))
   try {
     const found = await store.readLog()
     const configurationZxid = await store.configurationZxidIn(found)
@@ -123,7 +123,7 @@ function infoOf(
  * with `STORAGE_FAILED` if it is corrupt.
  */
 export async function readDirectory(dir: string): Promise<StoppedPeer> {
-  const store = await StoppedStore.open(usedDirOption(dir))
+  const store = await StoppedStore.open(dirOption(dir))
   try {
     const { replica, configuration } = await store.load(await store.readLog())
     return {
@@ -151,7 +151,7 @@ export async function readDirectory(dir: string): Promise<StoppedPeer> {
  * of `peer.backup()`. Rejects like `readDirectory`.
  */
 export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, void, undefined> {
-  const path = usedDirOption(dir)
+  const path = dirOption(dir)
   try {
     yield* backupStopped(path, machineClock.wallMs())
   } catch (error) {
@@ -164,7 +164,7 @@ export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, 
  * with `DIR_LOCKED` while a peer uses the directory, and with `DIR_FOREIGN` if it is not a peer's directory.
  */
 export async function checkDirectory(dir: string): Promise<DirectoryCheck> {
-  const store = await StoppedStore.open(usedDirOption(dir))
+  const store = await StoppedStore.open(dirOption(dir))
   try {
     const parts = await partsOf(store)
     const { ensembleId } = store.identity

@@ -21,7 +21,7 @@ import {
 } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
-import { usedDirOption, type PeerOptions } from '../../options/options.ts'
+import { dirOption, type PeerOptions } from '../../options/options.ts'
 import type { LinkTlsOptions } from '../../options/tls-options.ts'
 import { lookUp } from '../../peer/discovery/look-up.ts'
 import {
@@ -137,7 +137,7 @@ export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
 
 function orderOption({ dir, minToken, force }: Bag): Pick<Recovery, 'dir' | 'minEpoch' | 'force'> {
   return {
-    dir: usedDirOption(dir),
+    dir: dirOption(dir),
     minEpoch: minEpochOption(minToken),
     force: flagOption(force, 'force'),
   }

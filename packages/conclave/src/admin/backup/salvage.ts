@@ -1,7 +1,7 @@
 /** Makes a backup from a corrupt store, for which no other copy exists. */
 import { machineClock } from '@conclave/runtime'
 import { backupOfReplica, salvageStore } from '@conclave/storage'
-import { usedDirOption } from '../../options/options.ts'
+import { dirOption } from '../../options/options.ts'
 import { corruptionError } from '../../peer/opening/recovery.ts'
 
 /** The result of `salvageDirectory`. */
@@ -23,7 +23,7 @@ export interface Salvaged {
  * Rejects with `STORAGE_FAILED` if neither the log nor the snapshot yields a tree, and otherwise like `readDirectory`.
  */
 export async function salvageDirectory(dir: string): Promise<Salvaged> {
-  const path = usedDirOption(dir)
+  const path = dirOption(dir)
   try {
     const { replica, ...findings } = await salvageStore(path)
     return { ...findings, backup: backupOfReplica(replica, machineClock.wallMs()) }

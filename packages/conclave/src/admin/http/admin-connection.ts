@@ -1,7 +1,7 @@
 /** Connects tools to the admin socket of a peer on this machine, given its data directory. */
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import { usedDirOption } from '../../options/options.ts'
+import { dirOption } from '../../options/options.ts'
 import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
 
 /**
@@ -11,5 +11,5 @@ import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
  * If no peer runs there, the socket closes with the error `ENOENT` or `ECONNREFUSED`.
  */
 export function connectToPeer(dir: string): Socket {
-  return connectToFile(join(usedDirOption(dir), adminSocket))
+  return connectToFile(join(dirOption(dir), adminSocket))
 }

@@ -30,14 +30,11 @@ test('an outage of the database is reported without a bucket, a backup or the pa
   await app.durable(() => orders.add())
 
   await server.stop('SIGQUIT')
-  const ignored = { durable: true, timeoutMs: 10_000 }
-  await orders.add(1, ignored)
   await app.durable(() => orders.add(), { timeoutMs: 6_000 }).catch(note)
   texts.push(JSON.stringify(Object.values(app.peer.status().peer?.backup ?? {})))
   await server.start()
 
   const all = texts.join('\n')
-  expect(all).toContain('a call ignores the option durable')
   expect(all).toContain('has not confirmed the writes')
   expect(all).not.toMatch(/\bbuckets?\b|the backup|hush/i)
 })

@@ -52,11 +52,15 @@ export type CheckedOnceCall = Pick<OnceCall, 'signal' | 'timeoutMs' | 'keepMs'> 
 
 /** Checks the options of a call. Throws `BAD_OPTION`. */
 export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
-  checkCallOptions(
-    given,
-    ['others', 'interrupted', 'failed', 'keepMs', 'durable', ...timeLimitKeys, ...callKeys],
-    ['ttl', 'ttlMs'],
-  )
+  checkCallOptions(given, [
+    'others',
+    'interrupted',
+    'failed',
+    'keepMs',
+    'durable',
+    ...timeLimitKeys,
+    ...callKeys,
+  ])
   const { signal, timeoutMs, keepMs } = given
   const { others = 'wait', interrupted = 'again', failed = 'again' } = given
   return {

@@ -16,7 +16,7 @@ import type { JobRecord } from '../runs/history.ts'
 import type { JobFunction } from '../runs/perform-run.ts'
 import type { Operation } from '../runs/requests.ts'
 import { checkRules, runKeys, type RunOptions } from '../runs/run-rules.ts'
-import { checkTexts, withoutDate } from '../times/date-text.ts'
+import { checkNewTiming, withoutDate } from '../times/date-text.ts'
 import type { JobSchedule, Missed } from '../times/next-run.ts'
 import { scheduledTimes, type When } from '../times/scheduled-times.ts'
 import { JobControl } from './job-control.ts'
@@ -162,7 +162,7 @@ export async function operate(
 /** Checks a job's timing and its rules for missed runs. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
 export function checkSchedule(when: When, options: JobOptions, clock: Clock): JobSchedule {
   const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
-  checkTexts(when, timeZone)
+  checkNewTiming(when, timeZone)
   return {
     times: scheduledTimes(when, timeZone, clock.now()),
     missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),

@@ -8,7 +8,7 @@ import { badOption } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
-import { checkTexts, isDate, isDateText, timeOf } from '../times/date-text.ts'
+import { checkNewTiming, isDate, isDateText, timeOf } from '../times/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
 import type { ScheduleReading, ScheduleRecord, ScheduleTiming } from './schedule-znodes.ts'
 
@@ -18,7 +18,7 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
     throw badOption('timeZone', timeZone, "expected a name such as 'Europe/Berlin'")
   }
   if (!isDate(when)) {
-    checkTexts(when, timeZone)
+    checkNewTiming(when, timeZone)
     scheduledTimes(when, timeZone, nowMs)
     return { when: typeof when === 'string' ? when : { everyMs: when.everyMs }, timeZone }
   }

@@ -1,20 +1,15 @@
 /**
- * Validates the date strings and time zones of schedules. The cron parser accepts whatever `Date.parse` does, so
- * `01.02.2030` would silently mean 2 January. Only new schedules are validated: stored ones must stay readable.
+ * Validates the timing of new schedules. The cron parser accepts whatever `Date.parse` and ICU do, so `01.02.2030` would
+ * mean 2 January, and `BST` Dhaka. Stored schedules are not validated: they keep the meaning that they were set with.
  */
-import { warn } from '@conclave/runtime'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
+import { badOption, isRecord, refuseUnknownKeys } from '@conclave/runtime'
 
-const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d([.,]\d+)?)? ?(Z|[+-]\d\d(:?\d\d)?)?$/i
-const dayAndMonth = /(?<![\d./-])(\d{1,2})[./ -]+(\d{1,2})[./ -]+\d{4}/
-/** Matches the time of day and everything after it, except a trailing year. */
-const timeOfDay = /T?\d{1,2}:\d\d.*?(?= \d{4}$|$)/i
+const iso = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(:\d\d([.,]\d+)?)? ?(Z|[+-]\d\d(:?\d\d)?)?$/i
 const zoneName = /\b(GMT|UTC?|[ECMP][SD]T)\b/i
-const advice = "write it as ISO 8601 text, such as '2030-02-01T09:00:00'"
-
-/** Each kind of warning is given once: a service can set thousands of schedules. */
-const warned = new Set<string>()
+/** Matches three letters, unless they are a name in the IANA database. */
+const abbreviation = /^(?!CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)[a-z]{3}$/i
 
 /** Returns true if the text is a single date rather than a cron expression. */
 export function isDateText(when: string): boolean {
@@ -41,51 +36,37 @@ export function timeOf(date: Date): number {
   throw new CoordinationError('BAD_ARGUMENT', 'the plan is an Invalid Date: pass a valid one')
 }
 
-/**
- * Throws `BAD_ARGUMENT` for a date that would be misread. Warns of other dates that are not ISO 8601, and of an empty
- * zone.
- */
-export function checkTexts(when: unknown, timeZone: unknown): void {
+/** Throws `BAD_ARGUMENT` or `BAD_OPTION` for a timing that the parser would accept with another meaning. */
+export function checkNewTiming(when: unknown, timeZone: unknown): void {
+  if (isRecord(when) && 'everyMs' in when) refuseUnknownKeys(when, ['everyMs'])
   if (typeof when !== 'string') return
-  if (timeZone === '') {
-    warnOnce(
-      'CONCLAVE_EMPTY_TIME_ZONE',
-      `the plan ${show(when)} has an empty timeZone, which means UTC: name a zone, such as 'Europe/Berlin', or leave it out`,
-    )
+  if (timeZone === '' || (typeof timeZone === 'string' && abbreviation.test(timeZone))) {
+    const advice = "expected a name of the IANA database, such as 'Europe/London', or none for UTC"
+    throw badOption('timeZone', timeZone, advice)
   }
-  if (!isDateText(when)) return
-  const fault = faultOf(when.trim().replace(timeOfDay, ''))
-  if (fault !== undefined) {
-    throw new CoordinationError(
-      'BAD_ARGUMENT',
-      `the plan ${show(when)} is invalid: ${fault}; ${advice}`,
-    )
-  }
-  if (!iso.test(when))
-    warnOnce('CONCLAVE_DATE_FORMAT', `the plan ${show(when)} is no standard date: ${advice}`)
+  const fault = isDateText(when) ? faultOfDate(when) : faultOfCron(when)
+  if (fault === undefined) return
+  throw new CoordinationError('BAD_ARGUMENT', `the plan ${show(when)} is invalid: ${fault}`)
 }
 
-/** Returns the time of a date that names its zone, such as `GMT`. The parser would take it for a local time. */
+/** Returns the time of a stored date that names its zone, such as `GMT`. The parser would take it for a local time. */
 export function zonedDateMs(when: string): number | undefined {
   const ms = isDateText(when) && zoneName.test(when) ? Date.parse(when) : NaN
   return Number.isNaN(ms) ? undefined : ms
 }
 
-function faultOf(date: string): string | undefined {
-  if (!/\d{4}/.test(date)) return 'it has no year of four digits'
-  const [, first, second] = dayAndMonth.exec(date)?.map(Number) ?? []
-  if (first !== second && Math.max(first ?? 0, second ?? 0) <= 12) {
-    return 'either of its first two numbers can be the month'
-  }
-  // Detect overflow: `Date` turns 30 February into a day in March.
-  const day = new Date(`${date} 12:00`).getDate()
-  const numbers = date.match(/\d+/g)?.map(Number) ?? []
-  const isRolledOver = day <= 3 && numbers.some((one) => one >= 29 && one <= 31)
-  return isRolledOver ? 'its month has no such day' : undefined
+function faultOfDate(when: string): string | undefined {
+  const day = iso.exec(when)?.[1]
+  if (day === undefined) return "pass a Date, or ISO 8601 text such as '2030-02-01T09:00:00'"
+  // `Date` turns 30 February into a day in March.
+  const isInCalendar = (new Date(day).toJSON() as string | null)?.startsWith(day) === true
+  return isInCalendar ? undefined : 'the calendar has no such day'
 }
 
-function warnOnce(code: string, message: string): void {
-  if (warned.has(code)) return
-  warned.add(code)
-  warn(code, message)
+/** A `?` outside the days shows that the fields are shifted, as in an expression of AWS, which ends with the year. */
+function faultOfCron(when: string): string | undefined {
+  const fields = when.trim().split(/\s+/).reverse()
+  const [weekday, day] = [0, 2]
+  if (fields.every((field, at) => at === weekday || at === day || !field.includes('?'))) return
+  return '? is allowed only for the day of the month or of the week. Six fields begin with seconds, and have no year'
 }

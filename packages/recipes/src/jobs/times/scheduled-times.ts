@@ -37,7 +37,7 @@ export function scheduledTimes(
   nowMs: number,
 ): ScheduledTimes {
   if (typeof when === 'string') {
-    // For the parser, an empty zone is that of the machine, which can differ between members.
+    // A stored schedule can have an empty zone. For the parser that is the machine's, which can differ between members.
     return sharedTimes(when, timeZone === '' ? 'UTC' : (timeZone ?? 'UTC'), nowMs)
   }
   const given: unknown = when

@@ -3,6 +3,10 @@
  * stays readable.
  */
 import { CoordinationError } from '@conclave/core'
+import { show } from '@conclave/core/internal'
+
+/** Far beyond the default of `limits.maxPathLength`. It bounds the work of encoding a name that is a mistake. */
+const maxNameLength = 65_536
 
 /**
  * The characters to escape: `%`, `/`, and those that ZooKeeper forbids (control characters, surrogates, private use).
@@ -16,8 +20,12 @@ const encoded =
  * `BAD_ARGUMENT` unless the name is a non-empty, well-formed string. `what` describes the named thing in that error.
  */
 export function encodeName(name: string, what: string): string {
-  if (typeof name !== 'string' || name.length === 0 || !isWellFormed(name)) {
-    const given = typeof name === 'string' ? JSON.stringify(name) : typeof name
+  if (typeof name === 'string' && name.length > maxNameLength) {
+    const message = `the name of ${what} is ${show(name)}, with ${String(name.length)} characters, and the limit is ${String(maxNameLength)}: use its hash`
+    throw new CoordinationError('BAD_ARGUMENT', message)
+  }
+  if (typeof name !== 'string' || name.length === 0 || !name.isWellFormed()) {
+    const given = typeof name === 'string' ? show(name) : typeof name
     const message = `the name of ${what} is ${given}: expected a string with at least one character, in valid Unicode`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
@@ -32,14 +40,5 @@ export function decodeName(element: string): string {
     return decodeURIComponent(element)
   } catch {
     return element
-  }
-}
-
-function isWellFormed(name: string): boolean {
-  try {
-    encodeURIComponent(name)
-    return true
-  } catch {
-    return false
   }
 }

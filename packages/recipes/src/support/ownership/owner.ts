@@ -1,4 +1,6 @@
 /** The `Owner` interface: the abort signal, fencing token and ownership proof that a callback receives. */
+import type { Call } from '@conclave/core'
+import { isOwner } from '@conclave/runtime'
 
 /**
  * A znode with a version that only this owner has. Once another process is the owner, the znode has another version or
@@ -28,10 +30,18 @@ export interface Owner {
 }
 
 /** Returns `options.signal` if the options of a call are an `Owner`, a copy of one, or `HeldLocks`. */
-export function ownerSignalOf(options: object | undefined): AbortSignal | undefined {
-  if (options === undefined || !('signal' in options)) return undefined
-  const isOwner =
-    ('proof' in options && 'token' in options) ||
-    ('owner' in options && typeof options.owner === 'function')
-  return isOwner ? (options.signal as AbortSignal | undefined) : undefined
+export function ownerSignalOf(options: Call | undefined): AbortSignal | undefined {
+  return options !== undefined && isOwner(options) ? options.signal : undefined
+}
+
+/**
+ * Returns the getters of an owner's class as descriptors of own, enumerable fields. A copy such as
+ * `{ ...held, timeoutMs }` has only those, and must still be an owner.
+ */
+export function enumerableGetters(
+  prototype: Owner,
+  keys: readonly (keyof Owner)[],
+): PropertyDescriptorMap {
+  const getters = Object.getOwnPropertyDescriptors(prototype)
+  return Object.fromEntries(keys.map((key) => [key, { ...getters[key], enumerable: true }]))
 }
