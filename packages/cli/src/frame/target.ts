@@ -42,7 +42,7 @@ export function targetOf(flags: {
   // In `unix:2181`, unix is a host.
   const [, place, chroot] = /^unix:(?!\d+(?:[,/]|$))(.+?)(:\/.*)?$/.exec(to) ?? []
   if (place !== undefined) {
-    // Files know no chroot, and scripts of 0.8.0 and earlier rely on the wait with `unix://`.
+    // Files know no chroot, and `unix://` is the documented way to wait for the peer.
     const waitsForPeer = chroot !== undefined || to.includes('://')
     return { ...localTarget(place, chroot), waitsForPeer }
   }

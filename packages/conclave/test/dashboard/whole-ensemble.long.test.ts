@@ -42,7 +42,7 @@ test('a lost session of another peer is shown, with its process and its cause', 
   )
 })
 
-test('what an older peer does not say is not known', async () => {
+test('what a peer has not reported yet is not known', async () => {
   await using group = await ensemble()
   const nothing = { linked: true, role: undefined, behind: undefined, loopDelayMs: undefined }
   const own = { id: 1, linked: true, role: 'follower', behind: 1_200, loopDelayMs: 4_200 } as const

@@ -45,6 +45,7 @@ import type { Clock } from '@conclave/runtime'
 import { pageCodec } from '../codec/page-codec.ts'
 import { takeLock, unlock } from '../directory/directory-lock.ts'
 import { identityName, restoringName, storeParts as parts } from '../directory/store-switch.ts'
+import { lockFiles } from '../directory/directory-lock.ts'
 import { isSystemFile } from '../directory/system-files.ts'
 import {
   makeDirectory,
@@ -174,11 +175,7 @@ function asCoordinationError(path: string, error: unknown): unknown {
 /** Throws unless the directory is empty, or has only the remains of a restore. */
 async function assertNoData(path: string): Promise<void> {
   const names = (await readdir(path)).filter((name) => !isSystemFile(name))
-  const own = [
-    'lock',
-    'holder.json',
-    ...(names.includes(restoringName) ? [restoringName, ...parts] : []),
-  ]
+  const own = [...lockFiles, ...(names.includes(restoringName) ? [restoringName, ...parts] : [])]
   const found = names.find((name) => !own.includes(name))
   if (found === undefined) return
   const what = found === identityName ? 'has the data of a peer' : `contains ${found}`

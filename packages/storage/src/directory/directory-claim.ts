@@ -102,8 +102,7 @@ export class DirectoryClaim {
 /** A process that `lock/holder` names, and the number of the descriptor that is its claim. */
 export interface Holder {
   readonly pid: number
-  /** `null` if the holder's version makes no claims, or its system needs none. */
-  readonly claim: number | null
+  readonly claim: number
 }
 
 /**
@@ -111,17 +110,9 @@ export interface Holder {
  * copying the directory. Works only on Linux, and only for processes that we may inspect.
  */
 export function isHeldBy({ pid, claim }: Holder, folder: string): boolean {
-  if (process.platform !== 'linux') return false
-  const descriptors = `/proc/${pid}/fd`
-  if (claim !== null) {
-    // If the holder is this process, the claim is ours by now, and may have reused the descriptor number.
-    if (pid === process.pid) return false
-    return isSame(statOf(folder), statOf(join(descriptors, String(claim))))
-  }
-  // Fall back to looking for an open `LOCK`. This is only valid for a holder without a claim: LevelDB opens `LOCK`
-  // without close-on-exec, so child processes inherit it.
-  const lock = statOf(join(folder, 'LOCK'))
-  return namesIn(descriptors).some((name) => isSame(lock, statOf(join(descriptors, name))))
+  // If the holder is this process, the claim is ours by now, and may have reused the descriptor number.
+  if (process.platform !== 'linux' || pid === process.pid) return false
+  return isSame(statOf(folder), statOf(`/proc/${pid}/fd/${claim}`))
 }
 
 /** Returns the other descriptors of this process that lead to the same folder. */

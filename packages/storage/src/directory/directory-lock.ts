@@ -1,10 +1,7 @@
 /**
  * Locks a data directory. The file lock of an empty LevelDB in `lock/` excludes other processes, and a claim
  * (directory-claim.ts) excludes other peers of this process. The file `lock/holder` describes the process that holds
- * the lock.
- *
- * Older versions write `holder.json` instead. That file is still read, but never written: nodemon and similar tools
- * restart a service whenever it writes a JSON file (ADR 0035).
+ * the lock. Its name does not end with `.json`, because nodemon restarts a service that writes such a file (ADR 0035).
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,7 +14,8 @@ import { DirectoryClaim, isHeldBy, type Holder } from './directory-claim.ts'
 import { ownProcess } from './former-owner.ts'
 
 export const lockName = 'lock'
-export const olderHolderName = 'holder.json'
+/** What the lock can leave in a directory. Nothing reads `holder.json`, which a killed peer of 0.1.0 has left. */
+export const lockFiles = [lockName, 'holder.json']
 const holderName = join(lockName, 'holder')
 
 /** The lock of a directory, while it is held. */
@@ -35,8 +33,8 @@ export async function takeLock(path: string): Promise<DirectoryLock> {
   let database: Database | undefined
   try {
     // Check before opening the database: opening it would stop a running peer that has lost its file lock.
-    const holders = (await readHolders(path)).map(holderIn)
-    if (holders.some((one) => one !== null && isHeldBy(one, folder))) throw await lockedError(path)
+    const holder = holderIn(await readHolder(path))
+    if (holder !== null && isHeldBy(holder, folder)) throw await lockedError(path)
     await loadLevel(path)
     database = await openLock(path, folder)
     if (!claim.noteOpened()) throw movedError(path)
@@ -66,17 +64,15 @@ async function openLock(path: string, folder: string): Promise<Database> {
   })
 }
 
-/** Unlocks a directory, and removes the files that name holders. */
+/** Unlocks a directory, and removes the file that names its holder. */
 export async function unlock(path: string, lock: DirectoryLock): Promise<void> {
-  // Remove the files only if the directory is still ours. Stale ones are harmless: they are read only while the lock is
-  // held.
-  if (lock.claim.isInPlace()) {
-    for (const name of [olderHolderName, holderName]) await removeHolder(path, name)
-  }
+  // Remove the file only if the directory is still ours. A stale one is harmless: it is read only while the lock is held.
+  if (lock.claim.isInPlace())
+    await rm(join(path, holderName), { force: true }).catch(() => undefined)
   await releaseLock(lock)
 }
 
-/** Unlocks a directory without removing the holder files. */
+/** Unlocks a directory without removing the holder file. */
 export async function releaseLock({ claim, database }: DirectoryLock): Promise<void> {
   // Close before releasing the claim, which lets another peer open the database. If closing fails, the claim is kept.
   await database.close()
@@ -84,8 +80,8 @@ export async function releaseLock({ claim, database }: DirectoryLock): Promise<v
 }
 
 async function lockedError(path: string, cause?: Error): Promise<CoordinationError> {
-  const [holder] = await readHolders(path)
-  const who = holder === undefined ? 'another peer' : describeHolder(holder)
+  const holder = await readHolder(path)
+  const who = holder === null ? 'another peer' : describeHolder(holder)
   return new CoordinationError(
     'DIR_LOCKED',
     `${path} is in use by ${who}: close that peer first, or use another directory`,
@@ -102,8 +98,8 @@ function noLocksError(path: string, cause: Error): CoordinationError {
 }
 
 async function heldHereError(path: string): Promise<CoordinationError> {
-  const [holder] = await readHolders(path)
-  const who = holder === undefined ? '' : ` (${describeHolder(holder)})`
+  const holder = await readHolder(path)
+  const who = holder === null ? '' : ` (${describeHolder(holder)})`
   return new CoordinationError(
     'DIR_LOCKED',
     `${path} is in use by another peer of this process${who}: wait until its close() has resolved, or use another directory`,
@@ -111,24 +107,16 @@ async function heldHereError(path: string): Promise<CoordinationError> {
   )
 }
 
-/**
- * Reads the holder files, newest first. There are two if an older version opened the directory after this version,
- * since it does not remove `lock/holder`.
- */
-export async function readHolders(path: string): Promise<readonly Record<string, unknown>[]> {
-  const found = [olderHolderName, holderName].map((name) =>
-    readFile(join(path, name), 'utf8').then(parseObject, () => null),
-  )
-  return (await Promise.all(found)).filter((holder) => holder !== null)
+/** Returns what `lock/holder` says; `null` if the file is missing or unreadable. */
+export function readHolder(path: string): Promise<Record<string, unknown> | null> {
+  return readFile(join(path, holderName), 'utf8').then(parseObject, () => null)
 }
 
-function removeHolder(path: string, name: string): Promise<void> {
-  return rm(join(path, name), { force: true }).catch(() => undefined)
-}
-
-function holderIn({ pid, claim }: Record<string, unknown>): Holder | null {
-  if (!Number.isSafeInteger(pid)) return null
-  return { pid: pid as number, claim: Number.isSafeInteger(claim) ? (claim as number) : null }
+/** Returns `null` for a holder without a claim, as on Windows. */
+function holderIn(described: Record<string, unknown> | null): Holder | null {
+  const { pid, claim } = described ?? {}
+  if (!Number.isSafeInteger(pid) || !Number.isSafeInteger(claim)) return null
+  return { pid: pid as number, claim: claim as number }
 }
 
 function describeHolder({ pid, host, startedAt }: Record<string, unknown>): string {
@@ -149,8 +137,6 @@ export async function writeHolder(
   }
   // Not durable: after a crash the lock is free, even if the file names a holder.
   await writeFile(join(path, holderName), `${JSON.stringify(holder)}\n`)
-  // Otherwise an older version would treat the process in `holder.json` as the last holder, and end our sessions.
-  await removeHolder(path, olderHolderName)
 }
 
 /** Returns the object that the text holds as JSON; `null` if it holds none. */

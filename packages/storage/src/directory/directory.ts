@@ -27,10 +27,9 @@ import {
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import {
-  lockName,
-  olderHolderName,
+  lockFiles,
   parseObject,
-  readHolders,
+  readHolder,
   takeLock,
   unlock,
   writeHolder,
@@ -44,8 +43,8 @@ import { isSystemFile } from './system-files.ts'
 
 /**
  * The format versions of a data directory; newer ones are refused. `listed` is for static member lists. In `bound`,
- * configurations may bind server ids to directories, which older versions would mistake for corruption. Only a peer
- * with discovery writes or opens that format.
+ * configurations may bind server ids to directories. Only a peer with discovery
+ * writes or opens that format.
  */
 export const directoryFormats = { listed: 1, bound: 2 } as const
 
@@ -184,9 +183,9 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
   const lock = await takeLock(path)
   try {
     // A clean close removes the holder file, so a holder that is still listed did not close the directory.
-    const former = await readHolders(path)
+    const former = await readHolder(path)
     const wallMs = options.clock.wallMs()
-    const formerHasEnded = former.every((holder) => hasEnded(holder, wallMs))
+    const formerHasEnded = former === null || hasEnded(former, wallMs)
     await writeHolder(path, lock.claim, { wallMs, formerHasEnded })
     // Finish a store switch that a crash interrupted. That replaces `conclave.json`, so the file is read again.
     const { switchingFrom = null, switchingTo = null } = (await readIdentity(path)) ?? {}
@@ -194,7 +193,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     const found = await readIdentity(path)
     if (found !== null) assertIdentity(found, options)
     const identity = identityFor(options, found ?? newIdentity(options.peerId))
-    const directory = new Directory(path, lock, identity, formerHasEnded ? former : [])
+    const directory = new Directory(path, lock, identity, former && formerHasEnded ? [former] : [])
     if (found === null || format(identity) !== format(found)) await directory.change({})
     return directory
   } catch (error) {
@@ -255,7 +254,7 @@ export function writeIdentity(path: string, identity: DirectoryIdentity): Promis
  * `openDirectory` is authoritative.
  */
 export async function isInUse(path: string): Promise<boolean> {
-  return (await readHolders(path)).some(isElsewhere)
+  return isElsewhere(await readHolder(path))
 }
 
 /** Rejects with `DIR_FOREIGN` if the directory belongs to another peer. Works even while the directory is in use. */
@@ -281,7 +280,7 @@ function fileInTheWay(path: string, cause: unknown): CoordinationError {
 async function assertOursOrEmpty(path: string): Promise<void> {
   const names = await readdir(path)
   if (names.includes(identityName)) return
-  const own = [lockName, olderHolderName, `${identityName}.new`]
+  const own = [...lockFiles, `${identityName}.new`]
   const foreignFile = names.find((name) => !own.includes(name) && !isSystemFile(name))
   if (foreignFile === undefined) return
   if (names.includes(restoringName)) {

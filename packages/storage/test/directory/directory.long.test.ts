@@ -131,32 +131,21 @@ describe('directory', () => {
     const elsewhere = { ...left, process: '1', boot: 'another' }
     expect(await follows(elsewhere), 'another machine').toBe(false)
     const { pid } = left as { pid: number }
-    expect(await follows({ pid, claim: 0, host: hostname() }), 'an older version').toBe(false)
+    expect(await follows({ pid, claim: 0, host: hostname() }), 'no start time').toBe(false)
     const isLinux = process.platform === 'linux'
     // As in a container that was started again.
     expect(await follows({ ...left, process: '1' }), 'the same id').toBe(isLinux)
     expect(await follows({ ...left, pid: 2 ** 22 + 1 }), 'no such process').toBe(true)
   })
 
-  test('the holder.json of an older version counts too, and a start writes no JSON file', async () => {
+  test('a holder.json that 0.1.0 has left is no foreign file, and a start writes no other JSON file', async () => {
     const path = temporaryDirectory()
-    const first = await open(path)
-    const alive = JSON.parse(readFileSync(join(path, 'lock/holder'), 'utf8')) as object
-    await first.close()
-    const ended = { ...alive, pid: 2 ** 22 + 1 }
-    const follows = async (holders: Readonly<Record<string, object>>): Promise<boolean> => {
-      for (const [name, holder] of Object.entries(holders)) {
-        writeFileSync(join(path, name), JSON.stringify(holder))
-      }
-      const directory = await open(path)
-      expect(readdirSync(path).filter((name) => name.endsWith('.json'))).toEqual(['conclave.json'])
-      await directory.close()
-      return directory.followsCrash
-    }
+    writeFileSync(join(path, 'holder.json'), JSON.stringify({ pid: process.pid }))
+    const directory = await open(path)
+    const files = readdirSync(path).filter((name) => name.endsWith('.json'))
+    await directory.close()
 
-    expect(await follows({ 'holder.json': ended })).toBe(true)
-    expect(await follows({ 'holder.json': ended, 'lock/holder': alive })).toBe(false)
-    expect(await follows({ 'holder.json': alive, 'lock/holder': ended })).toBe(false)
+    expect(files.sort()).toEqual(['conclave.json', 'holder.json'])
   })
 
   test('followsCrash is false for a while if the process before the last one may still live', async () => {

@@ -168,22 +168,6 @@ describe('an open directory', () => {
   )
 
   test.runIf(process.platform === 'linux')(
-    'cannot be opened even if its owner has lost the lock and is a version without claims',
-    async () => {
-      const path = temporaryDirectory()
-      await (await open(path)).close()
-      const older = await Database.openLock(join(path, 'lock'))
-      writeFileSync(join(path, 'holder.json'), JSON.stringify({ pid: process.pid }))
-      loseLock(path)
-
-      expect((await inProcess(path)).said).toBe('DIR_LOCKED')
-      // Another copy of the library in the same process.
-      expect(await outcome(path)).toBe('DIR_LOCKED')
-      await older.close()
-    },
-  )
-
-  test.runIf(process.platform === 'linux')(
     'can be opened after its owner has closed it, although a child has inherited LOCK',
     async () => {
       const path = temporaryDirectory()

@@ -1,6 +1,6 @@
 /**
  * Formats the ensemble-wide part of a peer's status ("facts"): membership changes, fault tolerance and discovery
- * alarms. Older peers omit some fields, and Apache ZooKeeper reports none.
+ * alarms. Apache ZooKeeper reports none.
  */
 import type { Status } from 'conclave'
 import type { Screen } from '../../frame/screen.ts'

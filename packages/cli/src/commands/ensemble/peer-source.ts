@@ -123,7 +123,7 @@ function reportOf(member: Member, status: StatusJson, dir: string): PeerReport {
   if (id !== status.id) {
     const { linked, role, behind, loopDelayMs } = reported ?? {}
     if (linked !== true) return { ...known, role: 'unreachable' }
-    // Older peers do not report their role.
+    // A peer reports its role about a second after its link is up.
     const fallback = id === status.leader ? 'leader' : 'unasked'
     return { ...known, role: role ?? fallback, behind, loopDelayMs }
   }

@@ -46,10 +46,7 @@ export const maxWaitMs = 3_000
 export const recoveryAddress = 'recovery'
 const mark = encode({ type: 'mark' }, false)
 
-/**
- * The server that gets an answer, and its public key. A server on Conclave 0.3.0 has no key, and gets unencrypted
- * answers.
- */
+/** The server that gets a message. With its public key, the message is encrypted. */
 export interface Address {
   readonly server: string
   readonly key?: string | undefined

@@ -126,9 +126,9 @@ export class ServerHub implements LinkListener {
     return link.send({ ...message, key: link.seal.publicKey })
   }
 
-  /** Sends a reply. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
+  /** Sends a reply, which is never plain text. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
   answer(uid: string, response: ClusterResponse): Promise<unknown> {
-    const [server = '', key] = uid.split(' ')
+    const [server = '', key = ''] = uid.split(' ')
     return this.link.send(response, { server, key })
   }
 
@@ -141,9 +141,9 @@ export class ServerHub implements LinkListener {
     }
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
-    const { data, key } = message as RequestFields
+    const { data, key = '' } = message as RequestFields
     // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
-    const uid = key === undefined ? from : `${from} ${key}`
+    const uid = `${from} ${key}`
     if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })
     else if (data?.requestId !== undefined)
       void this.link.send({ type: 'absent', data: { requestId: data.requestId } }, { server: from })

@@ -3,7 +3,7 @@
  * values in the same way, so a client gets the same value from any server.
  *
  * A custom parser can preserve values that JSON changes, such as dates. For servers with such a parser, the JSON also
- * lists these original values. Servers of 0.3.0 ignore that list.
+ * lists these original values.
  */
 import { isAnyArrayBuffer, isDate, isMap, isSet } from 'node:util/types'
 import { MessageType } from 'socket.io-adapter'

@@ -57,7 +57,7 @@ function toneOf(report: PeerReport | undefined): string {
 }
 
 function stateOf(report: PeerReport, isLeader: boolean): string {
-  // Older versions do not report their role, but the leader is known anyway.
+  // A new link has brought no report yet, but the leader is known anyway.
   const role = report.role ?? (isLeader ? 'leader' : undefined)
   return role === undefined ? 'answers' : doing[role]
 }
