@@ -1,5 +1,6 @@
 /** `maps`, beside a service that uses the map. */
-import { join, openMap, type JoinOptions } from 'conclave/recipes'
+import { openMap } from 'conclave/internal'
+import { join, type JoinOptions } from 'conclave/recipes'
 import { expect, onTestFinished, test } from 'vitest'
 import { run } from './captured-screen.ts'
 import { sharedPeer } from './shared-peer.ts'

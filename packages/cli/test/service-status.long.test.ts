@@ -2,7 +2,7 @@
 import { hostname } from 'node:os'
 import { pathToFileURL } from 'node:url'
 import { open } from 'conclave'
-import { inspectService } from 'conclave/backup'
+import { inspectService } from 'conclave/internal'
 import { join } from 'conclave/recipes'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
@@ -115,7 +115,7 @@ test('once --durable ends only when the bucket has its run', async () => {
   const [ensemble, dir, [port]] = [await newUrl(), await folderWith({}), await freePorts(1)]
   await using peer = await open({ dir, ensemble, listen: { host: '127.0.0.1', port } })
   await using session = await peer.session()
-  await session.saved?.()
+  await session.saved()
   const beganMs = Date.now()
 
   const { code } = await run(['once', '/migration', '--durable', '--dir', dir, '--', 'true'])

@@ -32,7 +32,6 @@ const entries = {
   'conclave-socket-io': 'socket-io',
   'conclave-stores': 'stores',
   'conclave-testing': 'testing',
-  'conclave-zookeeper': 'zookeeper',
 }
 
 function configOf(report: string, entry: string, reportTempFolder: string): ExtractorConfig {

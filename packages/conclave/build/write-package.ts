@@ -74,6 +74,7 @@ function sourceOfPackage(target: string): string | undefined {
   const [, name, entry = 'index'] =
     /^(?:@conclave\/([\w-]+)|conclave)(?:\/([\w-]+))?$/.exec(target) ?? []
   if (name !== undefined) return join(root, 'packages', name, 'src', `${entry}.ts`)
+  if (target === 'conclave/internal') return join(root, 'packages/conclave/src/internal.ts')
   return target.startsWith('conclave') ? entries[entry] : undefined
 }
 

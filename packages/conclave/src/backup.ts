@@ -19,11 +19,6 @@ export {
   type Rewound,
 } from './admin/backup/history.ts'
 export { inspectBackup, type BackupInfo } from './admin/backup/inspect-backup.ts'
-export {
-  inspectService,
-  type ServiceInfo,
-  type ServiceReplica,
-} from './admin/backup/inspect-service.ts'
 export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
 export { moveBackup } from './admin/backup/move.ts'
 export {

@@ -3,7 +3,6 @@
  *
  * @module conclave/http
  */
-export { connectToPeer } from './admin/http/admin-connection.ts'
 export {
   appHandler,
   httpHandler,

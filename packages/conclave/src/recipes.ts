@@ -6,7 +6,6 @@
 export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
 export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export { connectToService } from './client/connect-to-service.ts'
-export { openDirectChannels } from './join/direct-channels.ts'
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'
 export {
   App,
@@ -16,17 +15,13 @@ export {
   Counter,
   DirectChannels,
   Election,
-  encodeName,
-  followTopic,
   Group,
   isWaitTimeout,
-  jobCondition,
   JobControl,
   Limiter,
   listPlans,
   Lock,
   Once,
-  openMap,
   overview,
   Partitioner,
   PlanControl,
@@ -36,7 +31,6 @@ export {
   SharedMap,
   systemClock,
   Topic,
-  troubledFirst,
   Value,
   type AppHealth,
   type AppOptions,
@@ -64,7 +58,6 @@ export {
   type HoldCall,
   type HolderOptions,
   type Job,
-  type JobCondition,
   type JobControlOptions,
   type JobFigures,
   type JobFunction,

@@ -80,6 +80,8 @@ const ofSession: Table<Session> = {
   setQuota: (session, call) => session.setQuota('/a/b', { soft: { count: 5 } }, call),
   getQuota: (session, call) => session.getQuota('/a', call),
   sync: (session, call) => session.sync(call),
+  // The outcome of a cancelled wait is always `unknown`: see the tests of durable work.
+  saved: 'other',
   reached: async (session, call) => {
     const { stat } = await session.get('/a')
     return session.reached(stat.czxid, call)

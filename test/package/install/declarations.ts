@@ -17,14 +17,13 @@ const modules = [
 const uses = `
 import { connect, CoordinationError, open, type Peer, type Session } from 'conclave'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { parseServer } from 'conclave/zookeeper'
 
 export async function use(session: Session): Promise<readonly unknown[]> {
   // @ts-expect-error A path is a string.
   await session.get(1)
   const peer: Peer = await open({ id: 1, dir: 'data', ensemble: 'standalone' })
   const kit: TestEnsemble = await ensemble({ peers: 3 })
-  return [peer, kit, connect, parseServer, new CoordinationError('NO_NODE', '').outcome]
+  return [peer, kit, connect, new CoordinationError('NO_NODE', '').outcome]
 }
 `
 

@@ -1,5 +1,6 @@
 /** Every public call that takes a `timeoutMs`, for time-limits.long.test.ts. Only `followTopic` needs the real clock. */
 import type { Call, Session } from 'conclave'
+import { openMap } from 'conclave/internal'
 import {
   Barrier,
   Cache,
@@ -10,7 +11,6 @@ import {
   listPlans,
   Lock,
   Once,
-  openMap,
   overview,
   PlanControl,
   ReadWriteLock,
@@ -329,7 +329,7 @@ export const timedCalls: Calls = {
     scan: (session, call) => drain(session.scan('/shop', call)),
     sync: (session, call) => session.sync(call),
     reached: (session, call) => session.reached((2 ** 40) as never, call),
-    saved: (session, call) => session.saved!(call),
+    saved: (session, call) => session.saved(call),
     authenticate: (session, call) => session.authenticate('digest', 'a:b', call),
     close: (session, call) => session.close(call),
   }),

@@ -1,7 +1,7 @@
 /** Parses the flags of `conclave serve`. They override the configuration file. */
 import { parseArgs } from 'node:util'
 import type { EnsembleDiscovery, OpenOptions } from 'conclave'
-import { parseServer } from 'conclave/zookeeper'
+import { parseServer } from 'conclave/internal'
 import { isDatabaseUrl } from './place-url.ts'
 import { serveFlags, omitUndefined, type HttpAddress, type ServeOptions } from './serve-options.ts'
 import { credentialsIn, secretsIn } from './text-file.ts'

@@ -6,7 +6,7 @@
  */
 import { dirname, join, resolve } from 'node:path'
 import type { OpenOptions } from 'conclave'
-import { fourLetterWords, parseServer, type ServerLine } from 'conclave/zookeeper'
+import { fourLetterWords, parseServer, type ServerLine } from 'conclave/internal'
 import type { Configuration, Renewed } from './configuration.ts'
 import { Properties } from './properties.ts'
 import {

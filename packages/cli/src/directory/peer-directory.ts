@@ -55,7 +55,7 @@ export class PeerDirectory {
 
   /** Returns whether a peer runs there. Rejects if this user may not reach it. */
   async isRunning(): Promise<boolean> {
-    const { connectToPeer } = await import('conclave/http')
+    const { connectToPeer } = await import('conclave/internal')
     const socket = connectToPeer(this.dir)
     return new Promise((found, reject: (error: Error) => void) => {
       socket.once('connect', () => {
@@ -97,7 +97,7 @@ export class PeerDirectory {
   /** Asks the running peer, and returns the body of its answer. Rejects if the peer has refused. */
   async open({ path, body, signal, timeoutMs }: PeerRequest): Promise<AsyncIterable<Buffer>> {
     await this.assertRunning()
-    const { connectToPeer } = await import('conclave/http')
+    const { connectToPeer } = await import('conclave/internal')
     const createConnection = (): Socket => connectToPeer(this.dir)
     const headers = { host: 'peer', 'content-type': 'application/json' }
     const method = body === undefined ? 'GET' : 'POST'

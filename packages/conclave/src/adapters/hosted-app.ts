@@ -35,15 +35,8 @@ export interface AdapterOptions {
   readonly close?: Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
 
-/**
- * `AdapterOptions` with a loosely typed `source`, so that code that reads it as a `SessionSource` or a string compiles.
- * Options that are passed in are still type-checked, because they must match both parts of the intersection.
- */
-export type HostedAppOptions = AdapterOptions & {
-  /** What opens sessions. See `AdapterOptions`. */
-  // oxlint-disable-next-line typescript/no-explicit-any
-  readonly source?: any
-}
+/** Another name for `AdapterOptions`. */
+export type HostedAppOptions = AdapterOptions
 
 /** The options that `startApp` knows. */
 export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const

@@ -140,7 +140,7 @@ test('the undo of a restore keeps the writes that were saved during its upload',
     folders.afterRequest = undefined
     await nowApart()
     await session.create('/c')
-    await session.saved?.()
+    await session.saved()
   }
   const { undoAt } = await restore()
 

@@ -19,7 +19,7 @@ test('an export separates a copied prefix from the original service', async () =
   await using production = await open(await replicaOf(folder))
   const session = await production.session()
   await session.create('/kept')
-  await session.saved?.()
+  await session.saved()
   cpSync(folder, copy, { recursive: true })
   await using joined = await open(await replicaOf(copy))
   await joined.ready()

@@ -18,8 +18,8 @@ test('a durable write survives the loss of all replicas, and a plain one does no
 test('saved() covers a write that is still in flight', async () => {
   const { app, loseAll } = await service()
   const session = await app.session()
-  await session.saved!()
-  await Promise.all([session.create('/a'), session.saved!()])
+  await session.saved()
+  await Promise.all([session.create('/a'), session.saved()])
   await loseAll()
 
   expect(await (await app.session()).exists('/a')).toBeDefined()

@@ -6,7 +6,7 @@ import { ScriptedWorld, settle } from '../remote/scripted-world.ts'
 /** Calls `saved()` in a session that has seen zxid 7, and returns once the save ping is sent. */
 async function asking(world = new ScriptedWorld({ chroot: '/shop' })) {
   const call = { state: 'waiting', reason: '' }
-  world.session.saved!({ onWait: (reason) => (call.reason = reason) }).then(
+  world.session.saved({ onWait: (reason) => (call.reason = reason) }).then(
     () => (call.state = 'saved'),
     () => (call.state = 'failed'),
   )

@@ -34,7 +34,7 @@ async function replica() {
     await add()
     const session = await app.session()
     let reason = ''
-    const waiting = session.saved!({ onWait: (text) => (reason = text) })
+    const waiting = session.saved({ onWait: (text) => (reason = text) })
     await expect.poll(() => reason).toContain(options.ensemble)
     expect(await ending(app.durable(add, { timeoutMs: 100 }))).toMatchObject(unsaved)
     await meanwhile?.()

@@ -29,9 +29,8 @@ test('the options among the sources of join can be passed to share, and can name
   expectTypeOf({ ...peer, replica: false } satisfies JoinSource).toExtend<Options>()
 })
 
-test('the source of an adapter takes the options of a peer, and reads as a source of sessions', () => {
-  type Read = { readonly source?: SessionSource | string | undefined }
-  expectTypeOf<Pick<HostedAppOptions, 'source'>>().toExtend<Read>()
+test('the source of an adapter takes the options of a peer', () => {
+  expectTypeOf<HostedAppOptions['source']>().toEqualTypeOf<JoinSource | undefined>()
   expectTypeOf({ path: '/shop', source: peer }).toExtend<HostedAppOptions>()
   expectTypeOf({ path: '/shop', source: 7 }).not.toExtend<HostedAppOptions>()
   const options: HostedAppOptions = {

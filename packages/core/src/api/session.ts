@@ -277,10 +277,8 @@ export interface Session extends AsyncDisposable {
   /**
    * Waits until the shared storage has everything that this session has written or seen. Without shared storage, it waits for no
    * upload. Rejects with the outcome `unknown` if the call is cancelled, or the session ends first.
-   *
-   * Every session of this library has the method. A wrapper must forward it, or `durable` fails with `UNIMPLEMENTED`.
    */
-  saved?(options?: SavedOptions): Promise<void>
+  saved(options?: SavedOptions): Promise<void>
   /**
    * Reads a znode synchronously, as this peer has applied it. Returns `undefined` if it does not exist.
    *

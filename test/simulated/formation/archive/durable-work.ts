@@ -56,7 +56,7 @@ export class DurableWork {
       const age = this.#random.integer(0, 1) * this.#random.integer(0, 8)
       await this.#runOnce(session, `/once-${Math.floor(world.nowMs / keyMs) - age}`)
       const path = await world.oracle.record(replica, session)
-      await session.saved!()
+      await session.saved()
       world.covered.push('a confirmed write')
       // The auditor looks for its saved writes in every later ensemble.
       if (!this.#auditor.saved.some((one) => one.path === path))

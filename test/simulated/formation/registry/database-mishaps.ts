@@ -74,7 +74,7 @@ export async function losePrimary(deployment: Deployment, writeCount: number): P
   const work = async (): Promise<void> => {
     for (;;) {
       const { path } = await session.create('/invoice-', '', { sequential: true })
-      await session.saved!()
+      await session.saved()
       confirmed.push(path)
     }
   }

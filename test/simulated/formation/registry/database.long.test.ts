@@ -47,7 +47,7 @@ describe('a database', () => {
     const sinceMs = world.nowMs
     for (let count = 0; count < 10; count += 1) {
       await session.create('/durable-', '', { sequential: true })
-      await session.saved!()
+      await session.saved()
     }
     expect(world.nowMs - sinceMs).toBeLessThan(2_000)
     const { stat } = await session.create('/plain')
@@ -90,7 +90,7 @@ describe('a database', () => {
     await rest(deployment)
     bucket.replicatedWriteCount = 1
     await session.create('/invoice')
-    const saved = session.saved!().then(() => world.nowMs)
+    const saved = session.saved().then(() => world.nowMs)
     await world.advance(2_000)
     Object.assign(bucket, { standby: undefined, replicatedWriteCount: Infinity })
     const returnedMs = world.nowMs

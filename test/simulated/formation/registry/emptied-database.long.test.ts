@@ -27,7 +27,7 @@ describe('objects without a head', () => {
       await world.advance(20_000)
       const session = await pods[0]!.replica.peer.session()
       await session.create('/invoice')
-      await session.saved!()
+      await session.saved()
       bucket.delayMsOf = (_, key) => (key.includes('/snapshot-') ? 40_000 : 0)
       keepOnlyLastRun(deployment)
       await world.advance(38_000)

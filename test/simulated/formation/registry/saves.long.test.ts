@@ -23,7 +23,7 @@ async function save(
 ): Promise<number> {
   const { stat } = await session.create('/saved-', '', { sequential: true })
   const sinceMs = world.nowMs
-  await session.saved!({ timeoutMs })
+  await session.saved({ timeoutMs })
   expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
   return world.nowMs - sinceMs
 }
@@ -124,7 +124,7 @@ describe('a save', () => {
     await world.settle()
     const session = await sessionOn(await service.add())
     await bucket.place.put('chains/left-over', Buffer.from(''))
-    await session.saved!({ timeoutMs: 1_000 })
+    await session.saved({ timeoutMs: 1_000 })
 
     expect(world.warningTexts.join()).toContain('the leader lacks the option backup')
   })

@@ -1,6 +1,6 @@
 /** The checks of `conclave doctor` for the option `backup`, and for a bucket as the ensemble. */
 import type { BackupStatus } from 'conclave'
-import type { ServiceReplica } from 'conclave/backup'
+import type { ServiceReplica } from 'conclave/internal'
 import type { Limits } from '../../frame/command.ts'
 import { serviceStates } from '../ensemble/service-status.ts'
 import { addressesIn } from '../ensemble/words.ts'
@@ -27,7 +27,7 @@ export async function bucketFindings(url: string, { signal }: Limits): Promise<r
 export async function serviceFindings(url: string, limits: Limits): Promise<readonly Finding[]> {
   const access = await bucketFindings(url, limits)
   if (!access.every(({ ok }) => ok)) return access
-  const { inspectService } = await import('conclave/backup')
+  const { inspectService } = await import('conclave/internal')
   const { state, replicas } = await inspectService(url, { signal: limits.signal })
   const members = replicas.filter(({ role }) => role !== 'waiting')
   return [

@@ -114,7 +114,7 @@ interface PublicAlarms extends Pick<Alarms, 'otherEnsembles'> {
 }
 
 function parseEnsmReply(answer: string): EnsmReply {
-  // An older peer closes the connection without an answer, and has no discovery.
+  // Apache ZooKeeper without a leader is asked too, and closes the connection without an answer.
   if (answer === '') return {}
   if (!answer.startsWith('{')) throw new Error(`${answer.trim().replace(/\.$/, '')}; use --dir`)
   const parsed = JSON.parse(answer) as EnsembleFacts | PublicAlarms
@@ -208,7 +208,7 @@ class ZooKeeperSource implements EnsembleSource {
     const session = await this.#ensemble.rootSession()
     const found = await session.find('/zookeeper/config', this.#limits)
     const text = Buffer.from(found?.data ?? '').toString()
-    const { parseServer } = await import('conclave/zookeeper')
+    const { parseServer } = await import('conclave/internal')
     const members = [...text.matchAll(/^server\.(\d+)=(.*)$/gm)].flatMap(([, id, line = '']) => {
       const server = parseServer(Number(id), line)
       if (typeof server === 'string') return []

@@ -100,7 +100,7 @@ function findSchedules(invocation: Invocation, given: string): Promise<Place> {
 
 async function list(invocation: Invocation, path: string): Promise<undefined> {
   const { screen, isJson } = invocation
-  const { jobCondition, troubledFirst } = await import('conclave/recipes')
+  const { jobCondition, troubledFirst } = await import('conclave/internal')
   const found = await readOverview(invocation, path)
   const nowMs = wallMs()
   const listed = troubledFirst(scheduledIn(found), nowMs).map((job) => {

@@ -128,7 +128,7 @@ async function mapOf(invocation: MapsInvocation, access: 'read' | 'write'): Prom
   const { path } = await findItem(invocation, values[1] ?? '', mapKind)
   const session = await creatingSession(ensemble, flags.acl)
   const inherits = access === 'write' && flags.acl === undefined
-  const { openMap } = await import('conclave/recipes')
+  const { openMap } = await import('conclave/internal')
   return openMap(inherits ? await withAclOf(session, path, limits) : session, path, limits)
 }
 

@@ -1,5 +1,5 @@
 /** `conclave status URL`: what a service's bucket says about it. No replica is asked. */
-import type { ServiceInfo } from 'conclave/backup'
+import type { ServiceInfo } from 'conclave/internal'
 import { wallMs } from '../../frame/clock.ts'
 import type { Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
@@ -19,7 +19,7 @@ export async function showService(
   url: string,
   { screen, isJson, limits }: Invocation,
 ): Promise<number> {
-  const { inspectService } = await import('conclave/backup')
+  const { inspectService } = await import('conclave/internal')
   const info = await inspectService(url, { signal: limits.signal })
   const { state, ensembleId, replicas, backedUpAt } = info
   const [ok, reason] = [state === 'running', serviceStates[state]]

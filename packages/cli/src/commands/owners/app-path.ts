@@ -85,7 +85,7 @@ async function checkPath(
 }
 
 async function pathOf(joined: string, folder: Folder, name: string): Promise<string> {
-  const { encodeName } = await import('conclave/recipes')
+  const { encodeName } = await import('conclave/internal')
   return childPath(childPath(joined, folder), encodeName(name, 'the argument'))
 }
 

@@ -19,7 +19,7 @@ export async function followDirect(
       'a port for ZooKeeper clients has no direct channels: pass the ensemble of the service as --to, or --dir',
     )
   }
-  const { openDirectChannels } = await import('conclave/recipes')
+  const { openDirectChannels } = await import('conclave/internal')
   const done = new AbortController()
   const signal = AbortSignal.any([limits.signal, done.signal])
   let lastWrite = Promise.resolve()

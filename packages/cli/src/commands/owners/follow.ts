@@ -37,7 +37,7 @@ missing there. With --direct, the channel takes the place of the offset.`,
       return followDirect(invocation, flags.app, leftCount)
     }
     const { session, path } = await resolveZnode(invocation, 'topics', flags)
-    const { followTopic } = await import('conclave/recipes')
+    const { followTopic } = await import('conclave/internal')
     await whileWaiting(session, invocation, async (signal) => {
       for await (const event of await followTopic(session, path, { since: flags.since, signal })) {
         await screen.write(isJson ? jsonLine(printable(event)) : textOf(event))

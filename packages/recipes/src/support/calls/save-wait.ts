@@ -18,11 +18,8 @@ interface Reporter {
 }
 
 /** Throws `UNIMPLEMENTED` for a session of the application's own making that cannot confirm anything. */
-export function requireSaved(
-  session: Session,
-  name: string,
-): asserts session is Session & Required<Pick<Session, 'saved'>> {
-  if (session.saved !== undefined) return
+export function requireSaved(session: Session, name: string): void {
+  if (typeof session.saved === 'function') return
   const message = `${name} cannot wait for the shared storage: its session has no method saved(); let the wrapper of the session forward it`
   throw new CoordinationError('UNIMPLEMENTED', message)
 }

@@ -1,0 +1,20 @@
+/**
+ * What the command line needs beside the public entries. The installed package does not export this entry, so its names
+ * can change with any release.
+ */
+export {
+  encodeName,
+  followTopic,
+  jobCondition,
+  openMap,
+  troubledFirst,
+  type JobCondition,
+} from '@conclave/recipes'
+export { fourLetterWords, parseServer, type ServerLine } from '@conclave/zookeeper'
+export {
+  inspectService,
+  type ServiceInfo,
+  type ServiceReplica,
+} from './admin/backup/inspect-service.ts'
+export { connectToPeer } from './admin/http/admin-connection.ts'
+export { openDirectChannels } from './join/direct-channels.ts'
