@@ -28,6 +28,7 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
   net: ['msgpackr'],
   recipes: ['croner', 'msgpackr'],
   conclave: [
+    '@exodus/bytes',
     '@aws-sdk/client-s3',
     '@azure/identity',
     '@azure/storage-blob',
@@ -121,7 +122,7 @@ describe('packages', () => {
   })
 
   test('only the adapters import the packages that applications may lack', () => {
-    const hosts = mayDependOn['conclave'] ?? []
+    const hosts = Object.keys(readManifest('package.json').peerDependencies ?? {})
     // The storage drivers import only types, and load their SDK when they are used.
     const strays = inPackages
       .filter(

@@ -32,8 +32,6 @@ test('no warning is emitted without its link', () => {
   const emits = /import \{[^}]*emitWarning|process\.emit(Warning|\('warning')/
 
   expect(sources.filter((path) => emits.test(readText(path)))).toEqual([
-    // The command may use only the public API, so it writes its one link itself.
-    'packages/cli/src/frame/connection.ts',
     'packages/runtime/src/warning.ts',
   ])
 })

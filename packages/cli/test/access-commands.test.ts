@@ -27,6 +27,7 @@ test('an auth file is the same identity in each encoding, or is refused', async 
     marked: text,
     utf16,
     unmarked: utf16.subarray(2),
+    latin1: Buffer.from('ann:größe', 'latin1'),
   })
   const { to } = await servedAt({ port: 0 })
   const as = (file: string, ...args: string[]) =>
@@ -34,7 +35,8 @@ test('an auth file is the same identity in each encoding, or is refused', async 
 
   expect((await as('utf16', 'create', '/prices', '12', '--acl', 'auth::all')).code).toBe(0)
   for (const file of ['plain', 'marked']) expect((await as(file, 'get', '/prices')).code).toBe(0)
-  expect((await as('unmarked', 'get', '/prices')).notes).toContain('is not text in UTF-8')
+  for (const file of ['unmarked', 'latin1'])
+    expect((await as(file, 'get', '/prices')).notes).toContain('save it as UTF-8')
 })
 
 test('commands authenticate with a JAAS file, and read and set ACLs and quotas', async () => {

@@ -12,14 +12,14 @@ export interface CaptureOptions {
   /** Ends the command. */
   readonly signal?: AbortSignal
   readonly isTerminal?: boolean
-  readonly input?: string | Uint8Array | AsyncIterable<string>
+  readonly input?: string | Uint8Array | AsyncIterable<Uint8Array>
   /** Called after each write with everything so far. */
   readonly onOutput?: (out: string) => void
   /** Called with each text that only a terminal shows. */
   readonly onProgress?: (text: string) => void
 }
 
-function inputOf(input: string | Uint8Array | AsyncIterable<string>): Readable {
+function inputOf(input: string | Uint8Array | AsyncIterable<Uint8Array>): Readable {
   const isWhole = typeof input === 'string' || input instanceof Uint8Array
   return Readable.from(isWhole ? [Buffer.from(input)] : input)
 }

@@ -38,8 +38,13 @@ describe('a properties file', () => {
     expect((await read(text)).text('dataDir')).toBe(value)
   })
 
-  test('in ISO-8859-1 or in UTF-8 has the same letters', async () => {
-    expect((await read(Buffer.from('dataDir=/é', 'latin1'))).text('dataDir')).toBe('/é')
+  test('may have comments in ISO-8859-1, but a value in it is refused', async () => {
+    const latin1 = await read(Buffer.from('# données\nclientPort=1\ndataDir=/é', 'latin1'))
+
+    expect(latin1.text('clientPort')).toBe('1')
+    expect(() => latin1.text('dataDir')).toThrow(
+      ':3: dataDir is not text in UTF-8: save it as UTF-8',
+    )
     expect((await read('dataDir=/é')).text('dataDir')).toBe('/é')
   })
 
@@ -111,6 +116,5 @@ describe('a warning names the line of', () => {
     expect(await notesFor('dataDir=é')).toEqual([
       ':2: dataDir is read as UTF-8, but ZooKeeper reads ISO-8859-1: write \\u00e9 for é, which both understand',
     ])
-    expect(await notesFor(Buffer.from('dataDir=é', 'latin1'))).toEqual([])
   })
 })

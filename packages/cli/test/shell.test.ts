@@ -21,6 +21,14 @@ test('a script in UTF-16 is read', async () => {
   })
 })
 
+test('a script in ISO-8859-1 ends at the first line that does not decode, and may have comments', async () => {
+  const input = Buffer.from('# größe\ncreate /misread größe\n', 'latin1')
+  const { code, notes } = await run(['shell', '--to', shared().to], { input })
+
+  expect([code, notes]).toEqual([2, expect.stringContaining('save it as UTF-8')])
+  expect((await type('get /misread')).notes).toContain('/misread')
+})
+
 test('all commands run in one session', async () => {
   const lines = [
     '# a comment',
@@ -41,12 +49,12 @@ test('a watch after other commands does not begin with a gap', async () => {
   const { session, to } = shared()
   await session.create('/watched')
   let shown = ''
-  const lines = async function* (): AsyncGenerator<string> {
-    yield 'stat /watched\n'
+  const lines = async function* (): AsyncGenerator<Buffer> {
+    yield Buffer.from('stat /watched\n')
     await vi.waitUntil(() => shown !== '', 60_000)
     await session.create('/elsewhere')
     shown = ''
-    yield 'watch /watched --count 1\n'
+    yield Buffer.from('watch /watched --count 1\n')
     await vi.waitUntil(async () => {
       await session.set('/watched', 'x')
       return shown !== ''

@@ -25,7 +25,7 @@ describe.each(saved)('in %s', (_name, save) => {
     const { options } = await readJsonFile(join(folder, 'peer.json'))
 
     expect(options.dir).toBe('données')
-    expect([options.secret].flat()).toContain(secret)
+    expect(options.secret).toBe(secret)
   })
 
   test('zoo.cfg, its dynamic configuration, myid and certificates are read', async () => {
@@ -50,7 +50,7 @@ describe.each(saved)('in %s', (_name, save) => {
     const { options } = await configurationOf(await readFlags(files))
 
     expect(options.tls?.ca).toBe('authority')
-    expect([options.secret].flat()).toContain(secret)
+    expect(options.secret).toBe(secret)
   })
 })
 
@@ -64,22 +64,24 @@ describe('a secret', () => {
     ['an empty line at its end', `${secret}\n\n`],
     ['a space at its end', `${secret} \r\n`],
     ['an empty line before it', `\n${secret}`],
-  ])('is known with %s, and without', async (_name, text) => {
-    expect(await read(text)).toEqual([text.replace(/\r?\n$/, ''), secret])
+  ])('is the same with %s', async (_name, text) => {
+    expect(await read(text)).toBe(secret)
   })
 
   test('of several lines is the same with line breaks of Windows', async () => {
-    expect(await read(`${secret}\r\n${secret}\r\n`)).toContain(`${secret}\n${secret}`)
+    expect(await read(`${secret}\r\n${secret}\r\n`)).toBe(`${secret}\n${secret}`)
   })
 
   test('that is too short is refused', async () => {
     await expect(read(' \n')).rejects.toThrow('has 0 characters, at least 16 are needed')
   })
 
-  test('of any bytes is read as earlier versions read it', async () => {
-    const bytes = Buffer.from(`${secret} été`, 'latin1')
-
-    expect(await read(bytes)).toContain(bytes.toString('utf8'))
+  test.each([
+    ['ISO-8859-1', Buffer.from(`${secret} été`, 'latin1')],
+    ['UTF-16 that is cut short', utf16(secret).subarray(0, -1)],
+    ['random bytes', Buffer.from('9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822c', 'hex')],
+  ])('in %s is refused', async (_name, bytes) => {
+    await expect(read(bytes)).rejects.toThrow('is not text in UTF-8: save it as UTF-8')
   })
 })
 
@@ -128,7 +130,7 @@ test('a certificate may have comments in any encoding, but must be text', async 
   const folder = await folderWith({ pem, der: Buffer.from([0x30, 0x82, 0x00, 0x10]) })
   const read = async (name: string) => (await readFlags(['--tls-ca', join(folder, name)])).tls?.()
 
-  expect(await read('pem')).toEqual({ ca: 'friendlyName: clé\n-----BEGIN' })
+  expect(await read('pem')).toEqual({ ca: 'friendlyName: cl\ufffd\n-----BEGIN' })
   await expect(read('der')).rejects.toThrow('or specify a readable PEM file')
 })
 

@@ -24,6 +24,7 @@ const hasTools = existsSync(join(root, 'node_modules/tsx'))
 
 /** test/package/install/fresh-clone.ts checks that these build the same bytes as all development dependencies. */
 const buildTools = [
+  '@exodus/bytes',
   '@types/node',
   'esbuild',
   'rollup',

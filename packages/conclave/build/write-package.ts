@@ -18,7 +18,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join, normalize, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { transform } from 'esbuild'
+import { build as bundleFiles, transform } from 'esbuild'
 import {
   rollup,
   type Plugin,
@@ -74,8 +74,31 @@ function sourceOfPackage(target: string): string | undefined {
   const [, name, entry = 'index'] =
     /^(?:@conclave\/([\w-]+)|conclave)(?:\/([\w-]+))?$/.exec(target) ?? []
   if (name !== undefined) return join(root, 'packages', name, 'src', `${entry}.ts`)
-  if (target === 'conclave/internal') return join(root, 'packages/conclave/src/internal.ts')
+  if (entry.startsWith('internal')) return join(root, 'packages/conclave/src', `${entry}.ts`)
   return target.startsWith('conclave') ? entries[entry] : undefined
+}
+
+/** Copies what we use of `@exodus/bytes` into `dist`, with its licence. It has only ES modules, which Jest cannot load (ADR 0073). */
+const decoder: Plugin = {
+  name: 'decoder',
+  resolveId: (target) => (target.startsWith('@exodus/bytes/') ? `\0${target}` : null),
+  async load(id) {
+    if (!id.startsWith('\0@exodus/bytes/')) return null
+    const { outputFiles } = await bundleFiles({
+      absWorkingDir: root,
+      entryPoints: [id.slice(1)],
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+      write: false,
+    })
+    return { code: outputFiles[0]?.text ?? '', map: { mappings: '' } }
+  },
+  banner({ moduleIds }) {
+    if (!moduleIds.some((id) => id.startsWith('\0@exodus/bytes/'))) return ''
+    const licence = readFileSync(join(root, 'node_modules/@exodus/bytes/LICENSE'), 'utf8')
+    return `/*! This file contains parts of @exodus/bytes.\n\n${licence}*/`
+  },
 }
 
 /** Reads our sources: finds the packages, takes the types away, says where the worker is. */
@@ -131,7 +154,9 @@ const withMaps = {
 
 /** Names a shared file after the package that most of it comes from, for stack frames without source maps. */
 function chunkName({ moduleIds }: PreRenderedChunk): string {
-  const owners = moduleIds.map((id) => relative(join(root, 'packages'), id).split(sep)[0] ?? '')
+  const owners = moduleIds
+    .filter((id) => id.startsWith(root))
+    .map((id) => relative(join(root, 'packages'), id).split(sep)[0] ?? '')
   const countOf = (owner: string): number => owners.filter((one) => one === owner).length
   return `${owners.toSorted((a, b) => countOf(b) - countOf(a))[0] ?? 'conclave'}-[name].cjs`
 }
@@ -150,7 +175,7 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
       'webpack-sdks': join(root, 'packages/conclave/src/archive/sdk/webpack-sdks.ts'),
     },
     external,
-    plugins: [sources, untraced],
+    plugins: [decoder, sources, untraced],
     treeshake: { moduleSideEffects: false },
     // Nothing but a shell may load `main`, which runs a command.
     preserveEntrySignatures: 'strict',

@@ -77,6 +77,18 @@ describe('connect', () => {
     await connected(at(withoutSasl, port), { sasl: ann })
   })
 
+  test('refuses a password of a JAAS file that does not decode, but not a comment', async () => {
+    const text = '// für\nClient { a.Module required username=ann password="pä"; };'
+    const jaasFile = await fileWith(
+      Buffer.from(`${text}\nServer { a.B required user_a=b; };`, 'latin1'),
+    )
+    const { port } = await served({ sasl: { jaasFile } })
+
+    await expect(connect(at(port), { sasl: { jaasFile } })).rejects.toThrow(
+      'section Client is not text in UTF-8: save it as UTF-8',
+    )
+  })
+
   test('and a peer read one JAAS file, also as Windows saves it', async () => {
     const jaasFile = await fileWith(
       Buffer.from(

@@ -6,7 +6,8 @@
  * `C:\data\` with the next line. Here a backslash is literal before a letter or digit (except in `\u0041`), and at the
  * end of a line if the next line is a setting or a comment.
  */
-import { readAnyText, type TextFile } from './text-file.ts'
+import { isMisread, misreadAdvice } from 'conclave/internal-text'
+import { readCommentedText } from './text-file.ts'
 import { UsageError } from './usage.ts'
 
 /** Remembers the line of each key for error messages, and which keys were read. */
@@ -21,12 +22,14 @@ export class Properties {
   }
 
   static async read(file: string): Promise<Properties> {
-    return new Properties(file, parseProperties(await readAnyText(file)))
+    return new Properties(file, parseProperties(await readCommentedText(file)))
   }
 
   text(key: string): string | undefined {
     this.#readKeys.add(key)
     const value = this.#properties.get(key)?.value
+    if (isMisread(value ?? ''))
+      throw new UsageError(`${this.placeOf(key)}: ${key} ${misreadAdvice}`)
     return value === '' ? undefined : value
   }
 
@@ -84,7 +87,7 @@ export interface Property {
   readonly warning: string | undefined
 }
 
-function parseProperties({ text, encoding }: TextFile): ReadonlyMap<string, Property> {
+function parseProperties(text: string): ReadonlyMap<string, Property> {
   const properties = new Map<string, Property>()
   for (const { content, line } of logicalLines(text)) {
     const [, key = '', value = ''] = setting.exec(content) ?? []
@@ -92,7 +95,7 @@ function parseProperties({ text, encoding }: TextFile): ReadonlyMap<string, Prop
     properties.set(unescaped(key).trim(), {
       value: unescaped(value).trim(),
       line,
-      warning: warningFor(value, encoding),
+      warning: warningFor(value),
     })
   }
   return properties
@@ -143,17 +146,17 @@ function unescaped(text: string): string {
 }
 
 /** Returns a warning for a common mistake, where Java would not read the value as its author intended. */
-function warningFor(value: string, encoding: TextFile['encoding']): string | undefined {
+function warningFor(value: string): string | undefined {
   if (value === '') return 'is empty: the default counts'
   if (/\\(?:[a-zA-Z\d]|$)/.test(value.replace(escape, ''))) {
     return 'has a backslash, which ZooKeeper drops: write two, which both understand'
   }
   if (/^(["']).*\1\s*$/.test(value)) return 'has quotation marks, which are part of it: remove them'
   if (/\s#/.test(value)) return 'has a #, which is part of it: write a comment on its own line'
-  // ZooKeeper always reads ISO-8859-1. We use the file's actual encoding, so warn where the results differ.
-  const letter = encoding === 'ISO-8859-1' ? undefined : /\P{ASCII}/u.exec(value)?.[0]
+  // ZooKeeper always reads ISO-8859-1. We read UTF-8, so warn where the results differ.
+  const letter = /\P{ASCII}/u.exec(value)?.[0]
   if (letter === undefined) return undefined
   const units = letter.split('').map((unit) => unit.charCodeAt(0).toString(16).padStart(4, '0'))
   const both = `write ${units.map((unit) => `\\u${unit}`).join('')} for ${letter}`
-  return `is read as ${encoding}, but ZooKeeper reads ISO-8859-1: ${both}, which both understand`
+  return `is read as UTF-8, but ZooKeeper reads ISO-8859-1: ${both}, which both understand`
 }

@@ -1,16 +1,10 @@
-/** Reads configuration files, certificates and secrets. Detects UTF-8 and UTF-16, and strips the byte order mark. */
-import { isUtf8 } from 'node:buffer'
+/** Reads configuration files, certificates and secrets, in UTF-8, or in UTF-16 with a byte order mark. */
 import { createReadStream } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Readable } from 'node:stream'
-import { TextDecoder } from 'node:util'
 import type { OpenOptions } from 'conclave'
+import { isMisread, misreadAdvice, savedText } from 'conclave/internal-text'
 import { reasonOf, UsageError } from './usage.ts'
-
-export interface TextFile {
-  readonly text: string
-  readonly encoding: 'UTF-8' | 'UTF-16' | 'ISO-8859-1'
-}
 
 interface Messages {
   /** The start of an error message: the setting that names the file, and a colon. */
@@ -19,65 +13,28 @@ interface Messages {
   readonly fix?: string
 }
 
-/** Reads a file in UTF-8 or UTF-16. Throws a `UsageError` if it cannot be read, or is not text. */
+/** Reads a file. Throws a `UsageError` if it cannot be read, or any part of it does not decode. */
 export async function readText(file: string, messages: Messages = {}): Promise<string> {
-  const { text, encoding } = await readAnyText(file, messages)
-  // Guessing the encoding could silently corrupt a secret or a path.
-  if (encoding === 'ISO-8859-1') throw notText(file, messages)
+  const text = await readCommentedText(file, messages)
+  if (isMisread(text)) throw notText(file, messages)
   return text
 }
 
-/** Reads a file like `readText`. A file that is not in UTF-8 or UTF-16 is read as ISO-8859-1. */
-export async function readAnyText(file: string, messages: Messages = {}): Promise<TextFile> {
-  const decoded = decode(await readBytes(file, messages))
-  // NUL characters indicate a binary file, or UTF-16 without a byte order mark.
-  if (decoded.text.includes('\0')) throw notText(file, messages)
-  return decoded
-}
-
-/** Reads a file. Throws a `UsageError` if it cannot be read. */
-export async function readBytes(file: string, messages: Messages = {}): Promise<Buffer> {
+/** Reads a file whose comments may be in any encoding. The caller checks its values with `isMisread`. */
+export async function readCommentedText(file: string, messages: Messages = {}): Promise<string> {
   const { before = '', fix = 'specify a readable file' } = messages
-  return readBounded(createReadStream(file), file).catch((error: unknown) => {
+  const bytes = await readBounded(createReadStream(file), file).catch((error: unknown) => {
     throw new UsageError(`${before}${reasonOf(error)}; ${fix}`)
   })
-}
-
-/** Returns the text of these bytes, without a byte order mark. */
-export function decode(bytes: Buffer): TextFile {
-  const utf16 = utf16Of(bytes)
-  // Decoders remove the byte order mark.
-  if (utf16 !== undefined) return { text: new TextDecoder(utf16).decode(bytes), encoding: 'UTF-16' }
-  if (isUtf8(bytes)) return { text: new TextDecoder().decode(bytes), encoding: 'UTF-8' }
-  return { text: bytes.toString('latin1'), encoding: 'ISO-8859-1' }
-}
-
-/** Yields the text of a stream in UTF-8 or UTF-16. */
-export async function* decodeStream(
-  stream: AsyncIterable<Buffer | string>,
-): AsyncGenerator<string> {
-  let decoder: TextDecoder | undefined
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of stream) {
-    bytes = Buffer.concat([bytes, Buffer.from(chunk)])
-    // Wait for more input: this byte may be the first half of a byte order mark.
-    if (decoder === undefined && bytes.length === 1 && bytes.readUInt8() >= 0xfe) continue
-    decoder ??= new TextDecoder(utf16Of(bytes))
-    yield decoder.decode(bytes, { stream: true })
-    bytes = Buffer.alloc(0)
-  }
-  yield (decoder ?? new TextDecoder()).decode(bytes)
-}
-
-function utf16Of(bytes: Buffer): 'utf-16le' | 'utf-16be' | undefined {
-  const mark = bytes.toString('latin1', 0, 2)
-  if (mark === '\xFF\xFE') return 'utf-16le'
-  return mark === '\xFE\xFF' ? 'utf-16be' : undefined
+  const text = savedText(bytes)
+  // NUL characters indicate a binary file, or UTF-16 without a byte order mark.
+  if (text.includes('\0')) throw notText(file, messages)
+  return text
 }
 
 function notText(file: string, { before = '', fix }: Messages): UsageError {
   const hint = fix === undefined ? '' : `, or ${fix}`
-  return new UsageError(`${before}${file} is not text in UTF-8: save it with this encoding${hint}`)
+  return new UsageError(`${before}${file} ${misreadAdvice}${hint}`)
 }
 
 /** Exceeds any znode or configuration, but keeps a wrong file, such as a disk image, from exhausting memory. */
@@ -122,10 +79,8 @@ export async function credentialsIn(
 }
 
 /** Reads a PEM file. Throws a `UsageError` that begins with `before`. */
-export async function pemIn(file: string, before = ''): Promise<string> {
-  // Accept any encoding: PEM is ASCII, apart from comments.
-  const { text } = await readAnyText(file, { before, fix: 'specify a readable PEM file' })
-  return text
+export function pemIn(file: string, before = ''): Promise<string> {
+  return readCommentedText(file, { before, fix: 'specify a readable PEM file' })
 }
 
 /** Resolves a file name from the configuration. Throws a `UsageError` if it is not a name. */
@@ -141,20 +96,15 @@ export async function secretsIn(
   files: readonly string[],
   key: string,
 ): Promise<string | readonly string[]> {
-  const secrets = [...new Set((await Promise.all(files.map((file) => secretIn(file, key)))).flat())]
+  const secrets = [...new Set(await Promise.all(files.map((file) => secretIn(file, key))))]
   return secrets.length === 1 ? (secrets[0] as string) : secrets
 }
 
-/**
- * Reads a secret, trimming whitespace and normalizing line breaks, so that invisible differences do not lock a peer
- * out. Version 0.1 did not normalize. If the two forms differ, returns both, the 0.1 form first.
- */
-async function secretIn(file: string, key: string): Promise<readonly string[]> {
-  const bytes = await readBytes(file, { before: `${key}: ` })
-  const exact = bytes.toString('utf8').replace(/\r?\n$/, '')
-  const text = decode(bytes).text.replaceAll('\r\n', '\n').trim()
-  const secrets = [...new Set([exact, text])].filter(({ length }) => length >= minSecretLength)
-  if (secrets.length > 0) return secrets
+/** Reads a secret, trimming whitespace and normalizing line breaks, so that invisible differences do not lock a peer out. */
+async function secretIn(file: string, key: string): Promise<string> {
+  const fix = 'specify a readable file with a secret as text, as from openssl rand -hex 32'
+  const text = (await readText(file, { before: `${key}: `, fix })).replaceAll('\r\n', '\n').trim()
+  if (text.length >= minSecretLength) return text
   throw new UsageError(
     `${key}: the secret in ${file} has ${String(text.length)} characters, at least ${String(minSecretLength)} are needed; write 32 random bytes into it, as text`,
   )

@@ -1,10 +1,9 @@
 /** Connects commands to the ensemble given by `--to` or `--dir`. Sessions are opened lazily and reused. */
 import type { Session } from 'conclave'
 import type { ServiceOptions } from 'conclave/recipes'
-import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
 import { withoutPassword } from '../configuration/place-url.ts'
-import { minSecretLength, pemIn, readAnyText } from '../configuration/text-file.ts'
+import { minSecretLength, pemIn, readText } from '../configuration/text-file.ts'
 import type { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
 import type { commonFlags } from './arguments.ts'
@@ -155,15 +154,5 @@ function secretsInEnvironment(): readonly string[] | undefined {
 
 /** Reads `user:password` for digest authentication from `--auth-file`. */
 async function proofIn(file: string): Promise<string> {
-  const { text, encoding } = await readAnyText(file, { before: '--auth-file: ' })
-  if (encoding !== 'ISO-8859-1') return text.trim()
-  // Keep the lossy decoding of earlier versions, because existing ACLs may contain the resulting identity.
-  emitWarning(
-    `--auth-file: ${file} is not text in UTF-8, so its letters beyond ASCII are lost, and other clients get another identity from this password`,
-    {
-      type: 'ConclaveWarning',
-      detail: 'See node_modules/conclave/docs/warnings.md#password-files',
-    },
-  )
-  return Buffer.from(text, 'latin1').toString().trim()
+  return (await readText(file, { before: '--auth-file: ' })).trim()
 }

@@ -1,7 +1,7 @@
 /** `conclave shell`: many commands in one session, from a terminal or a pipe. */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { decodeStream } from '../configuration/text-file.ts'
+import { inUtf8, isMisread, misreadAdvice } from 'conclave/internal-text'
 import { reasonOf, UsageError } from '../configuration/usage.ts'
 import { defineCommand, type Command, type Invocation } from '../frame/command.ts'
 import { exitCodes } from '../frame/exit-codes.ts'
@@ -28,17 +28,24 @@ at the first command that fails, with its exit code. A line that begins with # i
         screen.note(`${ensemble.servers}; help lists the commands, exit ends the shell`)
       const lines = isTerminal
         ? terminalLines('conclave> ', (line) => completionsOf(line, commands, ensemble))
-        : createInterface({ input: Readable.from(decodeStream(screen.input)), crlfDelay: Infinity })
+        : pipedLines(screen.input)
       for await (const line of lines) {
         const text = line.trim()
         if (text === 'exit' || text === 'quit') break
         if (text === '' || text.startsWith('#')) continue
+        if (isMisread(text)) throw new UsageError(`a line of the input ${misreadAdvice}`)
         const code = await runLine(text, groups, commands, invocation)
         if (code !== exitCodes.done && !isTerminal) return code
       }
       return undefined
     },
   })
+}
+
+function pipedLines(input: Readable): AsyncIterable<string> {
+  const errorOf = (): Error =>
+    new UsageError('the input begins as UTF-16, but is cut short or damaged')
+  return createInterface({ input: Readable.from(inUtf8(input, errorOf)), crlfDelay: Infinity })
 }
 
 /** The stdin of commands in the shell. Reading it fails, because the real stdin carries the next commands. */

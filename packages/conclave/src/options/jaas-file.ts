@@ -3,7 +3,7 @@ import { closeSync, openSync, readSync } from 'node:fs'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { badSecretOption } from '@conclave/runtime'
 import { JaasSyntaxError, parseJaas, type JaasModule } from '@conclave/zookeeper'
-import { savedText } from './saved-text.ts'
+import { isMisread, misreadAdvice, savedText } from './saved-text.ts'
 
 /** A JAAS file, as ZooKeeper and its Java client read it. Only DIGEST-MD5 is supported, not Kerberos. */
 export interface JaasFile {
@@ -46,6 +46,7 @@ export function readJaasSection(file: unknown, section: unknown, key: string): J
     )
   }
   const options = new Map(modules.flatMap((module) => [...module.options]))
+  if ([...options].flat().some(isMisread)) throw wrong(misreadAdvice)
   // Java expands `${…}`. Conclave does not, so the placeholder itself would become the password.
   if ([...options.values()].some((value) => /\$\{[^{}]*\}/.test(value))) {
     throw wrong('refers to a system property of Java with ${…}: write the value itself')
@@ -68,7 +69,7 @@ function textOf(file: string): string {
     throw fault(`${file} has more than ${String(maxBytes)} bytes: name a JAAS file`)
   }
   const text = savedText(bytes)
-  if (text.includes('\0')) throw fault(`${file} is not text in UTF-8: save it with this encoding`)
+  if (text.includes('\0')) throw fault(`${file} ${misreadAdvice}`)
   return text
 }
 

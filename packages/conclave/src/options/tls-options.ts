@@ -11,7 +11,7 @@ import {
   requireBag,
   type Bag,
 } from '@conclave/runtime'
-import { savedText, utf16Of } from './saved-text.ts'
+import { savedText } from './saved-text.ts'
 
 /** A certificate and its key. Give the contents of PEM files, not their paths. */
 export interface TlsCredentials {
@@ -85,12 +85,13 @@ export function credentialsOption(bag: Bag, key: string): Credentials {
 
 /** Checks the option `tls` of a client, which are those of `tls.connect`. Throws `BAD_OPTION`. */
 export function clientTlsOption(given: ConnectionOptions): ConnectionOptions {
-  const options = { ...given }
-  for (const key of ['cert', 'key', 'ca'] as const) {
+  // OpenSSL would silently skip a CA certificate in UTF-16.
+  const textOf = (pem: unknown): unknown => (isBytes(pem) ? savedText(pem) : pem)
+  const decoded = (['cert', 'key', 'ca'] as const).flatMap((key) => {
     const pem = given[key]
-    // Convert UTF-16 files, because OpenSSL would silently skip a CA certificate in that encoding.
-    if (isBytes(pem) && utf16Of(pem) !== undefined) options[key] = savedText(pem)
-  }
+    return pem === undefined ? [] : [[key, Array.isArray(pem) ? pem.map(textOf) : textOf(pem)]]
+  })
+  const options = { ...given, ...(Object.fromEntries(decoded) as ConnectionOptions) }
   requireUsable(options, 'tls')
   return options
 }
@@ -165,12 +166,10 @@ function unused(key: string, option: string): CoordinationError {
   return new CoordinationError('BAD_OPTION', message)
 }
 
-function pemOption(value: unknown, key: string, label: string): string | Buffer {
+function pemOption(value: unknown, key: string, label: string): string {
   const text = isBytes(value) ? savedText(value) : value
   // Keep the value out of the error below: it may be a private key.
-  if (typeof text === 'string' && text.includes(`${label}-----`)) {
-    return isBytes(value) && utf16Of(value) === undefined ? Buffer.from(value) : text
-  }
+  if (typeof text === 'string' && text.includes(`${label}-----`)) return text
   const what = typeof value === 'string' || isBytes(value) ? 'not PEM' : 'missing'
   const hint = `expected the contents of the file, starting with -----BEGIN ${label}-----`
   throw new CoordinationError('BAD_OPTION', `option ${key} is ${what}: ${hint}`)
@@ -180,11 +179,10 @@ function pemOption(value: unknown, key: string, label: string): string | Buffer 
 const certificate = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[^]*?(?:-----END \1-----|$)/g
 
 /** Checks that every CA certificate parses. OpenSSL silently skips unreadable ones, and handshakes would fail later. */
-function authoritiesOption(value: unknown, key: string): string | Buffer {
+function authoritiesOption(value: unknown, key: string): string {
   const ca = pemOption(value, key, 'CERTIFICATE')
-  const text = ca.toString()
   try {
-    for (const part of text.match(certificate) ?? [text]) new X509Certificate(part)
+    for (const part of ca.match(certificate) ?? [ca]) new X509Certificate(part)
   } catch (error) {
     throw new CoordinationError(
       'BAD_OPTION',

@@ -1,4 +1,6 @@
 /** `conclave maps`: lists the maps of services and their keys, and gets, sets and deletes decoded values. */
+import { isUtf8 } from 'node:buffer'
+import { isMisread, misreadAdvice, savedText } from 'conclave/internal-text'
 import type { Overview, SharedMap, StoreState } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
@@ -136,9 +138,12 @@ function mapsIn({ stores }: Overview): StoreState[] {
   return stores.filter(({ kind }) => kind === 'map')
 }
 
-function parseValue(bytes: Uint8Array | undefined): unknown {
+function parseValue(bytes: Uint8Array = new Uint8Array()): unknown {
+  const text = savedText(bytes)
+  // A stored string may really contain U+FFFD.
+  if (isMisread(text) && !isUtf8(bytes)) throw new UsageError(`the value ${misreadAdvice}`)
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
+    return JSON.parse(text)
   } catch {
     throw new UsageError(`the value is not JSON; a string needs its own quotes, as in '"text"'`)
   }

@@ -2,10 +2,11 @@
  * The format of a dump, and its parser. Each line is JSON for a znode, a sequence number or a quota. The parser
  * validates every line, because people edit dumps.
  */
+import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
 import { CoordinationError, isError, pathFault } from '@conclave/core/internal'
 import type { AclLine, QuotaLimits } from '@conclave/core'
-import { utf16Of } from '../../options/saved-text.ts'
+import { inUtf8, misreadAdvice } from '../../options/saved-text.ts'
 
 /** A line of a dump. A sequence number or a quota has a line of its own, after all znodes. */
 export interface DumpedZnode {
@@ -50,7 +51,7 @@ export async function* linesOf(
   let waiting: Uint8Array[] = []
   let waitingBytes = 0
   let number = 0
-  for await (const bytes of inUtf8(source)) {
+  for await (const bytes of inUtf8(source, badUtf16)) {
     let start = 0
     for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, start)) {
       number += 1
@@ -68,34 +69,13 @@ export async function* linesOf(
   if (last !== null) yield last
 }
 
-/** Converts a UTF-16 dump to UTF-8, and passes other input through unchanged. */
-async function* inUtf8(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  // Buffers the input until there are the two bytes that reveal the encoding; `undefined` afterwards.
-  let start: Uint8Array | undefined = new Uint8Array()
-  let decoder: TextDecoder | undefined
-  const converted = (bytes?: Uint8Array): Uint8Array => {
-    try {
-      return Buffer.from(decoder?.decode(bytes, { stream: bytes !== undefined }) ?? '')
-    } catch (cause) {
-      const message = 'the dump begins as UTF-16, but is cut short or damaged: dump again'
-      throw new CoordinationError('BAD_BACKUP', message, { cause })
-    }
-  }
-  for await (let bytes of source) {
-    if (start !== undefined) {
-      bytes = Buffer.concat([start, bytes])
-      start = bytes.length < 2 ? bytes : undefined
-      if (start !== undefined) continue
-      const encoding = utf16Of(bytes)
-      decoder = encoding && new TextDecoder(encoding, { fatal: true })
-    }
-    yield decoder === undefined ? bytes : converted(bytes)
-  }
-  yield start ?? converted()
+function badUtf16(cause: unknown): CoordinationError {
+  const message = 'the dump begins as UTF-16, but is cut short or damaged: dump again'
+  return new CoordinationError('BAD_BACKUP', message, { cause })
 }
 
 function parseLine(bytes: Buffer, number: number): DumpedZnode | null {
-  if (bytes.includes(0)) throw badLine(number, 'it is not text in UTF-8')
+  if (bytes.includes(0) || !isUtf8(bytes)) throw badLine(number, `it ${misreadAdvice}`)
   let line: unknown
   try {
     const text = utf8.decode(bytes).trim()

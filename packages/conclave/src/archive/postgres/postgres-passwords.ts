@@ -10,6 +10,7 @@ import { failure } from '../sdk/failure.ts'
 import { NoPassword } from './postgres-errors.ts'
 import { callForPassword, withoutLineEnd } from '../url/database-password.ts'
 import type { PostgresLogin, PostgresServer } from '../url/postgres-options.ts'
+import { isMisread, misreadAdvice, savedText } from '../../options/saved-text.ts'
 
 export interface FoundPassword {
   readonly password: string | undefined
@@ -80,8 +81,8 @@ export class PostgresPasswords {
 }
 
 async function readPassword(path: string): Promise<string> {
-  // Editors on Windows write a byte order mark.
-  const password = withoutLineEnd((await readFile(path, 'utf8')).replace(/^\uFEFF/, ''))
+  const password = withoutLineEnd(savedText(await readFile(path)))
+  if (isMisread(password)) throw new Error(`the file ${misreadAdvice}`)
   if (password === '') throw new Error('the file is empty')
   return password
 }

@@ -10,6 +10,7 @@ import {
   type PostgresServer,
   type PostgresTls,
 } from '../url/postgres-options.ts'
+import { savedText } from '../../options/saved-text.ts'
 
 export type Driver = typeof Sdk
 /** Every value is text, as the server has sent it. */
@@ -185,7 +186,7 @@ function closeOf(socket: Duplex): Promise<void> {
 /** Reads the files for each connection, because they may have been renewed. */
 function tlsOptionsOf({ verifies, files, passphrase }: PostgresTls): ConnectionOptions {
   const contents = Object.entries(files).flatMap(([name, path]) =>
-    path === undefined ? [] : [[name, readFileSync(path)] as const],
+    path === undefined ? [] : [[name, savedText(readFileSync(path))] as const],
   )
   return {
     ...Object.fromEntries(contents),

@@ -64,7 +64,10 @@ test('conclave.passwordFile is read for each connection, also by commands', asyn
   await changePassword(user, 'another')
   await expect.poll(() => place.put('a', bytes).catch(String)).toContain('the file is empty')
 
-  await writeFile(file, 'another\r\n')
+  await writeFile(file, 'anöther', 'latin1')
+  await expect.poll(() => place.put('a', bytes).catch(String)).toContain('save it as UTF-8')
+
+  await writeFile(file, '\ufeffanother\r\n', 'utf16le')
   await expect(place.put('a', bytes)).resolves.toBeUndefined()
   await expect(listBackups(url)).resolves.toBeDefined()
 })

@@ -1,0 +1,2 @@
+/** Like internal.ts, for what every command loads at its start. It imports little, so that help appears quickly. */
+export { inUtf8, isMisread, misreadAdvice, savedText } from './options/saved-text.ts'
