@@ -150,7 +150,7 @@ const deferred = [
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
 
 /** Tests that start Debian's PostgreSQL and PgBouncer. `npm run test:postgres` runs them. */
-const postgres = ['packages/*/test/**/*.postgres.test.ts']
+const postgres = ['{packages/*/test,test}/**/*.postgres.test.ts']
 
 const all =
   server === undefined

@@ -117,8 +117,10 @@ async function openPeer({ options: given, source }: Configuration): Promise<Peer
     )
   } catch (error) {
     if (!(error instanceof CoordinationError)) throw error
-    if (error.code === 'BAD_OPTION')
-      throw new UsageError(`${source}: ${error.message}${flagsFor(error.message)}`)
+    if (error.code === 'BAD_OPTION') {
+      const isMasked = /^option \S+ has a mistake in its URL/.test(error.message)
+      throw new UsageError(`${source}: ${error.message}${flagsFor(error.message)}`, { isMasked })
+    }
     if (error.code !== 'LISTEN_FAILED') throw error
     throw new Error(error.message.replace('zookeeper.port', '--port or clientPort'))
   }

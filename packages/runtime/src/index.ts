@@ -34,6 +34,7 @@ export {
   checkOptions,
   classOf,
   durationOption,
+  editDistance,
   flagOption,
   hostOption,
   integerOption,

@@ -183,7 +183,7 @@ function nearest(key: string, known: readonly string[]): string | undefined {
 }
 
 /** Returns how many letters must be added, removed or replaced to turn one word into the other. */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index)
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i]

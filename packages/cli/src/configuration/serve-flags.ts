@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util'
 import type { EnsembleDiscovery, OpenOptions } from 'conclave'
 import { parseServer } from 'conclave/internal'
-import { isDatabaseUrl } from './place-url.ts'
+import { isPlaceUrl } from './place-url.ts'
 import { serveFlags, omitUndefined, type HttpAddress, type ServeOptions } from './serve-options.ts'
 import { credentialsIn, secretsIn } from './text-file.ts'
 import { flagFault, secondsFlag, UsageError } from './usage.ts'
@@ -76,7 +76,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
 
 /** Parses `--ensemble`. Text with `id=` entries is a member list; other forms are left to `open` to validate. */
 function ensembleIn(text: string): ServeOptions['ensemble'] {
-  if (isDatabaseUrl(text)) return text
+  if (isPlaceUrl(text)) return text
   // An `=` after `?` belongs to the query string of a discovery URL.
   if (/^[^?]*=/.test(text)) return membersIn(text, '--ensemble')
   if (text === 'standalone' || text.includes(':')) return text

@@ -5,9 +5,9 @@ import { withoutPassword } from './place-url.ts'
 export class UsageError extends Error {
   override readonly name = 'UsageError'
 
-  /** Many messages repeat an argument, which may be a misplaced URL. */
-  constructor(message: string, options?: ErrorOptions) {
-    super(withoutPassword(message), options)
+  /** Many messages repeat an argument, which may be a misplaced URL. With `isMasked`, the message's URLs stay whole. */
+  constructor(message: string, options?: ErrorOptions & { readonly isMasked?: boolean }) {
+    super(options?.isMasked === true ? message : withoutPassword(message), options)
   }
 }
 

@@ -124,36 +124,3 @@ test('whitespace around a secret causes a warning, and stays part of it', async 
   expect(network?.secret?.[0]).toHaveLength(33)
   await new Promise(setImmediate)
 })
-
-test.each([
-  ['shop-${STAGE}', 'shop-${STAGE}/', 1],
-  ['shop # production', 'shop /', 1],
-  ['shop-$%7BSTAGE%7D', 'shop-${STAGE}/', 0],
-])('the prefix %j stays %j, with %i warning', async (path, prefix, count) => {
-  const [url, secret] = [`s3://bucket/${path}`, 'a1'.repeat(16)]
-  for (const options of [{ ensemble: url }, { ensemble: 'standalone', backup: url }]) {
-    const warnings = await warningsOf(({ resolveOptions }) =>
-      expect(resolveOptions({ dir: 'data', secret, ...options }).archive?.place).toMatchObject({
-        prefix,
-      }),
-    )
-    expect(warnings).toHaveLength(count)
-  }
-})
-
-test.each([
-  ['s3://bucket/shop?endpoint=http://minio:9000?keepDays=9', 'part of endpoint'],
-  ['s3://bucket/shop?keepDays=2&region=eu-west-1?addressing=path', 'part of region'],
-  ['gs://bucket/shop?endpoint=http://gcs:4443?keepDays=9', 'part of endpoint'],
-  ['az://account/data/shop?endpoint=http://azurite:10000/account?keepDays=9', 'part of endpoint'],
-  ['s3://bucket/shop&keepDays=9', 'The data is at s3://bucket/shop&keepDays=9'],
-  ['file:///mnt/shop&keepDays=9', 'needs ? instead of &'],
-  ['s3://bucket/r&d?endpoint=http://minio:9000/%3Fa=b&keepDays=9', undefined],
-])('the URL %s is accepted, with the warning %j', async (url, text) => {
-  for (const options of [{ ensemble: url }, { ensemble: 'standalone', backup: url }]) {
-    const warnings = await warningsOf(({ resolveOptions }) =>
-      resolveOptions({ dir: 'data', secret: 'a1'.repeat(16), ...options }),
-    )
-    expect(warnings).toEqual(text === undefined ? [] : [expect.stringContaining(text)])
-  }
-})

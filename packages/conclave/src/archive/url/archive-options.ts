@@ -1,9 +1,9 @@
 /** Checks the option `backup`. In the code, the place that it names is the *archive*. */
 import { fileURLToPath } from 'node:url'
+import { isDeepStrictEqual } from 'node:util'
+import { CoordinationError } from '@conclave/core'
 import { badSecretOption } from '@conclave/runtime'
 import { checkHostVersion } from '../../platform/host-versions.ts'
-import { warnOnce } from '../../platform/warning.ts'
-import { nearMissesIn } from './postgres-near-misses.ts'
 import {
   applicationSchemaIn,
   labelOfTable,
@@ -12,6 +12,8 @@ import {
   type PostgresTable,
 } from './postgres-options.ts'
 import { isPostgresUrl, splitPostgresUrl } from './postgres-url.ts'
+import { hasSecret, masked, mistakesIn } from './url-mistakes.ts'
+import { bucketSpelling, postgresSpelling, type Spelling } from './url-spelling.ts'
 
 interface CloudPlace {
   /** Empty, or ends with `/`. */
@@ -46,7 +48,24 @@ const defaultKeepDays = 3
 /** A database has backups of its own, and its space costs more. */
 const tableKeepDays = 1 / 24
 
+const expectedUrl =
+  "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop', 'postgres://user:password@host/shop' or 'file:///mnt/backups/shop'"
+const expectedDatabaseUrl =
+  "expected 'postgres://user:password@host:5432/database?setting=value&setting=value'. In a password or a value, write / ? # & @ as %2F %3F %23 %26 %40"
+const noCredentials = "it must not hold credentials: set the cloud's variables, or use a role"
+
 type Refuse = (advice: string) => never
+
+/** One kind of URL. */
+interface Syntax {
+  readonly spelling: Spelling
+  /** Returns false if it is unclear where a password in the corrected URL ends. */
+  isShowable(corrected: string): boolean
+  /** What to say instead of such a URL. */
+  readonly passwordAdvice: string
+  /** Takes the URL at its word: it does not look for what was meant. */
+  parse(text: string, refuse: Refuse): ArchiveLocation
+}
 
 /** The settings of each kind of URL, beside `keepDays`, and its parser. */
 const schemes = new Map([
@@ -75,7 +94,7 @@ export function endpointOf(place: ArchivePlace): string | undefined {
 }
 
 /**
- * Returns `null` for no value, or an empty one. Throws `BAD_OPTION`, without the value, which may hold a password. The URL
+ * Returns `null` for no value, or an empty one. Throws `BAD_OPTION`, and never shows a password. The URL
  * may also have the `otherSettings`.
  */
 export function archiveOption(
@@ -88,40 +107,89 @@ export function archiveOption(
   const refuse = (advice: string): never => {
     throw badSecretOption(key, given, advice)
   }
-  if (isPostgresUrl(text)) return tableLocationOf(text, key, otherSettings, refuse)
-  const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
-  const scheme = schemes.get(url?.protocol ?? '')
-  if (url === undefined || scheme === undefined) {
-    return refuse(
-      "expected a URL such as 's3://bucket/shop', 'gs://bucket/shop', 'az://account/container/shop', 'postgres://user:password@host/shop' or 'file:///mnt/backups/shop'",
-    )
+  const syntax = typeof text === 'string' ? syntaxOf(text, otherSettings) : undefined
+  if (typeof text !== 'string' || syntax === undefined) return refuse(expectedUrl)
+  refuseMistakes(text, key, syntax)
+  const location = syntax.parse(text, refuse)
+  if (location.place.type === 'postgres') checkHostVersion('pg')
+  return location
+}
+
+function syntaxOf(text: string, otherSettings: readonly string[]): Syntax | undefined {
+  if (isPostgresUrl(text)) {
+    const known = ['keepDays', ...tableSettings, ...otherSettings]
+    return {
+      spelling: postgresSpelling(known),
+      // An env file would cut `user:pass #word@host` off at the #.
+      isShowable: (one) =>
+        !/#.*@/s.test(text) && splitPostgresUrl(one.replace(/<\w+>/g, '1')) !== undefined,
+      passwordAdvice: expectedDatabaseUrl,
+      parse: (one, refuse) => tableLocationOf(one, known, refuse),
+    }
   }
+  const scheme = URL.canParse(text) ? schemes.get(new URL(text).protocol) : undefined
+  if (scheme === undefined) return undefined
   const known = ['keepDays', ...scheme.settings, ...otherSettings]
+  return {
+    spelling: bucketSpelling(known),
+    // It has no place for credentials, so nothing says where they end.
+    isShowable: () => !hasSecret(text),
+    passwordAdvice: noCredentials,
+    parse: (one, refuse) => bucketLocationOf(one, known, scheme.placeOf, refuse),
+  }
+}
+
+/** Throws `BAD_OPTION` with the corrected URL. If that names other data than the given one, it also has a URL for those. */
+function refuseMistakes(text: string, key: string, syntax: Syntax): void {
+  const { spelling } = syntax
+  const { flaws, corrected } = mistakesIn(text, spelling)
+  if (flaws.length === 0) return
+  const start = `option ${key} has a mistake in its URL: ${flaws.join('; ')}`
+  if (!syntax.isShowable(corrected))
+    throw new CoordinationError('BAD_OPTION', `${start}; ${syntax.passwordAdvice}`)
+  const [said, meant] = [text, corrected].map((one) => dataNamedBy(one, syntax))
+  // A repair can drop the name that marks a secret, so mask first.
+  const shown = mistakesIn(masked(text, spelling), spelling)
+  const write = `${start}. Write '${shown.corrected}'`
+  const data = isDeepStrictEqual(said, meant)
+    ? ', which names the same data'
+    : `. That names other data: if a service has already run with the mistake, its data is at '${shown.literal}'`
+  throw new CoordinationError('BAD_OPTION', said === undefined ? write : write + data)
+}
+
+/** Returns what tells a service's data from that of others; `undefined` if no service can have run with this URL. */
+function dataNamedBy(text: string, syntax: Syntax): readonly unknown[] | undefined {
+  try {
+    const { label, place } = syntax.parse(text, (advice) => {
+      throw new Error(advice)
+    })
+    return [label, endpointOf(place), new Map(settingsIn(text)).get('name')]
+  } catch {
+    return undefined
+  }
+}
+
+function bucketLocationOf(
+  text: string,
+  known: readonly string[],
+  placeOf: (url: URL, refuse: Refuse) => ArchivePlace,
+  refuse: Refuse,
+): ArchiveLocation {
+  const url = new URL(text)
   const unknown = [...url.searchParams.keys()].find((one) => !known.includes(one))
+  // The name may be the rest of a password.
+  if (unknown !== undefined && hasSecret(text)) refuse(noCredentials)
   if (unknown !== undefined)
     refuse(
       `it has the setting ${JSON.stringify(unknown)}, but only these exist: ${known.join(', ')}`,
     )
   const keepMs = keepMsOf(url.searchParams.get('keepDays') ?? defaultKeepDays, refuse)
-  const place = scheme.placeOf(url, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
-  maybeWarnOfLeftover(text as string, key, label)
-  maybeWarnOfLostSetting(url, key, scheme.settings, label)
-  return { label, place, keepMs }
+  return { label, place: placeOf(url, refuse), keepMs }
 }
 
-function tableLocationOf(
-  text: string,
-  key: string,
-  otherSettings: readonly string[],
-  refuse: Refuse,
-): ArchiveLocation {
-  const url =
-    splitPostgresUrl(text) ??
-    refuse(
-      "expected 'postgres://user:password@host:5432/database?setting=value&setting=value'. In a password or a value, write / ? # & @ as %2F %3F %23 %26 %40",
-    )
-  const known = ['keepDays', ...tableSettings, ...otherSettings]
+function tableLocationOf(text: string, known: readonly string[], refuse: Refuse): ArchiveLocation {
+  const url = splitPostgresUrl(text) ?? refuse(expectedDatabaseUrl)
   const own = new Map(url.ownSettings)
   const unknown = [...own.keys()].find((one) => !known.includes(one))
   if (unknown !== undefined)
@@ -130,13 +198,6 @@ function tableLocationOf(
     )
   const keepMs = keepMsOf(own.get('keepDays') ?? tableKeepDays, refuse)
   const place = postgresTableOf(url, refuse)
-  checkHostVersion('pg')
-  for (const meant of nearMissesIn(url, known)) {
-    warnOnce(
-      'CONCLAVE_BAD_OPTION',
-      `option ${key} ignores a setting, because the URL of a database needs ${meant} in exactly this spelling, and directly after ? or &. The data is at ${labelOfTable(place)}`,
-    )
-  }
   return { label: labelOfTable(place), place, keepMs, applicationSchema: applicationSchemaIn(url) }
 }
 
@@ -144,43 +205,6 @@ function keepMsOf(given: string | number, refuse: Refuse): number {
   const keepDays = Number(given)
   if (keepDays > 0 && keepDays <= 3_650) return keepDays * 86_400_000
   return refuse('keepDays must be a number above 0, and at most 3650')
-}
-
-/** Warns of what a shell would have removed, but an env file has kept. A service may already have its data there. */
-function maybeWarnOfLeftover(text: string, key: string, label: string): void {
-  const hasVariable = /\$\{.*\}/.test(text)
-  if (!hasVariable && !/\s#/.test(text)) return
-  const flaw = hasVariable
-    ? '${…}, a variable that nothing has expanded, so several environments may share this URL'
-    : '" #", as before a comment, and the space counts as part of the URL'
-  warnOnce(
-    'CONCLAVE_BAD_OPTION',
-    `option ${key} has ${flaw}. The data is at ${label}: another prefix would begin empty, so copy the data before you correct it`,
-  )
-}
-
-/**
- * Warns of a setting that was appended with the wrong separator, and so became part of the path or of another value. Only
- * the `placeSettings` tolerate such a value: the checks of all others refuse it.
- */
-function maybeWarnOfLostSetting(
-  url: URL,
-  key: string,
-  placeSettings: readonly string[],
-  label: string,
-): void {
-  const warnOf = (setting: string, why: string): void =>
-    warnOnce('CONCLAVE_BAD_OPTION', `option ${key} ignores its setting ${setting}, ${why}`)
-  for (const [, owner = '', lost = ''] of url.search.matchAll(/[?&](\w+)=[^&?]*\?(\w+)=/g)) {
-    if (placeSettings.includes(owner))
-      warnOf(lost, `because a second ? makes it part of ${owner}. Separate settings with &`)
-  }
-  const [, inPath] = /&(\w+)=/.exec(url.pathname) ?? []
-  if (inPath === undefined) return
-  warnOf(
-    inPath,
-    `because the first setting needs ? instead of &. The data is at ${label}: another prefix would begin empty, so copy the data before you correct it`,
-  )
 }
 
 function folderOf(url: URL, refuse: Refuse): ArchivePlace {

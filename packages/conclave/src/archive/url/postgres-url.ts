@@ -65,7 +65,7 @@ function splitAt(separator: string, text: string): readonly [string, string] {
 }
 
 /** Text that is not validly encoded, such as the password `100%sure`, stands for itself. */
-function decode(text: string): string {
+export function decode(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {

@@ -44,7 +44,7 @@ test.each([
   ['file://backups/shop', 'three slashes'],
   ['s3://minio:9000/bucket', '?endpoint='],
   ['s3://bucket/shop?endpoint=minio:9000', 'endpoint must be a URL'],
-  ['s3://bucket/shop?keepdays=3', 'only these exist: keepDays'],
+  ['s3://bucket/shop?days=3', 'only these exist: keepDays'],
   ['s3://bucket/shop?keepDays=0', 'above 0'],
   ['s3://bucket/100%', '%25'],
 ])('refuses %s, and says what to write', (given, advice) => {

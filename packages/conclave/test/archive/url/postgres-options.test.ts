@@ -3,12 +3,10 @@ import { inspect } from 'node:util'
 import { connect, open } from 'conclave'
 import { listBackups } from 'conclave/backup'
 import { connectToService, join } from 'conclave/recipes'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
 import { archiveOption } from '../../../src/archive/url/archive-options.ts'
 import { backupOption, discoveryOption } from '../../../src/options/discovery-options.ts'
-import { nearMissesIn } from '../../../src/archive/url/postgres-near-misses.ts'
-import { splitPostgresUrl } from '../../../src/archive/url/postgres-url.ts'
 import type { PostgresTable } from '../../../src/archive/url/postgres-options.ts'
 
 const shop = 'postgres://ada:hush@db/shop'
@@ -117,25 +115,6 @@ test.each([
   expect(login).toMatchObject({ options, password: 'a+-b' })
 })
 
-test.each([
-  ['Conclave.prefix=a', ['conclave.prefix']],
-  ['conclave_prefix=a&CONCLAVE_PORT=1', ['conclave.prefix', 'conclave.port']],
-  ['concalve.prefix=a', ['conclave.prefix']],
-  ['"conclave.prefix=a"', ['conclave.prefix']],
-  ['schema=a&amp;conclave.prefix=a', ['conclave.prefix']],
-  ['schema=a;conclave.prefix=a', ['conclave.prefix']],
-  ['schema=a& conclave.prefix=a', ['conclave.prefix']],
-  ['sslMode=require&channelBinding=require', ['sslmode', 'channel_binding']],
-  ['schema=a;sslmode=require', ['sslmode']],
-  ['port=1&sslmode=require&schema=conclave&connection_limit=1&conclave.prefix=a', []],
-  ['password=a;sslmode=b', []],
-])('?%s has the near misses %j, which stay without effect', (query, meant) => {
-  const url = `${shop}?${query}`
-  expect(nearMissesIn(splitPostgresUrl(url)!, ['prefix', 'port'])).toEqual(meant)
-  if (meant.length > 0)
-    expect(tableOf(url)).toMatchObject({ prefix: '', login: { tls: { isRequired: false } } })
-})
-
 describe('as the ensemble', () => {
   test("only settings that begin with conclave. are Conclave's", () => {
     const url = `${shop}?port=6432&service=x?conclave.port=7001&conclave.name=prod&conclave.keepDays=1`
@@ -147,16 +126,6 @@ describe('as the ensemble', () => {
       source: { port: 7_001, location: { label: 'postgres://db:6432/shop', keepMs: 86_400_000 } },
     })
     expect(backupOption(url, discovery)?.label).toBe('postgres://db:6432/shop')
-  })
-
-  test('a setting that lacks conclave. causes a warning', async () => {
-    const warnings: string[] = []
-    const onWarning = ({ message }: Error): number => warnings.push(message)
-    process.on('warning', onWarning)
-    onTestFinished(() => void process.off('warning', onWarning))
-
-    expect(discoveryOption(`${shop}?bucketOutage=stop`).stopsInOutage).toBeUndefined()
-    await expect.poll(() => warnings.join()).toContain('needs conclave.bucketOutage')
   })
 })
 
@@ -178,10 +147,11 @@ describe('an error does not show the password', () => {
     ['ada:hush#hush@db/shop', '%23'],
     ['ada:hush', 'expected'],
     ['ada@db/shop?password=hush&hush', '%26'],
-    ['ada@db/shop&password=hush', '?setting=value&'],
+    ['ada@db/shop&password=hush', '?password=***'],
     ['ada:hush@db:0/shop', 'the port'],
     ['ada:hush@db/shop?sslmode=on', 'sslmode must be'],
-    ['ada:hush@db/shop?conclave.prefx=a', 'only these can follow'],
+    ['ada:hush@db/shop?conclave.prefx=a', '?conclave.prefix=a'],
+    ['ada:hush@db/shop?conclave.colour=a', 'only these can follow'],
     ['ada:hush@db/shop?conclave.prefix=', 'conclave.prefix must'],
     ['ada:hush@db/shop?conclave.table=objects', 'conclave.table must'],
     ['ada:hush@db/shop?conclave.table=a.b"%3B', 'conclave.table must'],
