@@ -20,8 +20,6 @@ export const commits = {
 } as const
 export type Version = keyof typeof commits
 export const versions = Object.keys(commits) as Version[]
-export const releases = Object.values(commits)
-export type Release = (typeof releases)[number]
 
 /** The only release whose programs must keep working, and whose peers share an ensemble with today's. */
 export const lastRelease = '0.10.0'
@@ -34,16 +32,17 @@ export function isAtLeast(version: Version, first: Version): boolean {
 const root = fileURLToPath(new URL('../../', import.meta.url))
 
 /** Returns a folder with all files of the release, from the history of this clone. */
-export function releaseFolder(release: Release): string {
+export function releaseFolder(version: Version): string {
+  const commit = commits[version]
   const cache = join(root, 'node_modules/.cache/releases')
-  const folder = join(cache, release)
+  const folder = join(cache, commit)
   if (existsSync(folder)) return folder
-  if (spawnSync('git', ['cat-file', '-e', `${release}^{commit}`], { cwd: root }).status !== 0) {
-    throw new Error(`this clone lacks the released commit ${release}: run git fetch --unshallow`)
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0) {
+    throw new Error(`this clone lacks the released commit ${commit}: run git fetch --unshallow`)
   }
   mkdirSync(cache, { recursive: true })
   const draft = mkdtempSync(`${folder}-`)
-  const archive = execFileSync('git', ['archive', release], { cwd: root, maxBuffer: 2 ** 28 })
+  const archive = execFileSync('git', ['archive', commit], { cwd: root, maxBuffer: 2 ** 28 })
   execFileSync('tar', ['-x', '-C', draft], { input: archive })
   try {
     renameSync(draft, folder)

@@ -16,8 +16,8 @@ const refusal = `before 0.10.0, which speaks versions 1 to 8 of the protocol, we
 const files = { old: '', current: '', '0.10.0': '' }
 
 beforeAll(async () => {
-  files.old = fileURLToPath(await releasedProgram(program, '55af8566'))
-  files['0.10.0'] = fileURLToPath(await releasedProgram(program, 'c7765fd1'))
+  files.old = fileURLToPath(await releasedProgram(program, '0.9.0'))
+  files['0.10.0'] = fileURLToPath(await releasedProgram(program, '0.10.0'))
   files.current = await bundled(program)
 })
 

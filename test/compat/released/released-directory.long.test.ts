@@ -14,14 +14,13 @@ import {
 } from 'conclave/backup'
 import { expect, onTestFinished, test } from 'vitest'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
-import { commits } from '../../support/releases.ts'
 
 test('a directory of the preview is read, backed up and restored', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'conclave-released-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const dir = join(folder, 'old')
   const program = fileURLToPath(
-    await releasedProgram('test/compat/released/write-data.ts', commits.preview),
+    await releasedProgram('test/compat/released/write-data.ts', 'preview'),
   )
   const written = JSON.parse(
     execFileSync(process.execPath, [program, dir], { encoding: 'utf8' }),

@@ -8,7 +8,7 @@ import { checkHosts } from '../../package/install/hosts.ts'
 import { run } from '../../package/install/project.ts'
 import { checkReportJob } from '../../package/install/report-job.ts'
 import { installedProject } from '../../support/processes/installed-program.ts'
-import { commits, lastRelease, releaseFolder } from '../../support/releases.ts'
+import { lastRelease, releaseFolder } from '../../support/releases.ts'
 import { root } from '../../support/source-files.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 
@@ -30,7 +30,7 @@ const ofRepository = /streams[\\/](launcher|main)\.ts$/
 const project = await installedProject()
 // The project finds test tools and the hosts of adapters one folder up.
 symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
-const released = join(releaseFolder(commits[lastRelease]), 'examples')
+const released = join(releaseFolder(lastRelease), 'examples')
 const folder = join(project.folder, lastRelease)
 cpSync(released, join(folder, 'examples'), {
   recursive: true,

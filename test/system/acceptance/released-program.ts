@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
 import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
 import { buildProgram } from '../../simulated/mutants/plant.ts'
-import { commits, lastRelease, releaseFolder, type Release } from '../../support/releases.ts'
+import { lastRelease, releaseFolder, type Version } from '../../support/releases.ts'
 
 interface Manifest {
   readonly name: string
@@ -69,7 +69,7 @@ const releasedWorker = (directory: string): Plugin =>
   })
 
 /** Returns the plugins with which a program is bundled with the sources of the release. */
-function releasePlugins(release: Release): Plugin[] {
+function releasePlugins(release: Version): Plugin[] {
   const directory = releaseFolder(release)
   return [releasedPackages(directory), releasedThread(directory), releasedWorker(directory)]
 }
@@ -77,7 +77,7 @@ function releasePlugins(release: Release): Plugin[] {
 /** Each process bundles a program once: a second build would rewrite the file while another test starts it. */
 export function releasedProgram(
   program = 'test/system/acceptance/service.ts',
-  release: Release = commits[lastRelease],
+  release: Version = lastRelease,
 ): Promise<URL> {
   const key = `${release} ${program}`
   const file = bundles.get(key) ?? bundle(program, release)
@@ -85,7 +85,7 @@ export function releasedProgram(
   return file
 }
 
-async function bundle(program: string, release: Release): Promise<URL> {
+async function bundle(program: string, release: Version): Promise<URL> {
   const outfile = join(releaseFolder(release), basename(program).replace('.ts', '.mjs'))
   await buildProgram([], outfile, program, releasePlugins(release))
   return pathToFileURL(outfile)

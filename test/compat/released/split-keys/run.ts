@@ -11,12 +11,11 @@ import { fileURLToPath } from 'node:url'
 import { countSplitKeys } from '@conclave/storage/suite'
 import { checkDirectory, readDirectory } from 'conclave/backup'
 import { asOneFile } from '../../../support/processes/one-file.ts'
-import { commits } from '../../../support/releases.ts'
 import { releasedProgram } from '../../../system/acceptance/released-program.ts'
 
 const source = 'test/compat/released/split-keys/churn.ts'
 const programs = {
-  '0.5.0': await releasedProgram(source, commits['0.5.0']),
+  '0.5.0': await releasedProgram(source, '0.5.0'),
   released: await releasedProgram(source),
   today: await asOneFile(source),
 }

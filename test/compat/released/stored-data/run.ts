@@ -112,7 +112,7 @@ function trialOf(version: Version, folder: string): Trial {
   return {
     newFolder: () => mkdtempSync(join(folder, 'data-')),
     async write(options, more) {
-      const program = fileURLToPath(await releasedProgram(source, commits[version]))
+      const program = fileURLToPath(await releasedProgram(source, version))
       runProgram(program, { ...common, ...more, role: 'write', options })
     },
     check: async (options) =>
