@@ -83,9 +83,12 @@ const noOptions: Bag = {}
 export function checkCallOptions(options: unknown, known = callKeys): Bag {
   if (options === undefined) return noOptions
   const bag = requireBag(options, 'the last argument')
+  const kind = bag.constructor === Object ? 'Object' : classOf(bag)
+  // A controller has nothing but the option `signal`, and its method.
+  if (kind === 'AbortController') return bag
   // A regular expression or a `Date` has no keys, and would pass for empty options.
-  if (bag.constructor !== Object && classOf(bag) !== 'Object') {
-    const message = `the last argument is an object of the class ${classOf(bag)}: expected options; known are ${known.join(', ')}`
+  if (kind !== 'Object') {
+    const message = `the last argument is an object of the class ${kind}: expected options; known are ${known.join(', ')}`
     throw new CoordinationError('BAD_OPTION', message)
   }
   refuseUnknownKeys(bag, known)

@@ -556,11 +556,14 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Runs `fn` once for all members: never two at a time, and never again after it has finished. Returns its result, as
-   * JSON, in every member; `undefined` if it was skipped. Use it for migrations: the other members wait for the result.
+   * Runs `fn` once for all members: never two at a time, and never again after it has finished. Returns its result in
+   * every member; `undefined` if it was skipped. Use it for migrations: the other members wait for the result.
    *
    * If the process of `fn` dies, another member runs it again, unless `call` says otherwise. Rejects with the error of
    * `fn` in the member that ran it; then the next call runs it again.
+   *
+   * The result can be whatever a map can hold, up to 100,000 characters as JSON. With any other result the run has still
+   * finished: its own call rejects, and the others return `undefined`.
    */
   once<T>(
     key: string,

@@ -25,7 +25,7 @@ import { checkRules, runKeys } from '../jobs/runs/run-rules.ts'
 import { checkSchedule, type JobOptions } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
-import { jsonText } from '../support/encoding/json-text.ts'
+import { jsonFields } from '../support/encoding/json-text.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { Dependencies } from '../support/writes/retry.ts'
 import { inSession } from '../support/calls/sessions.ts'
@@ -50,7 +50,7 @@ export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'history
 export interface PlanOptions<Data = unknown> extends Call {
   /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined
-  /** What the function gets with each run, as JSON of at most 16,384 bytes. Default: none. */
+  /** What the function gets with each run: a value that a map can hold, of at most 16,384 bytes as JSON. Default: none. */
   readonly data?: Data | undefined
 }
 
@@ -89,7 +89,7 @@ export interface Schedules<Data = unknown> extends Work {
 
 const optionKeys = ['concurrency', 'missed', 'maxLateMs', ...runKeys]
 const concurrencyBounds = { min: 1, max: 1_000, what: 'a number of runs' }
-const maxDataBytes = 16_384
+const dataLimit = { maxBytes: 16_384, remedy: 'store it elsewhere, and pass a reference' }
 
 /** Returns the schedules at `path`, and begins to run them if there is a function. Throws if an option is invalid. */
 export function beginSchedules<Data>(
@@ -127,14 +127,14 @@ export function beginSchedules<Data>(
       const znode = schedulePath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())
       // Copy the data: the caller may mutate it while the write is pending.
-      const copy: unknown =
-        data === undefined
-          ? undefined
-          : JSON.parse(jsonText(data, `the data of the plan ${key}`, maxDataBytes))
+      const [copy, exactData] = jsonFields(data, {
+        ...dataLimit,
+        what: `the data of the plan ${key}`,
+      })
       // A run that sets its own schedule again keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
       await perform('writing', call, (one, signal) =>
-        setSchedule(one, znode, { ...timing, data: copy }, isOwn, signal),
+        setSchedule(one, znode, { ...timing, data: copy, exactData }, isOwn, signal),
       )
     },
     async delete(key, call) {

@@ -1,5 +1,7 @@
 /** `Channels`: the public API of many channels over one topic. Validates arguments, and delegates to router.ts. */
 import type { Call } from '@conclave/core'
+import type { Destination } from '../support/encoding/plain-data.ts'
+import { destinationOf } from '../topic/batch.ts'
 import type { Topic } from '../topic/topic.ts'
 import { checkChannel, checkSubscription } from './arguments.ts'
 import type { ChannelGapReason } from './backlog.ts'
@@ -28,12 +30,14 @@ export class Channels<T = unknown> {
   readonly #routers: Routers
   readonly #name: string
   readonly #topic: Topic<Envelope>
+  readonly #destination: Destination
 
   /** @internal Call `app.channels`. */
   constructor(routers: Routers, name: string, topic: Topic<Envelope>) {
     this.#routers = routers
     this.#name = `channels ${name}`
     this.#topic = topic
+    this.#destination = { ...destinationOf(topic.path), wrapperDepth: 1 }
   }
 
   /**
@@ -42,7 +46,7 @@ export class Channels<T = unknown> {
    */
   async publish(channel: string, message: T, call?: Call): Promise<void> {
     checkChannel(this.#name, channel)
-    await this.#topic.publish(envelopeOf(channel, message), call)
+    await this.#topic.publishAs(this.#destination, envelopeOf(channel, message), call)
   }
 
   /**

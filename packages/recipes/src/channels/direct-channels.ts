@@ -6,6 +6,7 @@ import { link } from '../support/abort-signals.ts'
 import { warnOfError } from '../support/application-callbacks.ts'
 import { systemClock } from '../support/clock.ts'
 import { packScratch } from '../support/encoding/message-pack.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
 import { encodeName } from '../support/encoding/names.ts'
 import type { TopicOptions } from '../topic/topic.ts'
 import { checkChannel, checkSubscription } from './arguments.ts'
@@ -34,7 +35,7 @@ const maxKeyLength = 32_767
 export class DirectChannels<T = unknown> {
   readonly #router: DirectRouter
   readonly #name: string
-  readonly #message: string
+  readonly #destination: Destination
   /** The beginning of each key. It ends with the only NUL before the channel. */
   readonly #scope: string
   /** The router compares each key with the last one, which is fastest for the same string. */
@@ -44,7 +45,11 @@ export class DirectChannels<T = unknown> {
   constructor(router: DirectRouter, name: string) {
     this.#router = router
     this.#name = `direct channels ${name}`
-    this.#message = `a message of ${this.#name}`
+    this.#destination = {
+      what: `a message of ${this.#name}`,
+      maxBytes: maxMessageBytes + headerBytes,
+      remedy: 'split it, or store it elsewhere and publish its key',
+    }
     this.#scope = `${childPath(router.appPath, encodeName(name, 'the channels'))}\0`
   }
 
@@ -62,11 +67,7 @@ export class DirectChannels<T = unknown> {
         this.#last = { channel, key: this.#keyOf(channel) }
       const { key } = this.#last
       if (call !== undefined) checkCallOptions(call)
-      const bytes = packScratch(message, this.#message)
-      if (bytes.length > maxMessageBytes + headerBytes) {
-        const text = `${this.#message} has ${bytes.length} bytes, and the limit is ${maxMessageBytes}; split it, or store it elsewhere and publish its key`
-        throw new CoordinationError('LIMIT_EXCEEDED', text, { outcome: 'not-applied' })
-      }
+      const bytes = packScratch(message, this.#destination)
       return this.#router.publish(this.#name, key, bytes, call)
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors

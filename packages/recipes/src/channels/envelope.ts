@@ -5,7 +5,7 @@ import { unpackValue } from '../support/encoding/message-pack.ts'
 
 export type Envelope = readonly [channel: string | Uint8Array, message: unknown]
 
-/** A leading byte order mark or a lone surrogate would not survive as MessagePack text, so such a name travels as bytes. */
+/** A name with a leading byte order mark or a lone surrogate travels as bytes, which every release reads unchanged. */
 const fragile = /^\ufeff|\p{Surrogate}/u
 
 export function envelopeOf(channel: string, message: unknown): Envelope {

@@ -78,7 +78,7 @@ async function findLeader(
     return {
       path: first.path,
       version: stat.version,
-      data: new TextDecoder().decode(data),
+      data: new TextDecoder('utf-8', { ignoreBOM: true }).decode(data),
       token: tokenOf(stat),
       sinceMs: stat.ctime,
     }

@@ -1,4 +1,5 @@
 /** `Group`: membership with ephemeral znodes. Each member registers itself, and can watch others join and leave. */
+import { isDeepStrictEqual } from 'node:util'
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
@@ -159,7 +160,7 @@ function difference(
   for (const member of members) {
     const known = delivered.get(member.id)
     if (known === undefined) changes.push({ type: 'joined', member })
-    else if (JSON.stringify(known) !== JSON.stringify(member)) {
+    else if (!isDeepStrictEqual(known, member)) {
       changes.push({ type: 'changed', member })
     }
   }

@@ -1,8 +1,8 @@
 /** The details of a group member, and their JSON encoding in its znode. */
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Zxid } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
 import { badOption, checkOptions } from '@conclave/runtime'
+import { decodeJson, jsonFields } from '../support/encoding/json-text.ts'
 
 /** What a member tells the others about itself. */
 export interface MemberDetails {
@@ -14,7 +14,7 @@ export interface MemberDetails {
   readonly version?: string | undefined
   /** Its share of work, relative to the others, from 0 to 1,000,000. With 0 it gets none. Default: 1. */
   readonly weight?: number | undefined
-  /** Anything else that can be written as JSON. Default: nothing. */
+  /** Any other value that a map can hold. Default: nothing. */
   readonly data?: unknown
 }
 
@@ -35,6 +35,12 @@ export interface Member extends MemberDetails {
 const maxWeight = 1_000_000
 /** A process of 0.10.0 ignores `hashKeys`, and stores session ids in plain text, unless every member announces this. */
 const format = 2
+/** The limit is the most that a znode can ever hold. */
+const dataDestination = {
+  what: 'the data of a member',
+  maxBytes: 2 ** 25,
+  remedy: 'store it elsewhere',
+}
 const keys = ['name', 'address', 'version', 'weight', 'data'] as const
 
 /** Returns the value if it can be a weight, or throws `BAD_OPTION`. */
@@ -43,30 +49,33 @@ export function checkWeight(weight: unknown): number {
   throw badOption('weight', weight, `expected a number from 0 to ${maxWeight.toLocaleString('en')}`)
 }
 
-/** Returns the data of a member's znode. Throws `BAD_OPTION` if the details are invalid. */
+/** Returns the data of a member's znode. Throws `BAD_OPTION` for invalid details, and like `encodeJson` for their `data`. */
 export function encodeMember(details: MemberDetails): string {
   checkOptions(details, keys, 'a member')
-  const { name, address, version, weight = 1, data } = details
+  const { name, address, version, weight = 1 } = details
   for (const [key, value] of Object.entries({ name, address, version })) {
     if (value !== undefined && typeof value !== 'string') {
       throw badOption(key, value, 'expected a string, or leave it out')
     }
   }
-  const checked = { name, address, version, weight: checkWeight(weight), data, format }
-  try {
-    return JSON.stringify(checked)
-  } catch (error) {
-    // `data` contains a BigInt or a cycle.
-    throw badOption(
-      'data',
-      typeof data,
-      `expected a value that JSON can have (${messageOf(error)})`,
-    )
-  }
+  const [data, exactData] = jsonFields(details.data, dataDestination)
+  return JSON.stringify({
+    name,
+    address,
+    version,
+    weight: checkWeight(weight),
+    data,
+    exactData,
+    format,
+  })
 }
 
-/** Returns the member of a znode, or `undefined` if the znode is something else. */
-export function decodeMember(id: string, { data: bytes, stat }: ReadResult): Member | undefined {
+/** Returns the member of a znode, or `undefined` if the znode is something else. `json` is for a reader that passes the member on as JSON. */
+export function decodeMember(
+  id: string,
+  { data: bytes, stat }: ReadResult,
+  form: 'exact' | 'json' = 'exact',
+): Member | undefined {
   // Members are always ephemeral, so ignore persistent znodes.
   const session = stat.ephemeralOwner
   if (session === undefined) return undefined
@@ -74,7 +83,8 @@ export function decodeMember(id: string, { data: bytes, stat }: ReadResult): Mem
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes))
     if (typeof value !== 'object' || value === null) return undefined
-    details = value
+    const { data, exactData } = value as { data?: unknown; exactData?: string }
+    details = { ...value, data: form === 'json' ? data : decodeJson(data, exactData) }
   } catch {
     return undefined
   }

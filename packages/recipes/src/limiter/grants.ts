@@ -17,6 +17,7 @@ import type { Time } from '../table/write-set.ts'
 const exactCount = 32
 const slotCount = 64
 const maxTakers = 16
+const destination = { what: 'the state of a limiter', maxBytes: Infinity, remedy: '' }
 
 export interface Grant {
   /** When the grant was written; `Infinity` if it is not written yet. */
@@ -117,12 +118,12 @@ function entryOf(stored: Stored, { perMs, time }: Window, longer?: LongerWindow)
     // The entry outlives this window, which tells the next writer to look for the note.
     ttlMs = Math.max(ttlMs + 1, Math.min(leftMs, longer[0] + 1))
   }
-  return { payload: packValue(stored, 'the state of a limiter'), ttlMs, expiresMs: Infinity }
+  return { payload: packValue(stored, destination), ttlMs, expiresMs: Infinity }
 }
 
 /** Returns the payload of a fixed window: a single grant. The window ends when the entry expires. */
 export function windowOf(hits: number): Uint8Array {
-  return packValue([[], [hits], []] satisfies Stored, 'the state of a limiter')
+  return packValue([[], [hits], []] satisfies Stored, destination)
 }
 
 /** Returns the sum of the grants after a time. */

@@ -359,16 +359,16 @@ export class SharedMap<T = unknown> {
   }
 
   #entryOf(value: unknown, ttlMs = this.#ttlMs): Entry {
-    const what = `the value for ${this.#name}`
+    const to = {
+      what: `the value for ${this.#name}`,
+      maxBytes: maxValueBytes,
+      remedy: 'keep large data elsewhere',
+    }
     if (value === undefined) {
-      throw new CoordinationError('BAD_ARGUMENT', `${what} is undefined: delete the key instead`)
+      throw new CoordinationError('BAD_ARGUMENT', `${to.what} is undefined: delete the key instead`)
     }
-    const payload = packValue(value, what)
-    if (payload.length <= maxValueBytes) {
-      return { payload, ttlMs: ttlMs === Infinity ? undefined : ttlMs, expiresMs: Infinity }
-    }
-    const message = `${what} has ${payload.length} bytes, and the limit is ${maxValueBytes}: keep large data elsewhere`
-    throw new CoordinationError('LIMIT_EXCEEDED', message)
+    const payload = packValue(value, to)
+    return { payload, ttlMs: ttlMs === Infinity ? undefined : ttlMs, expiresMs: Infinity }
   }
 
   #refusePromise<Next>(result: Next): Next {

@@ -230,7 +230,7 @@ class FoundZnodes {
     if (isRunName(name)) {
       this.#runs.add(path)
     } else if (memberId.test(name)) {
-      const member = decodeMember(name, znode)
+      const member = decodeMember(name, znode, 'json')
       if (member !== undefined) push(this.#members, parentOf(path), member)
     } else {
       const recognized = recognize(name)

@@ -93,7 +93,10 @@ export class FoundSchedules {
   #addSchedule(tally: Tally, path: string, znode: ReadResult): void {
     tally.planCount += 1
     const read = scheduleReadingOf(path, znode)
-    const reading = { ...read, schedule: { ...read.schedule, data: undefined } }
+    const reading = {
+      ...read,
+      schedule: { ...read.schedule, data: undefined, exactData: undefined },
+    }
     if (znode.stat.numChildren > 0) this.#waiting.set(path, { tally, reading })
     else count(tally, storedScheduleOf(path, reading, idleRecord, this.#timesOf(reading)))
   }

@@ -16,7 +16,7 @@ export interface PartitionOwner<
   /** The last checkpoint that an owner has committed before this function began; `undefined` if there is none. */
   readonly checkpoint: Checkpoint | undefined
   /**
-   * Stores the progress, as JSON of at most 65,536 bytes, for the next owner to resume from. If the signal aborts
+   * Stores the progress for the next owner: a value that a map can hold, of at most 65,536 bytes as JSON. If the signal aborts
    * because the partition is moving, `commit` keeps working until the function ends.
    *
    * Rejects with `BAD_VERSION` once the partition is given back or has another owner, and with the error of the

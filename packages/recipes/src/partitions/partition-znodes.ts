@@ -5,7 +5,7 @@
  * - `assignment`: who should have what, as JSON: `{ "<member>": ["<partition>", …] }`.
  * - `owners/<partition>`: the id of the member that has it; empty if nobody has. It is persistent, and its version
  *   rises with each owner, so the version proves an ownership. A member that no longer exists owns nothing.
- * - `<root>%checkpoints/<partition>`: the last checkpoint, as JSON. It is beside the root, because all members watch
+ * - `<root>%checkpoints/<partition>`: the last checkpoint, see checkpoint.ts. It is beside the root, because all members watch
  *   everything below that. No encoded name ends like this.
  *
  * Owner znodes are never deleted, even for unused partitions, because a recreated znode would reuse old versions. So

@@ -2,8 +2,8 @@
  * The binary format of a topic's batches: a format byte, the batch id, and length-prefixed messages. The prefixes let a
  * reader skip an undecodable message without losing the rest.
  */
-import { CoordinationError } from '@conclave/core'
-import { packView, unpackValue } from '../support/encoding/message-pack.ts'
+import { unpackValue } from '../support/encoding/message-pack.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
 import { maxMessageBytes } from './limits.ts'
 
 const format = 1
@@ -11,12 +11,10 @@ export const batchIdLength = 16
 const headerBytes = 1 + batchIdLength
 const lengthBytes = 4
 
-/** Encodes a message. Throws `BAD_ARGUMENT` or `LIMIT_EXCEEDED`. */
-export function encodeMessage(message: unknown, path: string): Uint8Array {
-  const bytes = packView(message, 'the message')
-  if (bytes.length <= maxMessageBytes) return bytes
-  const text = `a message for topic ${path} has ${String(bytes.length)} bytes, and the limit is ${String(maxMessageBytes)}; store it elsewhere, and publish its key`
-  throw new CoordinationError('LIMIT_EXCEEDED', text, { path })
+/** Describes the messages of a topic for `packView`. */
+export function destinationOf(path: string): Destination {
+  const remedy = 'store it elsewhere, and publish its key'
+  return { what: `a message for topic ${path}`, maxBytes: maxMessageBytes, remedy }
 }
 
 /** Returns the room that a message takes in a batch. */

@@ -1,7 +1,9 @@
 /** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
-import { encodeMessage } from './batch.ts'
+import { packView } from '../support/encoding/message-pack.ts'
+import type { Destination } from '../support/encoding/plain-data.ts'
+import { destinationOf } from './batch.ts'
 import { maxNameBytes, maxStoredBytes } from './limits.ts'
 import { cursorOf } from './position.ts'
 import type { Subscriber, Subscription } from './subscription.ts'
@@ -49,6 +51,7 @@ export class Topic<T = unknown> {
   /** The znode below which the messages are. */
   readonly path: string
   readonly #topics: Topics
+  readonly #destination: Destination
   readonly #retention: Partial<Retention> | undefined
 
   /** @internal Call `app.topic`. */
@@ -60,22 +63,28 @@ export class Topic<T = unknown> {
     }
     this.path = path
     this.#topics = topics
+    this.#destination = destinationOf(path)
     this.#retention = options === undefined ? undefined : retentionOf(options)
   }
 
   /**
    * Publishes a message, and returns its offset once it is committed. The messages of one process keep the order of the
-   * calls, even if nobody awaits them. Values are MessagePack, so binary data and dates are preserved.
+   * calls, even if nobody awaits them. A message can be whatever a map can hold, including dates and bytes.
    *
    * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`. Default: 10,000. Rejects with `BUSY` if
    * too many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
    */
   publish(message: T, call?: Call): Promise<string> {
+    return this.publishAs(this.#destination, message, call)
+  }
+
+  /** @internal `publish`, with another description of the message for errors. */
+  publishAs(to: Destination, message: T, call: Call | undefined): Promise<string> {
     // Not `async`: that would cost each message another promise.
     try {
       if (call !== undefined) checkCallOptions(call)
       this.#topics.checkMemory(this.path)
-      const bytes = encodeMessage(message, this.path)
+      const bytes = packView(message, to)
       return this.#topics.publish(this.path, this.#retention, bytes, call)
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors
@@ -88,7 +97,7 @@ export class Topic<T = unknown> {
    * its own.
    */
   async publishUnmetered(message: T): Promise<string> {
-    const bytes = encodeMessage(message, this.path)
+    const bytes = packView(message, this.#destination)
     return this.#topics.publish(this.path, this.#retention, bytes, undefined, 0)
   }
 

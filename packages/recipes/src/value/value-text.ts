@@ -1,7 +1,15 @@
 /** Converts a shared value to and from the text of its znode. */
 import { Buffer } from 'node:buffer'
+import { isDeepStrictEqual } from 'node:util'
 import { CoordinationError } from '@conclave/core'
-import { messageOf, show } from '@conclave/core/internal'
+import { isBytes, messageOf, show } from '@conclave/core/internal'
+import {
+  describeField,
+  plainData,
+  tooLarge,
+  type Destination,
+  type FieldPath,
+} from '../support/encoding/plain-data.ts'
 import { checkFunction } from '../support/option-checks.ts'
 
 /** How a value is read and written. */
@@ -18,17 +26,18 @@ export interface ValueFormat<T> {
 /** Parses and formats values, and rejects invalid ones. */
 export class ValueText<T> {
   readonly #parse: (text: string) => T
-  readonly #format: (value: T) => string
-  readonly #maxBytes: number
+  readonly #format: ((value: T) => string) | undefined
+  readonly #writesStringsAsIs: boolean
+  readonly #destination: Destination
 
   constructor({ parse, format }: ValueFormat<T>, maxBytes: number) {
-    this.#maxBytes = maxBytes
     if (parse !== undefined) checkFunction(parse, 'the option parse')
     if (format !== undefined) checkFunction(format, 'the option format')
     this.#parse = parse ?? (JSON.parse as (text: string) => T)
-    const isPlain = parse !== undefined
-    this.#format =
-      format ?? ((value) => (isPlain && typeof value === 'string' ? value : JSON.stringify(value)))
+    this.#format = format
+    this.#writesStringsAsIs = parse !== undefined
+    const remedy = 'split it into several values, or keep it elsewhere and share its address'
+    this.#destination = { what: 'the new value', maxBytes, remedy }
   }
 
   /** Returns the value of a text. Throws if it is not valid. */
@@ -40,22 +49,61 @@ export class ValueText<T> {
     return value
   }
 
-  /** Returns the text of a value. Throws `BAD_ARGUMENT` if other processes could not read it, or `LIMIT_EXCEEDED`. */
+  /** Returns the text of a value. Throws `BAD_ARGUMENT` if other processes would not read it back, or `LIMIT_EXCEEDED`. */
   format(value: T): string {
+    const to = this.#destination
+    const beyondJson: [field: unknown, path: FieldPath][] = []
+    if (this.#format === undefined)
+      plainData(value, to, (field, path) => beyondJson.push([field, [...path]]))
     let bytes: number
     try {
-      const text = this.#format(value)
-      if (typeof text !== 'string') throw new Error(`its text is ${show(text)}`)
+      const text = this.#textOf(value)
       bytes = Buffer.byteLength(text)
-      if (bytes <= this.#maxBytes) {
-        this.parse(text)
+      if (bytes <= to.maxBytes) {
+        const parsed = this.parse(text)
+        // The option `parse` may restore such a field, for example a date.
+        for (const [field, path] of beyondJson) assertKept(field, path, parsed)
         return text
       }
     } catch (error) {
-      const message = `the new value ${show(value)} is not valid: ${messageOf(error)}`
+      const bigint = beyondJson.find(([field]) => typeof field === 'bigint')
+      const reason = bigint ? notJson(bigint[1]) : messageOf(error)
+      const message = `the new value ${show(value)} is not valid: ${reason}`
       throw new CoordinationError('BAD_ARGUMENT', message, { cause: error })
     }
-    const message = `the new value has ${String(bytes)} bytes as text, and the limit is ${String(this.#maxBytes)}; split it into several values, or keep it elsewhere and share its address`
-    throw new CoordinationError('LIMIT_EXCEEDED', message)
+    throw tooLarge(to, bytes)
   }
+
+  #textOf(value: T): string {
+    const isAsIs = this.#writesStringsAsIs && typeof value === 'string'
+    const text: unknown = this.#format
+      ? this.#format(value)
+      : isAsIs
+        ? value
+        : JSON.stringify(value)
+    if (typeof text !== 'string') throw new Error(`its text is ${show(text)}`)
+    // Readers skip a byte order mark, which an editor may have left in the znode.
+    if (text.startsWith('\ufeff'))
+      throw new Error('its text begins with a byte order mark; remove that')
+    if (!text.isWellFormed())
+      throw new Error('its text has half a surrogate pair; cut text between characters')
+    return text
+  }
+}
+
+/** Throws unless the parsed value has an equal field at the path. A missing field equals one that is `undefined`. */
+function assertKept(field: unknown, path: FieldPath, parsed: unknown): void {
+  const found = path.reduce(
+    (holder, key) => (holder as Record<string, unknown> | null | undefined)?.[key],
+    parsed,
+  )
+  const isKept =
+    isBytes(field) && isBytes(found)
+      ? Buffer.compare(field, found) === 0
+      : isDeepStrictEqual(field, found)
+  if (!isKept) throw new Error(notJson(path))
+}
+
+function notJson(path: FieldPath): string {
+  return `${describeField(path)} would not come back from JSON; store it as text, or pass the options parse and format`
 }

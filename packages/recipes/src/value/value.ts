@@ -103,7 +103,7 @@ export class Value<T> implements AsyncDisposable {
     this.#onInvalid = safely('onInvalid', onInvalid)
     this.#writer = new ExactWriter(path, clock, entropy)
     this.#large = this.#largePartsOf(options)
-    this.#text = new ValueText(options, this.#large === undefined ? Infinity : maxTextBytes)
+    this.#text = new ValueText(options, maxTextBytes)
     this.#current = options.initial
   }
 

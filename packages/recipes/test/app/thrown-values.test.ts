@@ -95,7 +95,7 @@ test('a result that the ensemble refuses ends the run, and the function does not
   const refused = { code: 'LIMIT_EXCEEDED' }
 
   await expect(first.app.once('a', () => 'x'.repeat(2_000))).rejects.toMatchObject(refused)
-  await expect(second.app.once('a', hang)).rejects.toMatchObject(refused)
+  await expect(second.app.once('a', hang)).resolves.toBeUndefined()
 })
 
 test('a job continues if the ensemble refuses the record of its error', async () => {

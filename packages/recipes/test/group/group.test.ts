@@ -83,7 +83,7 @@ describe('Group', () => {
     await expect(members.join({ weight: -1 })).rejects.toThrow(
       'option weight is -1: expected a number',
     )
-    await expect(members.join({ data: 1n })).rejects.toThrow('expected a value that JSON can have')
+    await expect(members.join({ data: new Set() })).rejects.toThrow('the class Set')
     await expect(members.join({ adress: 'x' } as object)).rejects.toThrow('did you mean address?')
   })
 })

@@ -70,7 +70,7 @@ describe('Once', () => {
       state: 'done',
       by: 'host-7',
       error: undefined,
-      result: { rows: 3, at: '1970-01-01T00:00:00.000Z' },
+      result: { rows: 3, at: new Date(0) },
     })
     expect(record!.startedAt.getTime() - beganMs).toBeLessThan(50)
     expect(record!.endedAt!.getTime() - record!.startedAt.getTime()).toBeGreaterThanOrEqual(2_000)
@@ -174,9 +174,8 @@ describe('Once', () => {
         return 'x'.repeat(200_000)
       })
 
-    for (const attempt of [call(), call()]) {
-      await expect(attempt).rejects.toThrow(/has finished and will not run again, but its result/)
-    }
+    await expect(call()).rejects.toThrow(/has finished and will not run again, but its result/)
+    expect(await call()).toBeUndefined()
     expect(runCount).toBe(1)
   })
 

@@ -45,14 +45,12 @@ describe('the checkpoint of a partition', () => {
     expect([new TextDecoder().decode(data), stat.version]).toEqual(['999', 1])
   })
 
-  test('is refused if JSON cannot hold it, or if it is too large', async () => {
+  test('is refused if it is undefined, or if it is too large', async () => {
     await using test = await started()
     const { commit } = test.owners[0]!
 
-    await expect(commit(undefined)).rejects.toThrow('expected a value that JSON can hold')
-    await expect(commit({ offset: 7n })).rejects.toThrow('a bigint as a string')
-    await expect(commit({ offset: NaN })).rejects.toThrow('it contains NaN')
-    await expect(commit('ä'.repeat(32_768))).rejects.toThrow('65538 bytes as JSON, more than 65536')
+    await expect(commit(undefined)).rejects.toThrow('pass a value, or null')
+    await expect(commit('ä'.repeat(32_768))).rejects.toThrow('65538 bytes, and the limit is 65536')
   })
 
   test('that is no JSON is reported, and the function does not begin', async () => {

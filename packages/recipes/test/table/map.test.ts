@@ -25,7 +25,7 @@ test('any string is a key, and a value comes back as it was written', async () =
   await using group = await ensemble()
   const [one, other] = (await appsOf(group)).map((app) => app.map('things'))
   const keys = ['', '.', '..', 'a/b', '#x', '\0', '\ud800', '\udc00', '😀', 'k'.repeat(4_096), 'a']
-  const value = { at: new Date(5), bytes: Uint8Array.of(0, 255), list: [null, 1.5, 2n ** 60n] }
+  const value = { at: new Date(5), bytes: Buffer.of(0, 255), list: [null, 1.5, 2n ** 60n] }
   await Promise.all(keys.map((key) => one!.set(key, { ...value, key })))
 
   expect(await one!.get('a/b')).toEqual({ ...value, key: 'a/b' })
@@ -217,7 +217,7 @@ test('bad input is refused at the call, and harms no other call', async () => {
     [map.get(7 as never), 'expected a string'],
     [map.set('k'.repeat(4_097), 1), 'the limit is 4096'],
     [map.set('k', undefined), 'delete the key instead'],
-    [map.set('k', { run: () => 1 }), 'it contains a function'],
+    [map.set('k', { run: () => 1 }), 'its field run is a function'],
     [map.set('k', new Set()), 'the class Set'],
     [map.set('k', circle), 'circular'],
     [map.set('k', new Uint8Array(600_000)), 'the limit is 524288'],

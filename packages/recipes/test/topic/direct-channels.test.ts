@@ -213,7 +213,7 @@ test('mistakes are named, and direct: false gives logged channels', async () => 
   expect(() => app.channels('users', { direct: true, maxAgeMs: 5 } as never)).toThrow('maxAgeMs')
   await expect(users.publish(undefined as never, 1)).rejects.toThrow('expected a string')
   await expect(users.publish('k'.repeat(40_000), 1)).rejects.toThrow('40000 characters')
-  await expect(users.publish('ada', hang)).rejects.toThrow('contains a function')
+  await expect(users.publish('ada', hang)).rejects.toThrow('it is a function')
   await app.channels('users', { direct: false }).publish('ada', 1)
   expect(await (await app.session()).children('/shop/topics')).toEqual(['channels%2Fusers'])
 })

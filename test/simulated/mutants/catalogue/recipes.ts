@@ -78,7 +78,7 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/once/once-run.ts`,
-        from: '{ ...stored, result: value }',
+        from: '{ ...stored, result, exactResult }',
         to: "{ ...stored, state: 'idle' }",
       },
     ],

@@ -37,7 +37,7 @@ async function changeOwn(run: Run, map: SharedMap<number>, member: Member): Prom
           `a new key has about its ttl, not ${leftMs}`,
         )
       },
-      () => map.clear(own).then(() => model.clear()),
+      () => map.clear({ ...patient, prefix: own.prefix }).then(() => model.clear()),
     ]
     await Promise.all([written, calls[random.integer(0, calls.length - 1)]?.()])
     await clock.sleep(random.integer(1, 1_500))

@@ -2,12 +2,19 @@
  * `conclave jobs`: lists, runs, pauses and removes scheduled jobs, and shows their history. It also handles
  * the stored schedules of `app.schedules`, each identified by a key.
  */
-import type { JobControl, JobState, Overview, Place, PlanControl } from 'conclave/recipes'
+import type {
+  JobControl,
+  JobState,
+  Overview,
+  Place,
+  PlanControl,
+  StoredPlan,
+} from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { jsonLine, onOneLine } from '../../text/printable.ts'
+import { jsonLine, onOneLine, printable } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { historyText, jobsText, storedSchedulesText } from './job-tables.ts'
 import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
@@ -128,12 +135,17 @@ async function listStored(invocation: Invocation, given: string): Promise<undefi
     })
     await screen.write(
       isJson
-        ? schedules.map(jsonLine).join('')
+        ? schedules.map(scheduleLine).join('')
         : storedSchedulesText(schedules, after === undefined),
     )
     after = next
   } while (after !== undefined)
   return undefined
+}
+
+function scheduleLine(schedule: StoredPlan): string {
+  const { data } = schedule
+  return jsonLine(data === undefined ? schedule : { ...schedule, data: printable(data) })
 }
 
 /** Deletes a stored schedule, or a job's record and history. A process that still schedules the job recreates them. */

@@ -64,14 +64,18 @@ function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer 
   const originals: Original[] = []
   const parts: Uint8Array[] = []
   const path: Key[] = []
+  const ancestors: unknown[] = []
   const copyChild = (key: Key, item: unknown): unknown => {
-    if (depth + path.push(key) > maxDepth)
+    // Stop at the first turn of a cycle: each further one would copy the whole value again.
+    if (depth + path.push(key) > maxDepth || ancestors.includes(item))
       throw new Error(`it is circular, or deeper than ${maxDepth} levels`)
     // Always preserve dates: an emit-only worker may not be configured with the servers' parser.
     const original =
       keepsTypes || item instanceof Date ? originalOf(item, depth + path.length) : undefined
     if (original !== undefined) originals.push([[...path], ...original])
+    ancestors.push(item)
     const copy = original?.[0] === 'bigint' ? original[1] : copyWithoutBinary(item)
+    ancestors.pop()
     path.pop()
     return copy
   }

@@ -21,6 +21,7 @@ import {
   type Abortable,
   type LinkedSignal,
 } from '../../support/abort-signals.ts'
+import { decodeJson, jsonFields } from '../../support/encoding/json-text.ts'
 import { attempt } from '../../support/ownership/attempt.ts'
 import { caughtUp } from '../../support/ownership/copies.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
@@ -38,7 +39,11 @@ import { beginIfExpired, hasExpired, type Begin } from './expiry.ts'
 import type { CheckedOnceCall } from './once-call.ts'
 
 /** The result is a part of the replicated state, which every peer has in memory. */
-const maxResultLength = 100_000
+const resultLimit = {
+  what: 'its result',
+  maxBytes: 100_000,
+  remedy: 'return less, and keep the rest elsewhere',
+}
 
 const idle: StoredRun = { state: 'idle' }
 
@@ -302,8 +307,7 @@ export class OnceRun<T> {
       case 'failed':
         return failed === 'again' ? reading : { error: failureOf(stored, this.#context.path) }
       case 'done':
-        if (stored.unstored === undefined) return { value: stored.result as T }
-        return { error: new CoordinationError('LIMIT_EXCEEDED', stored.unstored) }
+        return { value: decodeJson(stored.result, stored.exactResult) as T }
     }
   }
 
@@ -404,20 +408,21 @@ export class OnceRun<T> {
     return new CoordinationError('ABORTED', message, { path, outcome: 'unknown' })
   }
 
-  #success(result: T, stored: StoredRun): Pick<Unstored<T>, 'stored' | 'outcome'> {
-    const text = jsonOf(result)
-    if (text !== null && (text?.length ?? 0) <= maxResultLength) {
-      const value = text === undefined ? undefined : (JSON.parse(text) as T)
-      return { stored: { ...stored, result: value }, outcome: { value } }
-    }
-    const problem =
-      text === null
-        ? 'its result cannot be written as JSON'
-        : `its result has ${String(text?.length)} characters, more than ${String(maxResultLength)}`
-    const unstored = `${this.#context.name} has finished and will not run again, but ${problem}: return less, and keep the rest elsewhere`
-    return {
-      stored: { ...stored, unstored },
-      outcome: { error: new CoordinationError('LIMIT_EXCEEDED', unstored) },
+  /** A result that cannot be stored still ends the run. Only this caller gets the error, and later ones `undefined`. */
+  #success(value: T, stored: StoredRun): Pick<Unstored<T>, 'stored' | 'outcome'> {
+    try {
+      // The limit counts characters.
+      const [result, exactResult] = jsonFields(value, resultLimit, (text) => text.length)
+      const outcome = { value: decodeJson(result, exactResult) as T }
+      return { stored: { ...stored, result, exactResult }, outcome }
+    } catch (cause) {
+      const message = `${this.#context.name} has finished and will not run again, but ${messageOf(cause)}`
+      return {
+        stored,
+        outcome: {
+          error: new CoordinationError(codeOf(cause) ?? 'BAD_ARGUMENT', message, { cause }),
+        },
+      }
     }
   }
 }
@@ -431,15 +436,6 @@ function holderOf(reading: RunReading | undefined): Holder | undefined {
 function valueOf<T>(outcome: Outcome<T>): T | undefined {
   if ('error' in outcome) throw outcome.error
   return outcome.value
-}
-
-/** Returns the value as JSON, `undefined` if it is undefined, and `null` if it cannot be written. */
-function jsonOf(value: unknown): string | undefined | null {
-  try {
-    return JSON.stringify(value)
-  } catch {
-    return null
-  }
 }
 
 /** Builds the error for a failure that an earlier run has recorded. */

@@ -5,6 +5,7 @@ import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { safely, warnOfError } from '../../support/application-callbacks.ts'
+import { decodeJson } from '../../support/encoding/json-text.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
@@ -32,7 +33,7 @@ export interface OnceOptions {
 
 /** The last run of a function that runs once. */
 export interface OnceRecord extends RunRecord {
-  /** What the function has returned, as JSON. */
+  /** What the function has returned. */
   readonly result: unknown
 }
 
@@ -56,8 +57,8 @@ export class Once {
   }
 
   /**
-   * Runs `fn`, unless it has finished before in any process. Returns its result, as JSON, in every process; `undefined`
-   * if it was skipped. Two processes never run it at the same time.
+   * Runs `fn`, unless it has finished before in any process. Returns its result in every process; `undefined` if it was
+   * skipped. Two processes never run it at the same time.
    *
    * Rejects with the error of `fn`. If the session ends before the result is stored, `fn` can run again: let writes to
    * other systems check `token`.
@@ -79,8 +80,9 @@ export class Once {
   async record(options?: ReadOptions): Promise<OnceRecord | undefined> {
     const reading = await new RunZnode(this.#session, this.path, this.#runner).read(options)
     if (reading === undefined || hasExpired(reading, this.#runner.clock.now())) return undefined
-    const record = recordOf(reading.stored)
-    return record && { ...record, result: reading.stored.result }
+    const { stored } = reading
+    const record = recordOf(stored)
+    return record && { ...record, result: decodeJson(stored.result, stored.exactResult) }
   }
 
   /**

@@ -50,8 +50,8 @@ export interface StoredRun {
   readonly error?: RecordedError
   /** The result of a function that runs once. */
   readonly result?: unknown
-  /** Why the result could not be stored. */
-  readonly unstored?: string
+  /** The exact copy of `result`, if JSON changes it. See json-text.ts. */
+  readonly exactResult?: string | undefined
   /** The job's latest scheduled time that was either run or skipped. */
   readonly plannedMs?: number
   /** The next scheduled time when the record was written, by the writer's schedule. Older versions leave it out. */

@@ -172,9 +172,7 @@ export class RunZnode {
       if (!isTooLarge(error)) throw error
       // Fall back to a minimal record. Otherwise the run would block all processes until this session ends.
       const brief: StoredRun = { ...run.stored, state: stored.state }
-      const unstored = `${this.path} has finished, but the ensemble refused its result`
-      const kept = stored.result === undefined ? brief : { ...brief, unstored }
-      await this.#store(run, kept).catch(() => this.#deleteChild(run))
+      await this.#store(run, brief).catch(() => this.#deleteChild(run))
       throw error
     }
   }

@@ -6,6 +6,7 @@ import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { decodeJson } from '../../support/encoding/json-text.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy } from '../../support/entropy.ts'
 import { jobRecordOf, type JobRecord } from '../runs/history.ts'
@@ -148,7 +149,7 @@ export function storedScheduleOf<Data>(
   record: ScheduleRecord,
   times = timesOf(reading),
 ): StoredPlan<Data> {
-  const { when, timeZone, data, pausedMs } = reading.schedule
+  const { when, timeZone, data, exactData, pausedMs } = reading.schedule
   const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
   const retryMs = retryMsOf(stored)
   const isPaused = pausedMs !== undefined
@@ -159,7 +160,7 @@ export function storedScheduleOf<Data>(
     key: keyAt(path),
     when: typeof when === 'object' && 'atMs' in when ? new Date(when.atMs) : when,
     timeZone,
-    data: data as Data,
+    data: decodeJson(data, exactData) as Data,
     nextAt: dateOf(openRequestMs(reading.schedule, record) ?? dueMs),
     lastRun: jobRecordOf(record),
     skippedAt: dateOf(skippedMs),

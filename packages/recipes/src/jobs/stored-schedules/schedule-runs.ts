@@ -10,6 +10,7 @@
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
+import { decodeJson } from '../../support/encoding/json-text.ts'
 import type { Grace } from '../../support/calls/grace.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
 import { retry } from '../../support/writes/retry.ts'
@@ -159,7 +160,7 @@ export class ScheduleRuns {
     const key = keyAt(path)
     const own = {
       key,
-      data: schedule.data,
+      data: decodeJson(schedule.data, schedule.exactData),
       delete: () => this.#deleteOwn(path, reading, znode, run),
     }
     monitor.onBegun(path, planned.nextMs)

@@ -28,7 +28,7 @@ import {
 export function setSchedule(
   dependencies: Dependencies,
   path: string,
-  given: Pick<ScheduleJson, 'when' | 'timeZone' | 'data'>,
+  given: Pick<ScheduleJson, 'when' | 'timeZone' | 'data' | 'exactData'>,
   isOwn: boolean,
   signal: AbortSignal,
 ): Promise<void> {
@@ -49,7 +49,7 @@ export function setSchedule(
         JSON.stringify(schedule[field]) === JSON.stringify(given[field])
       // `sinceMs` is when the timing was set. A new timing omits it, so that the `mtime` of this write applies.
       const sinceMs = isSame('when') && isSame('timeZone') ? present.sinceMs : undefined
-      if (sinceMs !== undefined && isSame('data')) return
+      if (sinceMs !== undefined && isSame('data') && isSame('exactData')) return
       const { pausedMs, resumedMs, requestedMs, requestCount } = schedule
       const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
       const record = await session.find(recordPath)
@@ -79,9 +79,9 @@ export function deleteSchedule(
 ): Promise<boolean> {
   const { session } = dependencies
   const contentOf = ({
-    schedule: { id, when, timeZone, data },
+    schedule: { id, when, timeZone, data, exactData },
     sinceMs,
-  }: ScheduleReading): string => JSON.stringify([id, when, timeZone, data, sinceMs])
+  }: ScheduleReading): string => JSON.stringify([id, when, timeZone, data, exactData, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
     if (expected !== undefined) {
       // Usually nothing has changed since the run began, so try without a read first.

@@ -52,6 +52,8 @@ export interface ScheduleJson extends ScheduleTiming, Requests {
    */
   readonly setBy?: string | undefined
   readonly data?: unknown
+  /** The exact copy of `data`, if JSON changes it. See json-text.ts. */
+  readonly exactData?: string | undefined
 }
 
 /** The record of a schedule's last run. */

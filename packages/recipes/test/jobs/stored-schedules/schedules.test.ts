@@ -210,7 +210,10 @@ describe('stored schedules', () => {
       [plans.set('a', { everyMs: 5 }), 'everyMs is 5'],
       [plans.set('a', new Date(NaN)), 'Invalid Date'],
       [plans.set('a', new Date(), { timeZone: 'UTC' }), 'leave it out with a Date'],
-      [plans.set('a', '@daily', { data: 'x'.repeat(16_383) }), '16385 bytes as JSON'],
+      [
+        plans.set('a', '@daily', { data: 'x'.repeat(16_383) }),
+        '16385 bytes, and the limit is 16384',
+      ],
       [plans.set('a', '@daily', { missed: 'all' } as object), 'no such option'],
       [plans.list({ limit: 0 }), 'limit is 0'],
     ]
