@@ -1,2 +1,3 @@
 /** Like internal.ts, for what every command loads at its start. It imports little, so that help appears quickly. */
+export { editDistance } from '@conclave/runtime'
 export { inUtf8, isMisread, misreadAdvice, savedText } from './options/saved-text.ts'

@@ -34,7 +34,6 @@ export {
   checkOptions,
   classOf,
   durationOption,
-  editDistance,
   flagOption,
   hostOption,
   integerOption,
@@ -48,6 +47,7 @@ export {
   wordOption,
   type Bag,
 } from './option-checks.ts'
+export { editDistance } from './edit-distance.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
 export { routeName, Routes, type Route } from './routes.ts'

@@ -3,6 +3,7 @@
  * give instead. A value that can be a secret is left out.
  */
 import { CoordinationError, show, showType } from '@conclave/core/internal'
+import { editDistance } from './edit-distance.ts'
 
 export type Bag = Readonly<Record<string, unknown>>
 
@@ -170,7 +171,7 @@ export function checkCall(call: object | undefined): void {
 function nearest(key: string, known: readonly string[]): string | undefined {
   const wanted = key.toLowerCase()
   let best: string | undefined
-  // A third of the letters may be wrong, or two neighbours swapped. Beyond that, it is another word.
+  // A third of the letters may be wrong, or at least two. Beyond that, it is another word.
   let bestDistance = Math.max(key.length < 4 ? 1 : 2, Math.floor(key.length / 3)) + 1
   for (const candidate of known) {
     const name = candidate.toLowerCase()
@@ -183,20 +184,6 @@ function nearest(key: string, known: readonly string[]): string | undefined {
     }
   }
   return best
-}
-
-/** Returns how many letters must be added, removed or replaced to turn one word into the other. */
-export function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= a.length; i += 1) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j += 1) {
-      const replaced = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
-      next.push(Math.min(replaced, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[b.length] ?? 0
 }
 
 const maxPort = 65_535

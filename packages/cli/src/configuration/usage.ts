@@ -1,4 +1,5 @@
-/** Usage errors, "did you mean" suggestions and flag help. Loads no library, so that help starts quickly. */
+/** Usage errors, "did you mean" suggestions and flag help. Loads little, so that help starts quickly. */
+import { editDistance } from 'conclave/internal-text'
 import { withoutPassword } from './place-url.ts'
 
 /** A flag or a line of a file is invalid. The message says what, where and how to fix it. */
@@ -19,32 +20,10 @@ export function reasonOf(error: unknown): string {
 export function suggestion(word: string, known: readonly string[], prefix = ''): string {
   const most = word.length < 4 ? 1 : 2
   const [best] = known
-    .map((one) => ({ one, distance: distanceOf(word.slice(0, 40), one) }))
+    .map((one) => ({ one, distance: editDistance(word.slice(0, 40), one) }))
     .filter(({ distance }) => distance <= most)
     .sort((a, b) => a.distance - b.distance)
   return best === undefined ? '' : `; did you mean ${prefix}${best.one}?`
-}
-
-/** Returns the edit distance, counting insertions, deletions, substitutions and adjacent transpositions. */
-function distanceOf(a: string, b: string): number {
-  let before: number[] = []
-  let last = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= a.length; i += 1) {
-    const row = [i]
-    for (let j = 1; j <= b.length; j += 1) {
-      const cost = a[i - 1] === b[j - 1] ? 0 : 1
-      const isSwap = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
-      row[j] = Math.min(
-        (last[j] ?? 0) + 1,
-        (row[j - 1] ?? 0) + 1,
-        (last[j - 1] ?? 0) + cost,
-        isSwap ? (before[j - 2] ?? 0) + 1 : Infinity,
-      )
-    }
-    before = last
-    last = row
-  }
-  return last[b.length] ?? 0
 }
 
 export interface FlagsOf {

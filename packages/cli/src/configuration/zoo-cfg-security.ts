@@ -39,7 +39,7 @@ export async function accessIn(
   }
   const requireAuth = requiredIn(cfg, jaasFile !== undefined)
   const sasl = jaasFile === undefined ? undefined : { jaasFile, section }
-  // Unless SASL is required, a bad JAAS file only warns: the setting is often stale, and earlier versions ignored it.
+  // Unless SASL is required, a bad JAAS file only warns: the setting is often stale, and without SASL nobody gains access.
   const isOptional = flags.jaasFile === undefined && ![requireAuth].flat().includes('sasl')
   const fault = sasl !== undefined && isOptional ? await faultOf(sasl) : undefined
   if (fault !== undefined) {

@@ -1,7 +1,7 @@
 /**
  * Generates session passwords. A marker prefix distinguishes an application's session, which ends with its process,
  * from a ZooKeeper client's session, which can move to another peer. The marker is in the password because the
- * replicated state has no field for it. Older versions generate passwords without the marker.
+ * replicated state has no field for it.
  */
 import { applicationMark, isOfApplication } from '@conclave/core/internal'
 import type { Entropy } from './entropy.ts'

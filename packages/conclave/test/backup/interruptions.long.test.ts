@@ -159,10 +159,9 @@ test('the undo of a restore brings back the result of a rewind that no replica h
   expect([await dataOf(url), await dataOf(url, undoAt)]).toEqual(['a b', 'a'])
 })
 
-test('older versions can undo the restore of an idle service, because the name of its chain has its start', async () => {
+test('the restore of an idle service can be undone without the head, because the name of its chain has its start', async () => {
   const { folders, url, restore } = await service()
   const { undoAt } = await restore()
-  // This leaves only the names, which is all that they read.
   folders.at(url).objects.delete('head')
 
   expect(await dataOf(url, undoAt)).toBe('a b')

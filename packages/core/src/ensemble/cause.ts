@@ -1,6 +1,6 @@
 /**
- * The notes at the start of a configuration's `cause`, such as `[pair 1f3a@9c2e] [missing 3] voter 3 is silent`. Version 0.8.0 refuses
- * a further field in a configuration. It keeps the cause, and writes none of these notes into a later one.
+ * The notes at the start of a configuration's `cause`, such as `[pair 1f3a@9c2e] [missing 3] voter 3 is silent`. The stored
+ * format of a configuration has no fields for them.
  */
 import type { PeerId } from '../ids.ts'
 import { maxCauseLength, type Configuration } from './configuration.ts'

@@ -3,8 +3,7 @@
  * peer builds the list as it applies the log, so the list covers the whole ensemble. After a restart it only reaches
  * back to the last checkpoint.
  *
- * The log has no field for the cause. The cause is inferred from the txns, which also works for those of older
- * versions.
+ * The log has no field for the cause. The cause is inferred from the txns.
  */
 import { noSession, sessionIdAt, type PeerId, type SessionId } from '../ids.ts'
 import type { Txn } from './txn.ts'

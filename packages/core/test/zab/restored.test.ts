@@ -160,7 +160,7 @@ describe('a peer that is restored again', () => {
     expect(peer.peer.status.reason).toMatch(/^joining: waits for an established leader/)
   })
 
-  test('counts for a leader only after UPTODATE, even if an older version says otherwise', () => {
+  test('counts for a leader only after UPTODATE, even if it says otherwise', () => {
     const pages = pagesOf([9, 'backup'], [10, 'a'])
     const leader = new LonePeer(3, { records: recordsOf(10, 3, pages) })
     leader

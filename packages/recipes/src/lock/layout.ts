@@ -37,7 +37,7 @@ export function contenderName(layout: Layout, kind: ContenderKind, id: string): 
 
 /**
  * Begins the id of a *handle*, a lock that its owner must release, as opposed to one that ends with a callback. The
- * marker is part of the id, because older versions would not recognize a contender with another form of name.
+ * marker is part of the id, because every process must recognize the form of a contender's name.
  */
 const handleMarker = 'ffffffff'
 
@@ -46,7 +46,7 @@ export function handleId(id: string): string {
   return handleMarker + id.slice(handleMarker.length)
 }
 
-/** Returns true if the contender at `path` is marked as a handle. Version 0.5.0 and older ones mark none. */
+/** Returns true if the contender at `path` is marked as a handle. */
 export function isHandle(path: string): boolean {
   return path.includes(`-${handleMarker}`, path.lastIndexOf('/'))
 }

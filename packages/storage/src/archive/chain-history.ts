@@ -55,7 +55,7 @@ export function planStart(head: Head, chain: Chain, nowMs: number): ChainStart {
   if (old === null) return { id, fromMs: begunMs }
   // By the leader's clock, which may be ahead.
   const lastMs = Math.min(Math.max(old.upToMs, startOf(old)), nowMs + maxClockSkewMs)
-  // Older versions know only the time in the name, so that stays unless the service has written since.
+  // If the head is lost, only the time in the name is left, so that stays unless the service has written since.
   const fromMs = lastMs < begunMs ? begunMs : Math.max(nowMs, lastMs + 1)
   if (old.generation === head.generation) return { id, fromMs, undoMs: fromMs - 1 }
   // No replica has continued since the last command. After a rewind, later times have the writes that it has discarded.

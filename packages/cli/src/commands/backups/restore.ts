@@ -157,7 +157,7 @@ function rethrowWithFlagAdvice(error: unknown): never {
   const reason = reasonOf(error)
   if (code === 'DIR_LOCKED') {
     throw new Error(
-      `${reason}\nIf another recovery is running, wait for it, and check \`conclave status\`. Otherwise that peer has no discovery, or an older version: stop it first. If its directory would vanish with it, pass --next-start, and restart only its process.`,
+      `${reason}\nIf another recovery is running, wait for it, and check \`conclave status\`. Otherwise that peer has no discovery: stop it first. If its directory would vanish with it, pass --next-start, and restart only its process.`,
     )
   }
   if (code !== 'PEER_REFUSED') throw error

@@ -75,7 +75,7 @@ const orderValidMs = 60 * 60 * 1_000
  * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; the shared storage has newer data; or the
  *   peer runs and has a leader, even with `force`.
  * - `PEER_REFUSED`: a replica refuses the secret or the certificate, or discovery fails, so nothing is known.
- * - `DIR_LOCKED`: the peer runs without discovery, or in an older version. Stop it, or use `orderRecovery`.
+ * - `DIR_LOCKED`: the peer runs without discovery. Stop it, or use `orderRecovery`.
  * - `DIR_FOREIGN`, `STORAGE_FAILED`: the directory has no data, or corrupt data.
  */
 export async function recover(options: RecoverOptions): Promise<Recovered> {

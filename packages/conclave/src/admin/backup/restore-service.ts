@@ -151,7 +151,7 @@ async function write(
   plan: { readonly name: string | undefined; readonly epoch: number; readonly nowMs: number },
 ): Promise<ChainStart | undefined> {
   const { replica, service, takenMs } = file
-  // Fail before the upload: older versions take even an abandoned chain for a part of the history.
+  // Fail before the upload, which may be long, and would leave an abandoned chain.
   await archive.checkConditionalWrites()
   const prepare = (head: Head): Head => {
     refuseForeign(head, file)

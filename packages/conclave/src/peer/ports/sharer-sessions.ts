@@ -14,7 +14,7 @@ import { isDead, ownProcessInNamespace } from '@conclave/storage'
 import { endSessions } from '../driver/earlier-sessions.ts'
 import type { StartedPeer } from '../start-peer.ts'
 
-/** A hidden folder, so that older versions ignore it. */
+/** Hidden, so that it does not count as a foreign file in the directory. */
 const folderName = '.sessions'
 /** The OS closes a process's sockets shortly before it reports the process as dead, so check twice. */
 const sweepDelaysMs = [20, 1_000]

@@ -1,6 +1,6 @@
 /**
  * The child `details` of a job's znode, which holds operator requests and the run history. It is separate from the run
- * record, because older versions drop unknown fields when they rewrite the record.
+ * record, which each run replaces (ADR 0029).
  *
  * The transaction that starts a run also writes `details`, with a version check. So even across crashes, no run starts
  * after a pause, a request starts exactly one run, and the replaced record reaches the history.

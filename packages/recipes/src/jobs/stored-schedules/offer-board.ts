@@ -3,7 +3,7 @@
  * `offers`, with the due schedules that it offers to other members. It also watches their postings.
  *
  * An offer is only a hint: the taker must still claim the run with a version check. So stale or lost offers are
- * harmless, and so are members of version 0.4, which post nothing.
+ * harmless.
  */
 import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'
@@ -25,7 +25,7 @@ export interface Posting {
   readonly hasBacklog: boolean
   /** True while its circuit breaker is open. It takes no offers then. */
   readonly isFailing: boolean
-  /** True if it has had no free slot for a while. Only set while another member is failing, and never by 0.5.0. */
+  /** True if it has had no free slot for a while. Only set while another member is failing. */
   readonly isStalled?: boolean
   /** True if due offers of other members wait for one of its slots. Set under the same conditions. */
   readonly hasOfferBacklog?: boolean

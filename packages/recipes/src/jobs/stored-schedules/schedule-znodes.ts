@@ -47,8 +47,8 @@ export interface ScheduleJson extends ScheduleTiming, Requests {
   /** When the current timing was set. If missing, the znode's `mtime` applies. */
   readonly sinceMs?: number | undefined
   /**
-   * The run whose callback set this timing. That run keeps its retries despite the change. Older versions omit this
-   * field.
+   * The run whose callback set this timing. That run keeps its retries despite the change. Records of older
+   * versions lack it.
    */
   readonly setBy?: string | undefined
   readonly data?: unknown
@@ -60,7 +60,7 @@ export interface ScheduleJson extends ScheduleTiming, Requests {
 export interface ScheduleRecord extends StoredRun {
   /** The last scheduled time that was reported as skipped. */
   readonly skippedMs?: number | undefined
-  /** The records before this one, the newest first. Older versions drop them. */
+  /** The records before this one, the newest first. */
   readonly history?: readonly StoredRun[] | undefined
 }
 

@@ -4,7 +4,7 @@
  *
  * A writer that loses a race creates an ephemeral ticket znode, and every writer waits for older tickets. The queue is
  * advisory: version checks still decide which write succeeds. So a waiter can safely delete a ticket that has timed
- * out, which bounds the delay from a dead process. Older releases ignore tickets.
+ * out, which bounds the delay from a dead process.
  */
 import { TextDecoder } from 'node:util'
 import type { Session, Transaction } from '@conclave/core'
