@@ -1,7 +1,7 @@
 /** Checks that every warning in the source links to an entry of docs/warnings.md. */
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
-import { warn, warnAtExit, warnWithoutCode } from '@conclave/runtime'
+import { warn, warnAtExit } from '@conclave/runtime'
 import { listFiles, readText } from '../support/source-files.ts'
 
 const sources = listFiles().filter((path) => /^packages\/[^/]+\/src\/.+\.ts$/.test(path))
@@ -12,7 +12,6 @@ function namesIn(paths: readonly string[], pattern: RegExp): string[] {
 }
 
 const codes = namesIn(library, /(?<!Variable = ')(?<=')CONCLAVE_[A-Z_]+(?=')/g)
-const uncoded = namesIn(sources, /(?<=warnWithoutCode\(\s*'|warnings\.md#)[a-z-]+/g)
 const entries = readText('docs/warnings.md').split(/^### /m).slice(1)
 const anchors = entries.map((text) => text.split('\n')[0]!.toLowerCase().replaceAll(' ', '-'))
 const link = 'See node_modules/conclave/docs/warnings.md#'
@@ -24,7 +23,7 @@ async function emitted(emit: () => void): Promise<unknown> {
 }
 
 test('docs/warnings.md has one entry for each warning, which says what to do', () => {
-  expect(anchors.toSorted()).toEqual([...codes.map((one) => one.toLowerCase()), ...uncoded].sort())
+  expect(anchors.toSorted()).toEqual(codes.map((one) => one.toLowerCase()).sort())
   expect(entries.filter((text) => !/^What to do\b/m.test(text))).toEqual([])
 })
 
@@ -43,11 +42,4 @@ test.each([warn, warnAtExit])('%o adds the link, and leaves the message as it is
     message: 'a test',
     detail: `${link}conclave_disk_low`,
   })
-})
-
-test('a warning that was released without a code gets only the link', async () => {
-  const warning = await emitted(() => warnWithoutCode('failed-work', 'a test'))
-
-  expect(warning).toMatchObject({ name: 'ConclaveWarning', detail: `${link}failed-work` })
-  expect(warning).not.toHaveProperty('code')
 })

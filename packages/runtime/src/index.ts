@@ -64,4 +64,4 @@ export {
 } from './shutdown-schedule.ts'
 export { tooOld } from './too-old.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'
-export { deduplicationKey, warn, warnAtExit, warnWithoutCode } from './warning.ts'
+export { deduplicationKey, warn, warnAtExit, warnInTest } from './warning.ts'

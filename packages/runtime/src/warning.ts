@@ -4,17 +4,14 @@
  */
 import { emitWarning } from 'node:process'
 
-/** The entries for warnings that were released without a code. A code would change the line that Node prints. */
-type UncodedEntry = 'failed-work' | 'invalid-values' | 'warnings-in-tests'
-
 /** `code` must have a heading in docs/warnings.md. */
 export function warn(code: string, message: string): void {
   emitWarning(message, { type: 'ConclaveWarning', code, detail: linkTo(code) })
 }
 
-export function warnWithoutCode(entry: UncodedEntry, message: string): void {
-  const type = entry === 'warnings-in-tests' ? 'ConclaveTestWarning' : 'ConclaveWarning'
-  emitWarning(message, { type, detail: linkTo(entry) })
+/** `warn` for `conclave/testing`, whose warnings have a name of their own. */
+export function warnInTest(code: string, message: string): void {
+  emitWarning(message, { type: 'ConclaveTestWarning', code, detail: linkTo(code) })
 }
 
 /** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
@@ -23,8 +20,8 @@ export function warnAtExit(code: string, message: string): void {
   process.emit('warning', Object.assign(new Error(message), fields))
 }
 
-function linkTo(entry: string): string {
-  return `See node_modules/conclave/docs/warnings.md#${entry.toLowerCase()}`
+function linkTo(code: string): string {
+  return `See node_modules/conclave/docs/warnings.md#${code.toLowerCase()}`
 }
 
 /**

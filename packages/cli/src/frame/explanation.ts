@@ -19,7 +19,10 @@ const explanations: Readonly<Record<string, Explain>> = {
     command === 'dump'
       ? `the dump is incomplete: this session may not read ${path}, its whole ACL, or some of its children; prove an identity with --auth-file, --jaas-file or --tls-cert. --skip-unreadable leaves out children that it may not read`
       : `this session may not do that to ${path}; prove an identity with --auth-file, --jaas-file or --tls-cert`,
-  BAD_VERSION: (path) => `${path} has another version; conclave stat shows it`,
+  BAD_VERSION: (path, command) =>
+    command === 'dump'
+      ? `the dump is not from one moment: the tree is too large for one read, and ${path} has changed meanwhile; stop the writers, take a backup, or add --allow-changes`
+      : `${path} has another version; conclave stat shows it`,
 }
 
 /** Returns the message to print for an error of this command. */

@@ -21,7 +21,7 @@ import {
   checkOptions,
   onAbort,
   machineClock,
-  warnWithoutCode,
+  warnInTest,
 } from '@conclave/runtime'
 import { isClient, loadService, type ClientOptions } from '../client/client-options.ts'
 import type { Service } from '../client/service.ts'
@@ -208,8 +208,8 @@ function joinWith(
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
   const peer = typeof source === 'object' ? source : undefined
   if (clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
-    warnWithoutCode(
-      'warnings-in-tests',
+    warnInTest(
+      'CONCLAVE_REAL_CLOCK',
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
     )
   }

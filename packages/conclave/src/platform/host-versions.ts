@@ -41,14 +41,6 @@ const testedVersions = { ...hostVersions, ...storeHostVersions, ...driverVersion
 
 type Host = keyof typeof testedVersions
 
-/** The guarantees that an adapter cannot keep with older versions of its host. */
-const shortcomings: Partial<Record<Host, { readonly before: string; readonly effect: string }>> = {
-  '@fastify/session': {
-    before: '11.2.0',
-    effect: 'saves a session without compareAndSet, so a request in flight can undo a logout',
-  },
-}
-
 const checked = new Set<Host>()
 
 /** Warns once for each host whose installed version is untested. Never throws, since that version may well work. */
@@ -68,21 +60,25 @@ export function installedMajor(host: Host): number | undefined {
   return version === undefined ? undefined : parseInt(version)
 }
 
-/** Returns a warning if the version of the host, resolved from `importers`, is untested or lacks a guarantee. */
+/** Returns true if the service would load this version of the host or a later one; false if that is not known. */
+export function isInstalledFrom(host: Host, first: string): boolean {
+  const version = installedVersion(host, ownImporters())
+  return version !== undefined && isFrom(version, first)
+}
+
+/** Returns a warning if the version of the host, resolved from `importers`, is untested. */
 export function untestedHost(host: Host, importers: readonly string[]): string | undefined {
   const version = installedVersion(host, importers)
   if (version === undefined) return undefined
-  const isFrom = (first: string): boolean =>
-    version.localeCompare(first, 'en', { numeric: true }) >= 0
-  const shortcoming = shortcomings[host]
-  if (shortcoming !== undefined && !isFrom(shortcoming.before)) {
-    return `${host} ${version} is installed, which ${shortcoming.effect}: install ${shortcoming.before} or later`
-  }
   const firsts: readonly string[] = testedVersions[host]
-  if (firsts.some((first) => parseInt(first) === parseInt(version) && isFrom(first)))
+  if (firsts.some((first) => parseInt(first) === parseInt(version) && isFrom(version, first)))
     return undefined
   const range = firsts.map((first) => `^${first}`).join(' || ')
   return `${host} ${version} is installed, and Conclave's adapter is tested with ${range}: if it fails, install one of these`
+}
+
+function isFrom(version: string, first: string): boolean {
+  return version.localeCompare(first, 'en', { numeric: true }) >= 0
 }
 
 function ownImporters(): string[] {

@@ -5,7 +5,7 @@ import { MemoryNetwork } from '@conclave/net'
 import type { Clock } from '@conclave/recipes'
 import { Random, type HistoryEntry } from '@conclave/sim'
 import { MemoryObjectStore } from '@conclave/storage'
-import { warnWithoutCode } from '@conclave/runtime'
+import { warnInTest } from '@conclave/runtime'
 import { zoneOption } from '../options/discovery-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import type { Peer } from '../peer/api/peer.ts'
@@ -407,8 +407,8 @@ export class TestEnsemble implements AsyncDisposable {
   #warn(calls: readonly string[]): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    warnWithoutCode(
-      'warnings-in-tests',
+    warnInTest(
+      'CONCLAVE_TEST_IDLE',
       `nothing has happened for ${quietMs / 1_000} s of virtual time, and time stands still. ` +
         `These calls wait for an answer: ${calls.join('; ')}. ` +
         `heal(), restart() or resume() what keeps it from them, or pass a timeoutMs`,

@@ -16,7 +16,6 @@ test.each([
   ['prom-client', '13.2.0', '^14.0.0 || ^15.0.0'],
   ['prom-client', '16.0.0', '^14.0.0 || ^15.0.0'],
   ['@fastify/rate-limit', '7.6.0', '^8.0.0 || ^9.0.0'],
-  ['@fastify/session', '11.1.3', 'can undo a logout: install 11.2.0'],
   ['pg', '8.0.3', '^8.11.0'],
   ['node-cron', '3.0.3', '^4.4.1'],
   ['node-cron', '4.4.0', '^4.4.1'],

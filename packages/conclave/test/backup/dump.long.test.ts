@@ -145,6 +145,10 @@ test('names that only end in digits neither fail a load nor slow it, and the adv
   expect(warnings).toEqual([expect.stringContaining('of 2 of the parents'), warnings[0]])
   await load(session, dumpOf([JSON.parse(/\{.*\}/.exec(warnings[0]!)![0]) as object]))
   expect(await nextIn('/orders')).toBe('/orders/0000012001')
+  const stated = dumpOf([{ path: '/invoices', nextSequence: 8 }])
+  await expect(load(remote, stated)).rejects.toThrow(
+    'cannot raise the sequence number of /invoices',
+  )
 })
 
 test('a dump that PowerShell has saved in UTF-16 is loaded, however its bytes arrive', async () => {
@@ -165,12 +169,8 @@ test('a dump that PowerShell has saved in UTF-16 is loaded, however its bytes ar
   await expect(load(session, byByte(saved.subarray(2)))).rejects.toThrow('not text in UTF-8')
 })
 
-test('over the wire, a tree that is too large for a scan is dumped whole, with a warning', async () => {
+test('over the wire, a tree that is too large for a scan is dumped whole, unless it changes', async () => {
   const { session, remote } = await newSession()
-  const codes: unknown[] = []
-  const note = ({ code }: NodeJS.ErrnoException): void => void codes.push(code)
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
   for (let at = 0; at < 40; at += 1) {
     await session.create(`/large/${at % 2}/${at}`, 'x'.repeat(1_000_000), { parents: true })
   }
@@ -178,8 +178,13 @@ test('over the wire, a tree that is too large for a scan is dumped whole, with a
     acl: [{ permissions: 'all', scheme: 'digest', id: 'app:hash' }],
   })
   const reported: unknown[] = []
+  const changed = new Set<string>()
+  const options = {
+    onUnreadable: (one: unknown) => reported.push(one),
+    onChanged: (path: string) => changed.add(path),
+  }
   const sizes = new Map<string, number>()
-  for await (const piece of dump(remote, '/large', { onUnreadable: (one) => reported.push(one) })) {
+  for await (const piece of dump(remote, '/large', options)) {
     for (const line of Buffer.from(piece).toString().trimEnd().split('\n')) {
       const { path, text } = JSON.parse(line) as { path: string; text: string }
       // A znode that is deleted meanwhile is not taken for an unreadable one.
@@ -191,7 +196,14 @@ test('over the wire, a tree that is too large for a scan is dumped whole, with a
   expect([...sizes.values()].filter((size) => size === 1_000_000)).toHaveLength(39)
   expect(sizes.size).toBe(42)
   expect(reported).toEqual([{ path: '/large', count: 1 }])
-  expect(codes).toContain('CONCLAVE_DUMP_NOT_ATOMIC')
+  expect([...changed]).toEqual(['/large/1'])
+
+  const read = async (onPiece: () => unknown): Promise<void> => {
+    const pieces = dump(remote, '/large', { onUnreadable: () => undefined })
+    while ((await pieces.next()).done !== true) await onPiece()
+  }
+  await read(() => session.create('/elsewhere-', '', { sequential: true }))
+  await expect(read(() => remote.set('/large/1/37', ''))).rejects.toThrow('/large/1/37 has changed')
 })
 
 test('a dump that lacks unreadable znodes fails, unless onUnreadable allows it', async () => {

@@ -1,7 +1,7 @@
 /** Distributes partitions of work, such as the shards of a queue, among the live processes (members). */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { badOption, checkOptions, integerOption, warnWithoutCode } from '@conclave/runtime'
+import { badOption, checkOptions, integerOption, warn } from '@conclave/runtime'
 import { Group } from '../group/group.ts'
 import { checkWeight } from '../group/member.ts'
 import { safely } from '../support/application-callbacks.ts'
@@ -75,7 +75,7 @@ export class Partitioner<Partition extends number | string = number> {
     this.#session = session
     this.#paths = new PartitionPaths(path)
     this.#weight = weight ?? 1
-    this.#onError = safely('onError', options.onError ?? warn)
+    this.#onError = safely('onError', options.onError ?? warnOfFailure)
     this.#clock = options.clock ?? systemClock
     this.#entropy = options.entropy ?? systemEntropy
   }
@@ -191,6 +191,6 @@ export function checkPartitions<Partition extends number | string>(
   return partitions
 }
 
-function warn(error: unknown, partition: number | string): void {
-  warnWithoutCode('failed-work', `partition ${String(partition)} failed: ${messageOf(error)}`)
+function warnOfFailure(error: unknown, partition: number | string): void {
+  warn('CONCLAVE_WORK_FAILED', `partition ${String(partition)} failed: ${messageOf(error)}`)
 }

@@ -1,5 +1,5 @@
 /** Invokes the application's handlers, such as `onError`, so that a failing handler cannot break a recipe. */
-import { warnWithoutCode } from '@conclave/runtime'
+import { warn } from '@conclave/runtime'
 import { messageOf, textPropertyOf } from '@conclave/core/internal'
 
 const minorErrors = new WeakSet<object>()
@@ -23,7 +23,7 @@ export function warnOfError(error: unknown, work: string): void {
   if (minorErrors.has(error as object)) return
   const stack = notices.has(error as object) ? undefined : textPropertyOf(error, 'stack')
   const text = stack ?? messageOf(error)
-  warnWithoutCode('failed-work', `${work} failed: ${text}`)
+  warn('CONCLAVE_WORK_FAILED', `${work} failed: ${text}`)
 }
 
 /**
@@ -39,7 +39,7 @@ export function safely<Args extends readonly unknown[]>(
   }
   return (...args) => {
     call(args).catch((error: unknown) => {
-      warnWithoutCode('failed-work', `the function ${name} has failed: ${messageOf(error)}`)
+      warn('CONCLAVE_WORK_FAILED', `the function ${name} has failed: ${messageOf(error)}`)
     })
   }
 }

@@ -8,7 +8,7 @@ import {
   checkOptions,
   flagOption,
   integerOption,
-  warnWithoutCode,
+  warn,
 } from '@conclave/runtime'
 import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
@@ -93,7 +93,7 @@ export class Value<T> implements AsyncDisposable {
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>)
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>) {
     checkOptions(options, valueKeys, 'a value')
-    const { clock = systemClock, entropy = systemEntropy, onInvalid = warn } = options
+    const { clock = systemClock, entropy = systemEntropy, onInvalid = warnOfInvalid } = options
     checkFunction(onInvalid, 'the option onInvalid')
     this.#path = path
     this.#owner = session
@@ -301,6 +301,6 @@ function invalidError(path: string, { stored, stat }: Reading, cause: unknown): 
   return new CoordinationError('BAD_ARGUMENT', message, { path, cause })
 }
 
-function warn(error: CoordinationError): void {
-  warnWithoutCode('invalid-values', error.message)
+function warnOfInvalid(error: CoordinationError): void {
+  warn('CONCLAVE_INVALID_VALUE', error.message)
 }

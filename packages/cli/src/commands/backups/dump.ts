@@ -15,8 +15,9 @@ export const dump = defineCommand({
   form: '[PATH]',
   flags: {
     'skip-unreadable': { about: 'leave out what this session may not read; default: fail' },
+    'allow-changes': { about: 'above 32 MiB, continue if znodes change meanwhile; default: fail' },
   },
-  details: `All lines are from the same moment, up to 32 MiB. Versions, times and TTLs are not in them; a backup has everything.
+  details: `All lines are from the same moment. Versions, times and TTLs are not in them; a backup has everything.
 --timeout limits how long the servers may be silent, not the whole dump. If it fails after its first line, its last line
 makes load fail too.`,
   examples: ['dump > all.jsonl', 'dump /app --to old:2181 | conclave load - --to new:2181'],
@@ -32,6 +33,7 @@ makes load fail too.`,
     const options = {
       onProgress: progress?.show,
       onUnreadable: flags['skip-unreadable'] ? noteUnreadable : undefined,
+      onChanged: flags['allow-changes'] ? () => undefined : undefined,
     }
     const output = { isBegun: false }
     try {

@@ -1,6 +1,6 @@
 /** A storage for `@nestjs/throttler`. That package accepts any object with the right methods, so it is not imported. */
+import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
-import { warn } from '@conclave/runtime'
 import { checkHostVersion, installedMajor } from '../../platform/host-versions.ts'
 import { Hits, unknownLimit, type Count, type RateLimitStoreOptions } from './hits.ts'
 
@@ -91,9 +91,8 @@ function unitOfTtlMs(): number {
   const major = installedMajor('@nestjs/throttler')
   if (major !== undefined && major < 6) return major < 5 ? 1_000 : 1
   const message =
-    '@nestjs/throttler is older than 6, and its manifest was not found, so ttl counts as ms: version 4, which gives seconds, must stay outside a bundle'
-  warn('CONCLAVE_HOST_VERSION', message)
-  return 1
+    '@nestjs/throttler is older than 6, and only its package.json shows whether ttl is in seconds or in ms: keep the package outside your bundle, or install version 6'
+  throw new CoordinationError('BAD_OPTION', message)
 }
 
 function unblocked({ hits, resetMs }: Count): ThrottlerHits {

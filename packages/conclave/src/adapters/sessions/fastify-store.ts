@@ -1,7 +1,7 @@
 /** A session store for `@fastify/session`. It implements that package's interface without importing it. */
 import { badOption } from '@conclave/runtime'
 import type { App } from '@conclave/recipes'
-import { checkHostVersion } from '../../platform/host-versions.ts'
+import { checkHostVersion, isInstalledFrom } from '../../platform/host-versions.ts'
 import { registerStore } from './destroy-sessions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { generationOf, type Session } from './session-format.ts'
@@ -34,6 +34,11 @@ export interface FastifySessionStore {
 interface PluginSession extends Session {
   readonly isModified?: () => boolean
   readonly isPersisted?: () => boolean
+  /**
+   * Marks a session that was read from the store, for a plugin without `compareAndSet`. It is a function with a string
+   * as its key, because the plugin copies only such keys, and JSON omits functions.
+   */
+  readonly __conclaveLoaded?: () => { readonly id: string; readonly expiresMs: number }
 }
 
 /** Returns a store for \@fastify/session: `server.register(fastifySession, { store: fastifySessionStore(app, 'sessions'), … })`. */
@@ -46,15 +51,24 @@ export function fastifySessionStore(
   checkHostVersion('@fastify/session')
   const local = localSessionsOf(app, sessions, options)
   const entries = local ?? sessions
-  const read = (id: string): Promise<Session | null> =>
-    entries.read(id).then((found) => found?.session ?? null)
+  // Before 11.2 the plugin saves every session with `set`, which must not undo a logout. A bundle hides its version.
+  let marksLoaded = !local && !isInstalledFrom('@fastify/session', '11.2.0')
+  const read = async (id: string): Promise<PluginSession | null> => {
+    const found = await entries.read(id)
+    if (found === undefined) return null
+    const { session, expiresMs } = found
+    return marksLoaded ? { ...session, __conclaveLoaded: () => ({ id, expiresMs }) } : session
+  }
   const write = async (id: string, session: PluginSession): Promise<void> => {
     if (local && session.isModified && !session.isPersisted) {
       const advice =
         'it needs @fastify/session 11.2 or later, because older versions would save a stale session after its logout; upgrade the plugin'
       throw badOption('read', 'local', advice)
     }
-    await entries.write(id, session)
+    if (session.isPersisted) marksLoaded = false
+    const loaded = session.__conclaveLoaded?.()
+    if (loaded?.id === id) await sessions.replace(id, session, loaded.expiresMs)
+    else await entries.write(id, session)
   }
   const compareAndSet = async (id: string, generation: string, session: object): Promise<void> => {
     if (!(await entries.compareAndSet(id, generation, session))) throw goneError()
@@ -69,6 +83,7 @@ export function fastifySessionStore(
     },
     set: (id, session, done) => answer(write(id, session), done),
     compareAndSet(id, generation, session, done?: Callback) {
+      marksLoaded = false
       const waiting =
         local && isRolling(id, generation, session)
           ? renew(local, id, generation, session)

@@ -28,6 +28,11 @@ export interface DumpOptions extends Call {
    * `dump` rejects with `NO_AUTH`.
    */
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined
+  /**
+   * Allows a dump above 32 MiB to contain only some of the writes that happen meanwhile, and is called for the znodes
+   * that they have changed. Default: `dump` rejects with `BAD_VERSION`.
+   */
+  readonly onChanged?: ((path: string) => void) | undefined
 }
 
 /** The limits of a batch of znodes, whose ACLs are read concurrently and whose lines are written together. */
@@ -37,7 +42,7 @@ const maxBatchBytes = 1024 * 1024
 /**
  * Yields a znode and all znodes below it, as they are at one zxid, with a line of JSON for each: `path`, the data as
  * `text` or as `base64`, the `acl` unless it is open, and `ephemeralOwner`. Sequence numbers and quotas follow at the
- * end. A remote session reads a tree above 32 MiB znode by znode, and warns that the dump is not a consistent snapshot.
+ * end. A remote session reads a tree above 32 MiB znode by znode, and rejects with `BAD_VERSION` if it changes meanwhile.
  *
  * Leaves out the znodes below `/zookeeper`, and those that are deleted meanwhile. Rejects with `NO_NODE`, and with
  * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Then the lines so far are incomplete.
@@ -48,8 +53,13 @@ export async function* dump(
   options: DumpOptions = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const bag = requireBag(options, 'the last argument of dump()')
-  const { onProgress, onUnreadable = refuseUnreadable, ...call } = options
-  refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'signal', 'timeoutMs'])
+  const {
+    onProgress,
+    onUnreadable = refuseUnreadable,
+    onChanged = refuseChanged,
+    ...call
+  } = options
+  refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'onChanged', 'signal', 'timeoutMs'])
   resolveCall(call)
   const parents = new DumpedParents()
   let batch: FoundZnode[] = []
@@ -64,7 +74,13 @@ export async function* dump(
     onProgress?.(progress)
     return Buffer.from(found.join(''))
   }
-  for await (const znode of znodesBelow(session, path, call, parents)) {
+  const findings = {
+    parents,
+    onChanged(one: string) {
+      if (!isSystem(one)) onChanged(one)
+    },
+  }
+  for await (const znode of znodesBelow(session, path, call, findings)) {
     if (isSystem(znode.path)) continue
     batch.push(znode)
     batchBytes += znode.data.length
@@ -82,6 +98,14 @@ function refuseUnreadable({ path, count }: Unreadable): never {
   throw new CoordinationError(
     'NO_AUTH',
     `the dump is incomplete, because the session may not read ${String(count)} of the children of ${path}: authenticate() it, or pass onUnreadable to leave them out`,
+    { path },
+  )
+}
+
+function refuseChanged(path: string): never {
+  throw new CoordinationError(
+    'BAD_VERSION',
+    `the dump is not from one moment, because the tree is too large for one read, and ${path} has changed meanwhile: stop the writers, take a backup, or pass onChanged to accept that`,
     { path },
   )
 }

@@ -74,7 +74,7 @@ export class NextSequences {
     if (sequence < maxGuessedSequence) raise(this.#guessed, parentOf(path), sequence + 1)
   }
 
-  /** Advances the counters collected so far, and warns of those that could not be advanced. */
+  /** Advances the counters collected so far, and warns of the guesses that were not applied. */
   async applyTo(target: SequenceTarget): Promise<void> {
     const left: string[] = []
     // A `nextSequence` line overrides a guess.
@@ -92,7 +92,7 @@ export class NextSequences {
     )
   }
 
-  /** Advances one counter. Returns false if that is refused, or if it is a guess that exceeds the remaining budget. */
+  /** Advances one counter. Returns false for a guess that is refused, or that exceeds the remaining budget. */
   async #skip(target: SequenceTarget, path: string, count: number): Promise<boolean> {
     const isGuess = !this.#stated.has(path)
     if (isGuess && count > this.#guessBudget) return false
@@ -100,8 +100,10 @@ export class NextSequences {
     try {
       await target.skipSequences(path, count)
     } catch (error) {
-      if (error instanceof CoordinationError && refusals.includes(error.code)) return false
-      throw error
+      if (!(error instanceof CoordinationError) || !refusals.includes(error.code)) throw error
+      if (isGuess) return false
+      const message = `load() cannot raise the sequence number of ${path}, so new sequential children would sort before the loaded ones: use a session that may create and delete its children, with room in its quota, or remove its line with nextSequence`
+      throw new CoordinationError(error.code, message, { path, cause: error })
     }
     if (isGuess) this.#guessBudget -= count
     return true
