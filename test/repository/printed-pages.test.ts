@@ -16,7 +16,9 @@ const anchorOf = (heading: string): string =>
 test('each page and section that the last release prints exists', () => {
   const search = ['grep', '-h', 'docs/', commits[lastRelease], '--', 'packages/*/src/*']
   const lines = execFileSync('git', search, { cwd: root, encoding: 'utf8' })
-  const printed = [...lines.replace(/^\s*(\/\/|\/?\*).*/gm, '').matchAll(reference)]
+  // Skip comments, and links into the copy of the manual that was installed with that release.
+  const skipped = /^\s*(\/\/|\/?\*).*|node_modules\/conclave\/\S+/gm
+  const printed = [...lines.replace(skipped, '').matchAll(reference)]
 
   expect(printed.map(([text]) => text)).toContain('"Losing a quorum" in docs/discovery.md')
   for (const [text, heading, path = '', anchor = heading] of printed) {
