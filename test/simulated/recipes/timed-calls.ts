@@ -1,6 +1,6 @@
 /** Every public call that takes a `timeoutMs`, for time-limits.long.test.ts. Only `followTopic` needs the real clock. */
 import type { Call, Session } from 'conclave'
-import { openMap } from 'conclave/internal'
+import { openMap } from '../../../packages/conclave/src/internal.ts'
 import {
   Barrier,
   Cache,

@@ -3,7 +3,6 @@ import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { warningsOf } from '../discovery/replicas.ts'
 import { ending, service, unsaved } from './service.ts'
 
 test('a durable write survives the loss of all replicas, and a plain one does not', async () => {
@@ -86,20 +85,12 @@ test('a call in a suspended session times out before its function, or runs when 
   expect([await call, session.state]).toEqual(['done', 'connected'])
 })
 
-test('calls that ignore the option durable still work, and cause one warning', async () => {
+test('a call that lacks the option durable refuses it, and writes nothing', async () => {
   const { app } = await service()
-  const warnings = warningsOf('CONCLAVE_BAD_OPTION')
-  await app.once('setup', () => 1, { durable: true })
-  await app.counter('n').add(1, { durable: false } as never)
-  await new Promise(setImmediate)
-  expect(warnings).toEqual([])
+  const counter = app.counter('n')
 
-  const options = { durable: true } as never
-  expect(await app.counter('n').add(1, options)).toBe(2)
-  expect(await app.map('links').delete('token', options)).toBe(false)
-  await new Promise(setImmediate)
-
-  expect(warnings).toEqual([expect.stringContaining('app.durable(')])
+  await expect(counter.add(1, { durable: true } as never)).rejects.toThrow('app.durable(')
+  expect(await counter.get()).toBe(0)
 })
 
 test('the end of the session rejects a waiting call', async () => {

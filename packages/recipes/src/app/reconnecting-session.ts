@@ -5,7 +5,7 @@
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, TransientMap } from '@conclave/core/internal'
-import { checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
+import { callKeys, checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
   after,
   link,
@@ -220,7 +220,7 @@ export class ReconnectingSession {
 
   /** Like `during`, but a write that began before the shutdown may continue until the flush deadline. */
   readonly writing: Sessions['during'] = (name, call, task) =>
-    this.#run(name, call, this.#flushed, task).catch(asWaitTimeout)
+    this.#run(name, call, this.#flushed, task, callKeys).catch(asWaitTimeout)
 
   /** Like `writing`, for a task that enforces its caller's limits itself. The grace period covers it. */
   finishing<T>(name: string, task: (flushed: AbortSignal) => Promise<T>): Promise<T> {
@@ -347,8 +347,9 @@ export class ReconnectingSession {
     call: Call | undefined,
     ending: LinkedSignal,
     task: (signal: AbortSignal) => Promise<T>,
+    known = readKeys,
   ): Promise<T> {
-    checkCallOptions(call, readKeys)
+    checkCallOptions(call, known)
     const isDraining = this.isClosing && !this.drained.aborted
     if (isDraining) return withCaller(this.#limited(name, call, this.drained, task))
     this.refuseClosed(name)

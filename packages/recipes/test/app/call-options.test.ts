@@ -143,3 +143,13 @@ test('schedule takes a Date, and an unknown time zone gives one error', async ()
   expect(misspelt).toThrow(/"Europe\/Berln" is invalid: there is no such time zone/)
   expect(misspelt).not.toThrow(expect.objectContaining({ cause: expect.anything() as unknown }))
 })
+
+test.each(['counter.add', 'value.update', 'runNow', 'plans.delete', 'forceRelease', 'map.clear'])(
+  'the write %s refuses the option read',
+  async (name) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+
+    await expect(calls[name]?.(app, { read: 'local' } as Call)).rejects.toThrow('option read')
+  },
+)

@@ -3,7 +3,7 @@
  * compare-and-set.
  */
 import type { Call, ReadOptions, Transaction } from '@conclave/core'
-import { checkCallOptions, readKeys } from '@conclave/runtime'
+import { checkCallOptions } from '@conclave/runtime'
 import { Backoff } from '../../support/backoff.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
@@ -64,7 +64,7 @@ export async function request(
   operation: Operation,
   call: Call | undefined,
 ): Promise<void> {
-  checkCallOptions(call, readKeys)
+  checkCallOptions(call)
   const backoff = new Backoff(writeBackoff, clock, entropy)
   const store = async (signal: AbortSignal): Promise<void> => {
     let first: Requests | undefined
