@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Definitions } from './spin.ts'
 
-type Invariant = 'B3' | 'B12' | 'U1' | 'U8' | 'U12' | 'U14'
+type Invariant = 'B3' | 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14'
 
 export interface Check {
   readonly model: URL
@@ -134,7 +134,43 @@ const ofPair = checksOf('pair.pml', {
   },
 })
 
-export const checks: readonly Check[] = [...ofOwnership, ...ofPair]
+const ofReadLeases = checksOf('read-leases.pml', {
+  isLarge: true,
+  settings: {
+    leases: {},
+    'leases-and-two-elections': { ELECTIONS: 2, READERS: 4 },
+    'leases-and-a-restart': { MISHAP: 'RESTART' },
+    'leases-and-drift': { MISHAP: 'DRIFT' },
+    'leases-and-sleep': { MISHAP: 'SLEEP' },
+    'leases-and-a-closed-head': { MISHAP: 'CLOSE', ELECTIONS: 0 },
+    'leases-of-a-pair': { FIRST_VOTERS: 3, NEXT_VOTERS: 2, ENTRIES: 2 },
+    'leases-and-new-voters': { FIRST_VOTERS: 1, NEXT_VOTERS: 2, ENTRIES: 2 },
+    'leases-beside-an-older-peer': { OLDER: 2 },
+  },
+  admitted: {},
+  rules: {
+    PENDING_WRITES: ['leases', 'C12'],
+    QUORUM_NOTES: ['leases', 'C12'],
+    FROM_REQUEST: ['leases', 'C12'],
+    RECEIVE_FIRST: ['leases', 'C12'],
+    MARGIN: ['leases-and-drift', 'C12'],
+    WALL_CLOCK: ['leases-and-sleep', 'C12'],
+    COMMIT_WAITS: ['leases', 'C12'],
+    EARLY_COMMIT_WAITS: ['leases', 'C12'],
+    OUTLASTS_LINK: ['leases', 'C12'],
+    DROP_ON_LEAVING: ['leases', 'C12'],
+    DROP_ON_VOTERS: ['leases-and-new-voters', 'C12'],
+    NEW_LEADER_WAITS: ['leases', 'C12'],
+    OWN_NOTES: ['leases-of-a-pair', 'C12'],
+    RESTART_NOTES_ALL: ['leases-and-a-restart', 'C12'],
+    JOINED_AFTER_QUORUM: ['leases', 'C12'],
+    CLOSE_WAITS: ['leases-and-a-closed-head', 'C12'],
+    NONE_BESIDE_OLDER: ['leases-beside-an-older-peer', 'C12'],
+    NO_PROMISE_TO_OLDER: ['leases-beside-an-older-peer', 'C12'],
+  },
+})
+
+export const checks: readonly Check[] = [...ofOwnership, ...ofPair, ...ofReadLeases]
 
 /** Longer logs, which take minutes. */
 export const deepChecks: readonly Check[] = ofPair

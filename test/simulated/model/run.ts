@@ -1,5 +1,5 @@
 /**
- * `npm run model`: checks ownership.pml and pair.pml with Spin. It needs the programs `spin` and `cc`.
+ * `npm run model`: checks the models in this folder with Spin. It needs the programs `spin` and `cc`.
  *
  *   npm run model                        every setting with all rules, and then without each rule
  *   npm run model -- HOLD second-owner   only these, with their counterexamples step by step
