@@ -233,7 +233,7 @@ describe('an entry', () => {
     await deployment.world.advance(52_000)
 
     expect(deployment.entryKeys).toHaveLength(1)
-    expect(factsOf(other!).sightings?.map(({ address }) => address.port)).toContain(revoked!.port)
+    expect(factsOf(other!).sightings.map(({ address }) => address.port)).toContain(revoked!.port)
   })
 
   test('is swept by an idle service, which makes fewer than 10 requests a minute', async () => {

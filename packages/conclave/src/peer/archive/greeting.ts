@@ -30,7 +30,7 @@ export function greeter({ tls, secret }: Protection, clock: Clock): ArchiveHost[
         addresses.map(async (address) => {
           const entry = await prober.enter(address)
           if ('code' in entry) return
-          entry.socket?.destroy()
+          entry.socket.destroy()
           const { announcement } = entry
           if (announcement.directoryId !== directoryId) return
           answers.push(announcement)

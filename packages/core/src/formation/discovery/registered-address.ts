@@ -36,7 +36,7 @@ export class RegisteredAddress {
   }
 
   /** Changes the address if a replica without a leader has had time to try all, and reaches this peer only at others. */
-  onHeard({ leader, sightings = [], atMs, firstMs }: Heard): void {
+  onHeard({ leader, sightings, atMs, firstMs }: Heard): void {
     const mayLackSome = atMs - firstMs < probeMs.searching || sightings.length >= maxSightings
     if (leader !== 0 || mayLackSome) return
     const reachedAt = sightings

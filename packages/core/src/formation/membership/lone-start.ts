@@ -28,7 +28,7 @@ export function loneStartObstacle(
     return { type: 'bootstrap-pending', count: introduced.length + 1 }
   // A peer has a view once it has read the registry, and so it tries this one's addresses.
   const trying = introduced.filter(({ view, ownership }) => view !== 0 && ownership !== undefined)
-  const reachesUs = ({ sightings = [] }: Heard): boolean =>
+  const reachesUs = ({ sightings }: Heard): boolean =>
     sightings.some(({ directoryId }) => directoryId === own.directoryId)
   if (trying.length === 0 || trying.some(reachesUs)) return null
   return { type: 'not-reached', at: own.address }
