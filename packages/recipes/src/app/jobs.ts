@@ -19,7 +19,7 @@ import {
   type JobOptions,
 } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
-import { orAborted } from '../support/abort-signals.ts'
+import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import type { BeginWait } from '../support/calls/long-waits.ts'
 import { encodeName } from '../support/encoding/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
@@ -156,9 +156,10 @@ export function beginJob(
       return task(await reconnecting.session(signal), { read: call?.read, ...remaining() })
     })
   const operation = (method: Operation) => (call?: Call) =>
-    reconnecting.writing(what, call, async (signal) =>
-      orAborted(operate(await reconnecting.session(signal), job, method, { signal }), signal),
-    )
+    reconnecting.writing(what, call, async (signal) => {
+      const operated = operate(await reconnecting.session(signal), job, method, { signal })
+      return orUnknown(`${method}() of ${what}`, operated, signal)
+    })
   return {
     ...work.handle(),
     lastRun: (options) => withSession(options, (one, rest) => controlOf(one, job).lastRun(rest)),

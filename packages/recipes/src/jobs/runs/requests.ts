@@ -6,8 +6,8 @@ import type { Call, ReadOptions, Transaction } from '@conclave/core'
 import { checkCallOptions } from '@conclave/runtime'
 import { Backoff } from '../../support/backoff.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
-import { codeOf } from '../../support/error-codes.ts'
 import { isConflict, isTransient, type Dependencies } from '../../support/writes/retry.ts'
+import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import type { StoredRun } from './run-record.ts'
 
 /** The stored requests. */
@@ -82,12 +82,11 @@ export async function request(
       await backoff.wait(signal)
     }
   }
-  await new Deadline(call, clock, `${operation}() of ${znode.subject}`).during(({ signal }) =>
-    store(signal).catch((error: unknown) => {
-      // The session reports every abort as `ABORTED`, even one caused by `timeoutMs`.
-      throw signal.aborted && codeOf(signal.reason) === 'TIMEOUT' ? signal.reason : error
-    }),
-  )
+  const what = `${operation}() of ${znode.subject}`
+  await new Deadline(call, clock, what).during(async ({ signal }) => {
+    signal.throwIfAborted()
+    await orUnknown(what, store(signal), signal)
+  })
 }
 
 /**

@@ -5,11 +5,10 @@
  * A schedule is a znode with its timing and data. Its child, the *record*, has a random name and describes the last
  * run.
  */
-import { CoordinationError, type ReadOptions } from '@conclave/core'
-import { childPath, messageOf, parentOf } from '@conclave/core/internal'
-import { orAborted } from '../../support/abort-signals.ts'
-import { codeOf } from '../../support/error-codes.ts'
+import type { ReadOptions } from '@conclave/core'
+import { childPath, parentOf } from '@conclave/core/internal'
 import { ensureZnode, isConflict, retry, type Dependencies } from '../../support/writes/retry.ts'
+import { orUnknown } from '../../support/writes/unknown-outcome.ts'
 import type { Requests } from '../runs/requests.ts'
 import { parseRun } from '../runs/run-record.ts'
 import {
@@ -112,19 +111,11 @@ export function deleteSchedule(
   })
 }
 
-async function untilWritten<T>(
+function untilWritten<T>(
   dependencies: Dependencies,
   what: string,
   signal: AbortSignal,
   write: () => Promise<T>,
 ): Promise<T> {
-  try {
-    return await orAborted(retry(dependencies, write, { onConflict: 'retry', signal }), signal)
-  } catch (error) {
-    if (!signal.aborted) throw error
-    const cause: unknown = signal.reason
-    const message = `${what} may or may not take effect, so repeat it: ${messageOf(cause)}`
-    const code = codeOf(cause) ?? 'ABORTED'
-    throw new CoordinationError(code, message, { cause, outcome: 'unknown' })
-  }
+  return orUnknown(what, retry(dependencies, write, { onConflict: 'retry', signal }), signal)
 }
