@@ -6,7 +6,7 @@ export function authStorage(app: App, name = 'auth') {
   const lasting = (seconds?: number) => ({ ttlMs: seconds ? 1_000 * seconds : undefined })
   return {
     // The previous request may have gone to another replica.
-    get: async (key: string) => (await entries.get(key, { read: 'linearizable' })) ?? null,
+    get: async (key: string) => (await entries.get(key)) ?? null,
     getAndDelete: async (key: string) => (await entries.take(key)) ?? null,
     increment: (key: string, seconds: number) => entries.increment(key, 1, lasting(seconds)),
     set: (key: string, value: string, seconds?: number) =>

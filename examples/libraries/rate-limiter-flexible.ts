@@ -31,7 +31,7 @@ export class RateLimiterConclave extends Store {
   }
 
   async _get(key: string): Promise<Count | null> {
-    const consumed = await this.#counts.get(key, { read: 'linearizable' })
+    const consumed = await this.#counts.get(key)
     return consumed === undefined ? null : [consumed, await this.#counts.ttl(key)]
   }
 

@@ -11,7 +11,7 @@ export function verrouStore(app: App, name = 'verrou'): LockStore {
   }
   return {
     save: (key, owner, ttl) => locks.add(key, owner, { ttlMs: ttl || undefined }),
-    exists: (key) => locks.has(key, { read: 'linearizable' }),
+    exists: (key) => locks.has(key),
     async extend(key, owner, ttlMs) {
       await locks.update(key, ifOwner(owner, owner), { ttlMs })
     },

@@ -30,7 +30,7 @@ web.use(httpHandler(app.peer, { routes: ['/readyz'] }))
 web.use(rateLimit({ limit: 600, windowMs: 60_000, store: expressRateLimitStore(app, 'api') }))
 web.use(
   session({
-    store: expressSessionStore(session, app, 'sessions', { read: 'local', hashKeys: true }),
+    store: expressSessionStore(session, app, 'sessions', { hashKeys: true }),
     secret: COOKIE_SECRET,
     resave: false,
     saveUninitialized: false,

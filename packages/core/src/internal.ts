@@ -99,10 +99,14 @@ export {
   defaultLimits,
   defaultTiming,
   maxClockNoiseMs,
+  readLeaseMs,
   type Limits,
   type Timing,
 } from './limits.ts'
 export type { LogRecord } from './step/log-record.ts'
+export type { UnorderedReads } from './api/unordered-reads.ts'
+export { isTracked } from './peer/current-reads.ts'
+export { noLease, type LeaseEnd } from './zab/held-lease.ts'
 export { PeerCore, type CoreView } from './peer/peer-core.ts'
 export { isBytes, isError, messageOf, textPropertyOf } from './realms.ts'
 export type { FormationOptions, PeerCoreOptions } from './step/recovered-state.ts'
@@ -222,6 +226,7 @@ export { nextCreateCount, nextVersion, recordOf, statOf, Znode, type Stat } from
 export {
   laneOf,
   type DataMessage,
+  type LeaseNote,
   type LivenessMessage,
   type Message,
   type Role,

@@ -212,6 +212,9 @@ export const defaultTiming: Timing = {
   electionSettleMs: 50,
 }
 
+/** The longest time for which the others wait for the holder of a read lease. All peers must agree. */
+export const readLeaseMs = 500
+
 /** If the wall clock gains more than this on the monotonic one, the machine slept. Core and driver must agree. */
 export const maxClockNoiseMs = 20
 

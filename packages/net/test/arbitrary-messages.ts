@@ -9,6 +9,7 @@ import type {
   WriteRequest,
   Zxid,
 } from '@conclave/core/internal'
+import { maxPeerId, readLeaseMs } from '@conclave/core/internal'
 import fc, { type Arbitrary } from 'fast-check'
 import { samplePage } from './suite.ts'
 
@@ -140,6 +141,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     proofsAcknowledged: count,
     proposed: zxid,
     progress: count,
+    holders: fc.array(fc.integer({ min: 1, max: maxPeerId }), { maxLength: 10 }),
   }),
   pong: message('pong', {
     epoch,
@@ -155,6 +157,10 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
   }),
   'sync-request': message('sync-request', { epoch, sync: count }),
   'sync-reply': message('sync-reply', { epoch, sync: count, upTo: zxid }),
+  'lease-request': message('lease-request', { number: count }),
+  'lease-grant': message('lease-grant', { number: count, upTo: zxid }),
+  'lease-return': message('lease-return', {}),
+  received: message('received', { upTo: zxid }),
   report: message('report', {
     role: fc.constantFrom('looking', 'leader', 'follower', 'observer'),
     behind: fc.option(count, { nil: null }),
@@ -175,6 +181,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     currentEpoch: epoch,
     end: pageEnd,
     epochEnds: fc.array(pageEnd, { maxLength: 30 }),
+    leases: fc.array(fc.tuple(peer, fc.nat(readLeaseMs)), { maxLength: 10 }),
   }),
   diff: message('diff', { after: pageEnd }),
   trunc: message('trunc', { to: pageEnd }),

@@ -21,6 +21,7 @@ export function stepping(core: SimulatedCore, step: SimulatedCore['step']): Simu
   return {
     step,
     inspect: () => core.inspect(),
+    reads: core.reads,
     sessionDeadlineMs: (session) => core.sessionDeadlineMs(session),
     get replica() {
       return core.replica

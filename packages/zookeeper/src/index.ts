@@ -210,6 +210,7 @@ export {
   type MultiPartOutcome,
   setAclRequest,
   setRequest,
+  syncForReadRequest,
   syncRequest,
 } from './client/requests.ts'
 export {

@@ -17,7 +17,7 @@ interface Data {
 }
 type Store = ExpressSessionStore<Data> & session.Store
 
-const guarded = { read: 'local', isLoggedIn: ({ user }: Data) => user !== undefined } as const
+const guarded = { isLoggedIn: ({ user }: Data) => user !== undefined } as const
 const idsOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}-${at}`)
 

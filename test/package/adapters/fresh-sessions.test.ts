@@ -85,12 +85,12 @@ test.each([0, 1])('a frozen replica delays only the first save of replica %i', a
   expect(await save()).toBeLessThan(20)
 
   group.resume(lastId)
-  await group.advance(3_000)
+  await group.advance(11_000)
   group.pause(lastId)
-  expect(await save()).toBeGreaterThanOrEqual(500)
+  expect(await save()).toBeGreaterThan(350)
 })
 
-test('a write that is never committed delays one read, by half a second', async () => {
+test('a write that is never committed delays one read, by a second', async () => {
   await using group = await ensemble({ peers: 2 })
   const { stores, lastId } = await storesOf(group)
   const app = await join(group.leader!, '/shop', { clock: group.clock, onError: () => undefined })
@@ -100,7 +100,7 @@ test('a write that is never committed delays one read, by half a second', async 
   map.delete('id').catch(() => undefined)
   await group.advance(10)
 
-  expect(await durationOf(group, stores[0]!.get('id'))).toBe(500)
+  expect(await durationOf(group, stores[0]!.get('id'))).toBe(1_000)
   expect(await durationOf(group, stores[0]!.get('id'))).toBe(0)
   expect(await stores[0]!.get('id')).toEqual(visitsOf(0))
   group.resume(lastId)

@@ -94,18 +94,14 @@ test('a session that the replica lacks, or has as expired, is read from a quorum
 test.each([
   ['that is empty', {}, undefined],
   ['that isLoggedIn rejects', { cart: 1 }, (one: Data) => one.user !== undefined],
-])('a session %s is read from a quorum, while there is one', async (_, data, isLoggedIn) => {
+])('a session %s is read at its latest, and without a quorum too', async (_, data, isLoggedIn) => {
   await using group = await ensemble()
   const { here, there } = await storesOf(group, { isLoggedIn })
   await there.set('guest', { cookie: {}, ...data })
-  await group.advance(100)
-  await here.get('guest')
-  const from = group.history.length
-  await here.get('guest')
-  const reads = group.history.slice(from).map((one) => one.type === 'call' && one.operation)
-  expect(reads).toContainEqual(expect.objectContaining({ read: 'linearizable' }))
+  expect(await here.get('guest')).toEqual({ cookie: {}, ...data })
 
   group.partition([1])
+  await group.advance(500)
   expect(await here.get('guest')).toEqual({ cookie: {}, ...data })
 })
 
@@ -330,7 +326,6 @@ test.each([
   [{ maxStaleMs: 999 }, /option maxStaleMs is 999: .*1,?000/],
   [{ isLoggedIn: 'user' }, 'option isLoggedIn is "user": expected a function'],
   [{ read: undefined, maxStaleMs: 5_000 }, "add read: 'local', or remove the option"],
-  [{ read: 'linearizable', isLoggedIn: () => true }, "add read: 'local', or remove the option"],
 ])('the options %j are refused', async (options, message) => {
   await using group = await ensemble({ peers: 1 })
   const app = await appOf(group, 1)

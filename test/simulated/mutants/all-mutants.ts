@@ -27,6 +27,7 @@ import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
 import { storedScheduleMutants } from './catalogue/stored-schedules.ts'
+import { readLeaseMutants } from './catalogue/read-leases.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
@@ -84,6 +85,7 @@ export const allMutants: readonly Mutant[] = [
   ...smallReplicaMutants,
   ...channelAndKeyMutants,
   ...directChannelMutants,
+  ...readLeaseMutants,
 ]
 
 function byId(a: Mutant, b: Mutant): number {

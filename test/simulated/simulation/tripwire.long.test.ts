@@ -35,6 +35,7 @@ test('M50: a core that reads a clock is detected', () => {
       return {
         step: (events) => (Date.now() > 0 ? core.step(events) : []),
         inspect: () => core.inspect(),
+        reads: core.reads,
         sessionDeadlineMs: (session) => core.sessionDeadlineMs(session),
         get replica() {
           return core.replica

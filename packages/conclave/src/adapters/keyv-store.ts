@@ -15,8 +15,8 @@ const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_A
 /** Options of `KeyvConclave`, beside those of `app.map`. */
 export interface KeyvOptions extends MapOptions {
   /**
-   * `linearizable` asks a quorum, and sees every acknowledged write, as Redis does. `local` is faster, but a write of
-   * another process can be missing for a moment. Default: `linearizable`.
+   * `linearizable` sees every acknowledged write, as Redis does. `local` does too, but after a second without a quorum it
+   * answers from the replica's memory instead of failing. Default: `linearizable`.
    */
   readonly read?: 'linearizable' | 'local' | undefined
   /**
@@ -55,12 +55,10 @@ export class KeyvConclave {
     requireApp(app, 'KeyvConclave')
     checkHostVersion('keyv')
     checkOptions(options, optionKeys, 'KeyvConclave')
-    const { read = 'linearizable', timeoutMs, ...ofMap } = options ?? {}
+    const { read, timeoutMs, ...ofMap } = options ?? {}
     checkCallOptions({ timeoutMs })
-    const isLocal = wordOption(read, 'read', ['local', 'linearizable']) === 'local'
     this.#call = { timeoutMs }
-    // For local reads, omit `read`: the map reads locally by default, and has a fast path for that.
-    this.#readOptions = isLocal ? this.#call : { read, timeoutMs }
+    this.#readOptions = { read: wordOption(read, 'read', ['local', 'linearizable']), timeoutMs }
     this.#app = app
     this.#name = name
     this.#options = ofMap
@@ -187,7 +185,8 @@ export class KeyvConclave {
     return this.#clears.get(this.namespace)?.enqueue(key, value, write) ?? write()
   }
 
-  #read(method: 'get' | 'has', key: string, options = this.#readOptions): Promise<unknown> {
+  #read(method: 'get' | 'has', key: string): Promise<unknown> {
+    const options = this.#readOptions
     const [map, clear] = [this.#map, this.#clears.get(this.namespace)]
     if (clear === undefined) return this.#pending.after(key, () => map[method](key, options))
     const value = clear.values.get(key)
@@ -195,11 +194,8 @@ export class KeyvConclave {
     return map.has(key, options).then(() => (method === 'get' ? value : value !== undefined))
   }
 
-  /** Reads several keys. Only the first read needs a quorum, because later local reads are at least as fresh. */
-  async #readMany(method: 'get' | 'has', [first, ...rest]: readonly string[]): Promise<unknown[]> {
-    if (first === undefined) return []
-    const one = await this.#read(method, first)
-    return [one, ...(await Promise.all(rest.map((key) => this.#read(method, key, this.#call))))]
+  #readMany(method: 'get' | 'has', keys: readonly string[]): Promise<unknown[]> {
+    return Promise.all(keys.map((key) => this.#read(method, key)))
   }
 
   readonly #notifyAndThrow = (error: unknown): never => {

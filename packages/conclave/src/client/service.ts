@@ -64,7 +64,7 @@ export class Service implements FoundService {
       onWait: options.onWait ?? onWait ?? undefined,
       maxFrameBytes: options.maxFrameBytes ?? clientLimitsOf(limits).maxFrameBytes,
     }
-    return openRemoteSession(labelOf(discovery.source), completed, this)
+    return openRemoteSession(labelOf(discovery.source), completed, { finder: this })
   }
 
   find(

@@ -13,6 +13,7 @@ import { refuseAborted } from '../platform/cancellation.ts'
 import type { Entropy } from '../platform/entropy.ts'
 import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
 import { ApplicationSession } from '../session/application-session.ts'
+import type { ReadHost } from '../session/local/host-reads.ts'
 import type { LocalSession } from '../session/local/local-session.ts'
 import { openSession } from '../session/local/session-opening.ts'
 import { closeBudgetOf, closeTimeoutMs } from './close-budget.ts'
@@ -62,6 +63,11 @@ export class ApplicationPeer implements Peer, InspectedPeer {
 
   get lastApplied(): Zxid {
     return this.#backend.lastApplied
+  }
+
+  /** For the sessions of `share()`, which read from a peer in their process without its socket. */
+  get readHost(): ReadHost {
+    return this.#backend.readHost
   }
 
   /** For the direct channels of `join`. */

@@ -27,6 +27,7 @@ import { MemberAddresses } from './addresses.ts'
 import { Backups } from './backups.ts'
 import { createEmitter } from '../platform/emitter.ts'
 import { electionChannel, peerChannel } from '../platform/diagnostics.ts'
+import type { ReadHost } from '../session/local/host-reads.ts'
 import type { Driver } from './driver/driver.ts'
 import type { DriverListener } from './driver/driver-listener.ts'
 import type { Entropy } from '../platform/entropy.ts'
@@ -147,6 +148,10 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   get sessionOpener(): SessionOpener {
+    return this.#requireParts().driver
+  }
+
+  get readHost(): ReadHost {
     return this.#requireParts().driver
   }
 

@@ -5,6 +5,7 @@
 import type { EventEmitter } from 'node:events'
 import type { Call, CoordinationError } from '@conclave/core'
 import type { Stream } from '@conclave/net'
+import type { ReadHost } from '../session/local/host-reads.ts'
 import type { SessionOpener } from '../session/local/session-opening.ts'
 import type { CloseBudget } from './close-budget.ts'
 import type { InspectedPeer } from './monitoring/inspection.ts'
@@ -24,6 +25,7 @@ export interface PeerLifecycle extends InspectedPeer, Pick<Peer, 'status' | 'ren
 export interface PeerBackend
   extends PeerLifecycle, Pick<Peer, 'id' | 'role' | 'lastApplied' | 'reconfigure'> {
   readonly sessionOpener: SessionOpener
+  readonly readHost: ReadHost
   ready(call: Call): Promise<void>
   handOver(to: number | undefined, call: Call): Promise<void>
   backup(call: Call): BackupChunks

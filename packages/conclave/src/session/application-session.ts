@@ -2,7 +2,14 @@
  * The `Session` that applications hold. It checks the arguments of every call, then leaves the work to its backend:
  * a `LocalSession` or a `RemoteSession`. What each call promises is documented at `Session`.
  */
-import { CoordinationError, isZxid, show, type Limits, type Zxid } from '@conclave/core/internal'
+import {
+  CoordinationError,
+  isZxid,
+  show,
+  type Limits,
+  type UnorderedReads,
+  type Zxid,
+} from '@conclave/core/internal'
 import type {
   AclLine,
   Bytes,
@@ -58,6 +65,10 @@ export class ApplicationSession implements Session {
   /** For the ensemble of `conclave/testing`, which must know its own sessions, and for the session stores. */
   get backend(): SessionBackend {
     return this.#backend
+  }
+
+  get unordered(): UnorderedReads | undefined {
+    return this.#backend.unordered
   }
 
   get timeoutMs(): number {

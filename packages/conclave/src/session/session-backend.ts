@@ -2,7 +2,7 @@
  * The interface between an `ApplicationSession` and the class that carries out its calls: `LocalSession` on a peer in
  * this process, `RemoteSession` over the wire. In `conclave/testing`, a `RecordedSession` wraps the `LocalSession`.
  */
-import type { Limits, TreeRequest, Zxid } from '@conclave/core/internal'
+import type { Limits, TreeRequest, UnorderedReads, Zxid } from '@conclave/core/internal'
 import type {
   AclLine,
   Bytes,
@@ -76,6 +76,7 @@ export interface SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly propagation: Propagation
+  readonly unordered: UnorderedReads
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with
    * `peek`, `undefined` does not mean that the znode is missing.

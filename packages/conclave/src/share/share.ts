@@ -27,6 +27,7 @@ import {
 } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
+import type { ApplicationPeer } from '../peer/application-peer.ts'
 import { assertWanted } from '../peer/backups.ts'
 import { splitHandOver, type HandOverOptions } from '../peer/api/hand-over.ts'
 import type { QueryResults, InspectedPeer, Query } from '../peer/monitoring/inspection.ts'
@@ -45,7 +46,7 @@ import { localRelayAccess } from '../platform/relay-socket.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
-import { connect } from '../session/remote/connect.ts'
+import { openRemoteSession } from '../session/remote/connect.ts'
 import { HostRequests } from '../admin/http/host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
 import { checkSameService } from './same-service.ts'
@@ -317,13 +318,15 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     removers.push(onAbort(fatal, () => either.abort()))
     try {
       // Use the socket even in the hosting process, so that its sessions also survive a move of the peer.
-      return await connect(`unix:${this.#options.dir}:/`, {
+      const nearby = () => (this.#keeper.peer as ApplicationPeer | undefined)?.readHost
+      const given = {
         ...options,
         signal: either.signal,
         maxFrameBytes: clientLimitsOf(this.#options.limits).maxFrameBytes,
         // `#withWaitReports` already gives the peer's reasons for the wait, which say more than the socket's.
         onWait: () => undefined,
-      })
+      }
+      return await openRemoteSession(`unix:${this.#options.dir}:/`, given, { nearby })
     } catch (error) {
       this.#closed.signal.throwIfAborted()
       fatal.throwIfAborted()

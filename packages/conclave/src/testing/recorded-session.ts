@@ -2,9 +2,9 @@
  * Wraps the session of a test peer, below the test's `ApplicationSession`. Lets virtual time pass while its
  * calls wait, and records calls, results and watch events in the history.
  *
- * The history has no ACLs, quotas and scans. A write that an ACL or quota refuses is recorded as not applied.
+ * The history has no ACLs, quotas, scans and unordered reads. A write that an ACL or quota refuses is recorded as not applied.
  */
-import type { Limits } from '@conclave/core/internal'
+import type { Limits, UnorderedReads } from '@conclave/core/internal'
 import type { Depth, ReadOptions, ReadResult, Scan, SessionId, Watch } from '@conclave/core'
 import type { CallResult } from '@conclave/sim'
 import type { LocalSession } from '../session/local/local-session.ts'
@@ -27,6 +27,7 @@ export class RecordedSession implements SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly propagation: Propagation
+  readonly unordered: UnorderedReads
   /** The wrapped session and its peer, for `TestEnsemble`. */
   readonly local: LocalSession
   readonly host: TestPeer
@@ -41,11 +42,14 @@ export class RecordedSession implements SessionBackend {
     this.limits = local.limits
     this.life = local.life
     this.propagation = {
-      isPending: (path) => local.propagation.isPending(path),
       spread: () => {
         const spreading = local.propagation.spread()
         return spreading && time.whileAwaited(`a write of session ${this.id}`, spreading)
       },
+    }
+    this.unordered = {
+      known: (path) => local.unordered.known(path),
+      find: (path, read) => time.whileAwaited(null, local.unordered.find(path, read)),
     }
     this.local = local
     this.host = host

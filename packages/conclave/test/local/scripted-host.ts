@@ -32,7 +32,7 @@ export class ScriptedHost implements SessionHost {
   replica = Replica.empty()
   recent = new RecentChanges(defaultLimits, makeZxid(1, 1))
   readonly state = new ReplicaState(this)
-  readonly propagation = { isPending: () => false, spread: () => undefined }
+  readonly propagation = { spread: () => undefined }
   submitted: SessionEvent[] = []
   deadline = this.clock.nowMs() + 9_000
   readonly local = new LocalSession(this, sessionId, timeoutMs)
@@ -40,6 +40,8 @@ export class ScriptedHost implements SessionHost {
   #lastCall = 0
   readonly #awaiting = new Set<SessionListener>()
   #counter = 1
+
+  isCurrent = (): boolean => false
 
   save(): Promise<null> {
     return Promise.resolve(null)

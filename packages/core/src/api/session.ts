@@ -4,6 +4,7 @@
  */
 import type { Zxid } from '../zxid.ts'
 import type { Scan, ScanOptions } from './scan.ts'
+import type { UnorderedReads } from './unordered-reads.ts'
 import type { Watch, WatchOptions } from './watch.ts'
 import type {
   AclLine,
@@ -286,6 +287,8 @@ export interface Session extends AsyncDisposable {
    * write to the returned bytes: they are shared. Throws `UNIMPLEMENTED` in a session of `connect`.
    */
   peek(path: string): ReadResult | undefined
+  /** @internal */
+  readonly unordered?: UnorderedReads | undefined
   /**
    * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
    * peer's `close()` aborts `certain()`, but does not end the session.

@@ -36,9 +36,8 @@ export interface Call {
 export type Bytes = Uint8Array | string
 
 /**
- * How fresh a read is. `local`: what this peer has applied, at once; other sessions' latest writes may be
- * missing. `linearizable`: every write that was acknowledged to any session before the call; this asks
- * a quorum, so it is slower.
+ * How fresh a read is. `linearizable`: it sees every write that was acknowledged to any session before the call.
+ * `local`: it may miss some, so that it needs no quorum.
  */
 export type Consistency = 'local' | 'linearizable'
 

@@ -21,9 +21,8 @@ import { isSaveMessage, isSpreadMessage, type SaveMessage } from '../step/messag
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
-import type { Page } from '../state/page.ts'
-import type { Txn } from '../state/txn.ts'
 import type { Replica } from '../state/replica.ts'
+import { CurrentReads } from './current-reads.ts'
 import { RequestRouter } from './request-router.ts'
 import type { LostSession } from '../state/lost-sessions.ts'
 import type { RecentChanges } from '../session/recent-changes.ts'
@@ -68,6 +67,7 @@ export interface CoreView {
 const agingMs = 300_000
 
 export class PeerCore {
+  readonly reads: CurrentReads
   readonly #outbox = new Outbox()
   readonly #router: RequestRouter
   readonly #state: ZabState
@@ -87,6 +87,7 @@ export class PeerCore {
     this.#zab = new Zab(this.#state, random.identifier())
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
+    this.reads = new CurrentReads(this.#state, (page) => this.#router.preview(page))
     this.#spread = new Spread(this.#state, this.#zab)
     const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
     const archiver =
@@ -99,7 +100,7 @@ export class PeerCore {
         mayRestore: options.members.length === 1 || archive.replacesData,
       })
     if (archiver !== undefined) {
-      this.#router.isPaused = () => archiver.pause !== null
+      this.#router.isPaused = this.#state.isPaused = () => archiver.pause !== null
       this.#state.mayEcho = () => archiver.mayEcho()
     }
     // Other processes may share an exiting peer, and keep their locks when they take it over.
@@ -129,17 +130,7 @@ export class PeerCore {
     return this.#router.replica
   }
 
-  /** The pages that this peer has received and not applied. They need not be committed. */
-  get unappliedPages(): readonly Page[] {
-    return this.#state.history.pagesAfter(this.replica.lastApplied) ?? []
-  }
-
-  /** `page` must be one of `unappliedPages`. */
-  txnsOf(page: Page): readonly Txn[] {
-    return this.#router.preview(page)
-  }
-
-  /** Every peer in contact with the leader has received the log up to here; `undefined` until `spread-requested`. */
+  /** Every peer of 0.10.0 in contact with the leader has received the log up to here; `undefined` until `spread-requested`. */
   get spreadUpTo(): Zxid | undefined {
     return this.#spread.isWanted ? this.#spread.upTo : undefined
   }
@@ -270,7 +261,7 @@ export class PeerCore {
   #on(event: Event): void {
     switch (event.type) {
       case 'tick':
-        this.#state.tick(event.nowMs, event.dueMs)
+        this.#state.tick(event.nowMs, event.dueMs, event.wallMs)
         this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs, event.skippedMs)
         this.#formation?.tick(event.wallMs)
         this.#archiver?.tick(event.wallMs, event.skippedMs)
@@ -322,6 +313,8 @@ export class PeerCore {
       case 'spread-requested':
         this.#spread.isWanted = true
         return
+      case 'lease-wanted':
+        return this.#state.heldLease.want()
       case 'hand-over-requested':
         return this.#zab.handOver(event.to)
       case 'close-requested':
@@ -373,6 +366,7 @@ export class PeerCore {
   }
 
   #close({ stays, withinMs, overtimeMs }: Extract<Event, { type: 'close-requested' }>): void {
+    this.#state.heldLease.close()
     this.#archiver?.onClosing(withinMs)
     if (stays === true) this.#zab.close()
     else if (this.#formation !== null) this.#formation.leave(withinMs, overtimeMs)

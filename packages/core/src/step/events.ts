@@ -203,6 +203,8 @@ export type Event =
     }
   /** A session wants to know how far the log has spread, from now on. */
   | { readonly type: 'spread-requested' }
+  /** A session has made a linearizable read, so this peer should hold a read lease for a while. */
+  | { readonly type: 'lease-wanted' }
   | FormationEvent
   | ArchiveEvent
   | SaveEvent

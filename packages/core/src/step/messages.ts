@@ -71,6 +71,8 @@ export type LivenessMessage =
       readonly proposed: Zxid
       /** Increases whenever a quorum makes progress. Learners leave a leader without progress. */
       readonly progress: number
+      /** From an established leader: the peers whose read leases may last. Absent if there are none. */
+      readonly holders?: readonly PeerId[]
     }
   /**
    * Learner to leader: answers a ping. A synced learner confirms the round, but only while its
@@ -93,6 +95,9 @@ export type LivenessMessage =
       readonly sync: number
       readonly upTo: Zxid
     }
+  | LeaseMessage
+  /** Leader to holder: a quorum has noted the lease, and nothing after `upTo` is committed. */
+  | { readonly type: 'lease-grant'; readonly number: number; readonly upTo: Zxid }
   /**
    * Any peer to any other, about once a second: the sender's status and capacity. The core neither sends nor reads
    * it.
@@ -111,6 +116,18 @@ export type LivenessMessage =
       /** The latest recovery that the sender has made or heard of. */
       readonly restart?: { readonly atMs: number; readonly message: string } | undefined
     }
+
+/** From the holder of a read lease to its leader: see zab/held-lease.ts. */
+export type LeaseMessage =
+  | { readonly type: 'lease-request'; readonly number: number }
+  /** The sender has dropped its lease, and will ignore the grants of its earlier requests. */
+  | { readonly type: 'lease-return' }
+
+/** A read lease that may last for this long after the message was sent. The holder 0 stands for every member. */
+export type LeaseNote = readonly [holder: PeerId, leftMs: number]
+
+/** Peers of 0.10.0 have an earlier version, and know no read leases. They get no message and no field about them. */
+export const leaseProtocolVersion = 10
 
 /**
  * The sessions of a peer that were alive, each with the age of its heartbeat when the list was
@@ -154,6 +171,8 @@ export type DataMessage =
        * them.
        */
       readonly epochEnds: readonly PageEnd[]
+      /** The read leases of earlier epochs that the sender has noted. Absent if there are none. */
+      readonly leases?: readonly LeaseNote[]
     }
   /** Leader to learner: the histories are equal up to `after`. The pages after it follow. */
   | { readonly type: 'diff'; readonly after: PageEnd }
@@ -188,6 +207,8 @@ export type DataMessage =
   | { readonly type: 'proposal'; readonly page: Page }
   /** Follower to leader: everything up to `upTo` is durable in my log. */
   | { readonly type: 'ack'; readonly upTo: Zxid }
+  /** Holder of a read lease to leader: everything up to `upTo` is in my log, though it may not be durable. */
+  | { readonly type: 'received'; readonly upTo: Zxid }
   /**
    * Leader to learner: everything up to `upTo` is committed. Once per heartbeat, `digest` is that of
    * the leader's state there; otherwise it is empty.
@@ -248,7 +269,7 @@ export function isSaveMessage(message: Message): message is SaveMessage {
 export type SpreadMessage =
   /** Learner to leader: send me `spread` from now on. */
   | { readonly type: 'spread-request' }
-  /** Leader to learner, whenever it changes: every peer in contact with me has received the log up to `upTo`. */
+  /** Leader to learner, whenever it changes: every peer of 0.10.0 in contact with me has received the log up to `upTo`. */
   | { readonly type: 'spread'; readonly upTo: Zxid }
 
 export function isSpreadMessage(message: Message): message is SpreadMessage {
@@ -266,6 +287,9 @@ const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'pong',
   'sync-request',
   'sync-reply',
+  'lease-request',
+  'lease-return',
+  'lease-grant',
   'report',
 ])
 

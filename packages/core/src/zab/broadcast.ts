@@ -1,6 +1,6 @@
 /**
  * BROADCAST on the leader's side: each page goes to the leader's log and to every enrolled learner.
- * A page is committed when a quorum has it durably.
+ * A page is committed when a quorum has it durably, and every holder of a read lease has received it.
  *
  *   leader     propose              → PROPOSAL to every enrolled learner, and to its own log
  *   follower   log synced up to it  → ACK, which also covers all earlier pages
@@ -21,6 +21,7 @@
 import { assert } from '../assert.ts'
 import type { PeerId } from '../ids.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
+import type { GrantedLeases } from './granted-leases.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
 
@@ -30,6 +31,7 @@ const throttledPageMs = 250
 export class Broadcast {
   readonly #state: ZabState
   readonly #learners: ReadonlyMap<PeerId, Learner>
+  readonly #leases: GrantedLeases
   /** The last durable zxid of each peer whose acks count towards a quorum. */
   readonly #positions = new Map<PeerId, number>()
   /** Ends of the pages that are proposed but not committed, oldest first. */
@@ -46,9 +48,10 @@ export class Broadcast {
   #leaderAckedUpTo = zeroZxid
   #proposedMs = -Infinity
 
-  constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>) {
+  constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>, leases: GrantedLeases) {
     this.#state = state
     this.#learners = learners
+    this.#leases = leases
   }
 
   /** Number of pages that are proposed but not committed. */
@@ -64,6 +67,11 @@ export class Broadcast {
     return Math.max(this.#state.lastCommitted, this.#leaderAckedUpTo) as Zxid
   }
 
+  /** The end of what a quorum has durably. */
+  get quorumPosition(): number {
+    return this.#state.quorum.reachedBy(this.#positions)
+  }
+
   /** Records that a voter's log is durable up to `upTo`. */
   noteDurable(voter: PeerId, upTo: Zxid): void {
     this.#positions.set(voter, upTo)
@@ -75,13 +83,13 @@ export class Broadcast {
   }
 
   /**
-   * Commits every page that a quorum has durably. All positions belong to one history, so a later
+   * Commits every page that a quorum has durably, and that no holder lacks (C12). All positions belong to one history, so a later
    * page never reaches its quorum before an earlier one (Z9). Committing a configuration can change
    * the quorum, and the new quorum may already have more pages: then this runs again.
    */
   advanceCommit(): void {
     const { quorum, lastCommitted } = this.#state
-    const reached = quorum.reachedBy(this.#positions) as Zxid
+    const reached = Math.min(this.quorumPosition, this.#leases.receivedByHolders()) as Zxid
     if (reached <= lastCommitted) return
     const refusal = this.#state.commit(reached, '')
     assert(refusal === null, 'Z9: a position is a page end of the history')
@@ -100,15 +108,19 @@ export class Broadcast {
    * followers, so that a client that learns of the write can read it at any of them, as after a COMMIT.
    */
   acknowledge(): void {
-    const { id, configurations, quorum } = this.#state
-    const upTo = (this.#positions.get(id) ?? 0) as Zxid
+    const { id, configurations, quorum, lastCommitted } = this.#state
+    const durable = this.#positions.get(id) ?? 0
+    const awaited = Math.min(durable, this.#awaitedUpTo)
     // Only the leader commits a configuration (Z18).
-    if (Math.min(upTo, this.#awaitedUpTo) <= this.readIndex || configurations.before !== null)
-      return
-    for (const { peer, stage } of this.#learners.values()) {
+    if (awaited <= lastCommitted || configurations.before !== null) return
+    for (const learner of this.#learners.values()) {
+      const { peer, stage } = learner
       if (stage !== 'synced') continue
+      const upTo = Math.min(durable, this.#leases.receivedByHolders(peer)) as Zxid
+      if (Math.min(upTo, awaited) <= Math.max(lastCommitted, learner.leaderAckedUpTo)) continue
       if (!quorum.includes([id, peer])) continue
-      this.#leaderAckedUpTo = upTo
+      learner.leaderAckedUpTo = upTo
+      if (upTo > this.#leaderAckedUpTo) this.#leaderAckedUpTo = upTo
       this.#state.send(peer, { type: 'leader-ack', upTo })
     }
   }

@@ -25,7 +25,7 @@ import { formatZxid, type Zxid } from '../zxid.ts'
 import type { Elected } from './election.ts'
 import { IncomingHistory } from './incoming-history.ts'
 import type { Received } from './learner.ts'
-import type { Message, ZabMessage } from '../step/messages.ts'
+import { leaseProtocolVersion, type Message, type ZabMessage } from '../step/messages.ts'
 import type { ZabState } from './state.ts'
 
 /** A function to call once an append is durable. */
@@ -50,7 +50,11 @@ export class Following {
   #newLeaderAcked = false
   /** The commit that UPTODATE named. The peer is synced once it has applied that. */
   #upToDateAt: Zxid | null = null
+  /** True from when the promise is durable until ACKEPOCH is sent. */
+  #owesAckEpoch = false
   #lastAcked = 0
+  /** The zxid of the last RECEIVED. */
+  #lastReceipt = 0
   /** The zxid of the last LEADER-ACK. */
   #leaderAckedUpTo = 0
   #lastHeardMs: number
@@ -114,7 +118,8 @@ export class Following {
 
   /** The time until which no tick is needed. */
   get restsUntilMs(): number {
-    return this.#phase === 'broadcast' ? this.#state.overdueAtMs(this.#lastHeardMs) : -Infinity
+    if (this.#phase !== 'broadcast') return -Infinity
+    return Math.min(this.#state.overdueAtMs(this.#lastHeardMs), this.#state.heldLease.restsUntilMs)
   }
 
   onTick(): void {
@@ -140,7 +145,9 @@ export class Following {
   }
 
   endStep(): void {
+    if (this.#owesAckEpoch) this.#ackEpoch()
     this.#maybeSynced()
+    if (this.#phase === 'broadcast' && this.#hasLeases) this.#stepLease()
   }
 
   /** Notes that the store is reading or writing for this peer: a slow disk is not a dead one. */
@@ -186,6 +193,9 @@ export class Following {
           this.#state.machine.onSyncReply(message.sync, message.upTo)
         }
         return
+      case 'lease-grant':
+        this.#state.heldLease.onGrant(message.number, message.upTo)
+        return
       case 'goodbye':
         this.successor = message.successor ?? null
         this.#end('the leader has handed over')
@@ -201,6 +211,9 @@ export class Following {
       case 'session-requests':
       case 'session-moves':
       case 'sync-request':
+      case 'received':
+      case 'lease-request':
+      case 'lease-return':
         this.#end(`Z14: a leader never sends ${message.type}`)
         return
     }
@@ -242,6 +255,7 @@ export class Following {
     if (this.#phase === 'broadcast') {
       if (ping.epoch !== this.#epoch) return
       this.#lastHeardMs = nowMs
+      this.#state.notedLeases.replace(ping.holders ?? [])
       machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
       const proofs = machine.takeSessionHeartbeats()
       const round = this.#state.mayEcho() ? ping.round : 0
@@ -254,6 +268,25 @@ export class Following {
     }
     const progress = this.#ownProgress
     this.#send({ type: 'pong', epoch: this.#epoch, round: 0, proofs: null, progress })
+  }
+
+  /** False if the leader knows no read leases. */
+  get #hasLeases(): boolean {
+    return this.#state.protocolVersionOf(this.leader) >= leaseProtocolVersion
+  }
+
+  /** Renews or returns the read lease, and tells the leader what its commits wait for. */
+  #stepLease(): void {
+    const { id, heldLease, history, quorum, voters } = this.#state
+    const { last } = history.end
+    heldLease.onReceived(last)
+    const message = heldLease.nextMessage(true)
+    if (message !== null) this.#send(message)
+    if (!heldLease.isAsked || last <= Math.max(this.#lastAcked, this.#lastReceipt)) return
+    this.#lastReceipt = last
+    // If every quorum needs this peer's ACK, a receipt would gain nothing.
+    if (quorum.includes(voters.filter((voter) => voter !== id)))
+      this.#send({ type: 'received', upTo: last })
   }
 
   /** Promises the leader's epoch, unless that breaks an earlier promise. Sends ACKEPOCH once the promise is durable. */
@@ -293,7 +326,10 @@ export class Following {
 
   /** Sends ACKEPOCH. Z2: call this only once the promise is durable. */
   #ackEpoch(): void {
-    const { currentEpoch, history } = this.#state
+    const { currentEpoch, history, notedLeases } = this.#state
+    // C12: a leader that knows no read leases would not wait for them.
+    this.#owesAckEpoch = !this.#hasLeases && !notedLeases.isEmpty
+    if (this.#owesAckEpoch) return
     const { last, crc } = history.durable
     this.#phase = 'synchronization'
     this.#send({
@@ -302,6 +338,7 @@ export class Following {
       currentEpoch,
       end: { last, crc },
       epochEnds: history.epochEnds(),
+      ...(!notedLeases.isEmpty && { leases: notedLeases.all }),
     })
   }
 

@@ -35,11 +35,14 @@ export class HandOver {
     this.#state.machine.drain()
   }
 
-  /** Returns true once all proposals are committed and acknowledged by every synced learner, or on timeout. */
-  isDue(outstandingCount: number): boolean {
+  /**
+   * Returns true once all proposals are committed and acknowledged by every synced learner, and the leader's own read
+   * lease is returned; or on timeout.
+   */
+  isDue(outstandingCount: number, isLeaseReturned: boolean): boolean {
     if (this.#untilMs === null) return false
     const { machine, nowMs } = this.#state
-    const isDrained = machine.waitingCount === 0 && outstandingCount === 0
+    const isDrained = machine.waitingCount === 0 && outstandingCount === 0 && isLeaseReturned
     return (isDrained && this.#synced.every(this.#isCaughtUp)) || nowMs >= this.#untilMs
   }
 

@@ -11,6 +11,7 @@
  * the leader's, does not abort the synchronization.
  */
 import type { PeerId } from '../ids.ts'
+import { leaseProtocolVersion } from '../step/messages.ts'
 import { countedIn, type Learner, type Received } from './learner.ts'
 import { Rounds } from './rounds.ts'
 import type { ZabState } from './state.ts'
@@ -117,8 +118,10 @@ export class Heartbeat {
   }
 
   #ping(epoch: number, round: number): void {
-    const { machine, history } = this.#state
+    const { machine, history, notedLeases } = this.#state
+    const holders = round === 0 || notedLeases.isEmpty ? undefined : [...notedLeases.holders]
     for (const { peer } of this.#learners.values()) {
+      const knowsLeases = this.#state.protocolVersionOf(peer) >= leaseProtocolVersion
       this.#state.send(peer, {
         type: 'ping',
         epoch,
@@ -126,6 +129,7 @@ export class Heartbeat {
         proofsAcknowledged: machine.proofsAcknowledged(peer),
         proposed: history.end.last,
         progress: this.#progress,
+        ...(holders !== undefined && knowsLeases && { holders }),
       })
     }
   }

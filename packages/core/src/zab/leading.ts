@@ -32,6 +32,7 @@ import {
   type Received,
   syncedAmong,
 } from './learner.ts'
+import { GrantedLeases } from './granted-leases.ts'
 import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { LearnerSync } from './learner-sync.ts'
@@ -44,6 +45,7 @@ export class Leading {
   readonly #discovery: Discovery
   readonly #broadcast: Broadcast
   readonly #heartbeat: Heartbeat
+  readonly #leases: GrantedLeases
   readonly #handOver: HandOver
   #phase: 'discovery' | 'synchronization' | 'broadcast' = 'discovery'
   /** The append that makes this peer's currentEpoch durable; infinite until there is one. */
@@ -56,8 +58,9 @@ export class Leading {
   constructor(state: ZabState, founds: FoundingId, infos: ReadonlyMap<PeerId, FollowerInfo>) {
     this.#state = state
     this.#discovery = new Discovery(state, this.#learners, founds)
-    this.#broadcast = new Broadcast(state, this.#learners)
     this.#heartbeat = new Heartbeat(state, this.#learners)
+    this.#leases = new GrantedLeases(state, this.#learners, this.#heartbeat)
+    this.#broadcast = new Broadcast(state, this.#learners, this.#leases)
     this.#handOver = new HandOver(state, this.#learners)
     for (const [peer, info] of infos) this.#addLearner(peer, info)
     this.#discovery.maybeChooseEpoch()
@@ -128,7 +131,9 @@ export class Leading {
   get restsUntilMs(): number {
     const state = this.#state
     if (this.servedLearners === null || !state.allSynced) return -Infinity
-    let untilMs = this.#heartbeat.restsUntilMs
+    let untilMs = Math.min(this.#heartbeat.restsUntilMs, state.heldLease.restsUntilMs)
+    if (this.#broadcast.outstandingCount > 0)
+      untilMs = Math.min(untilMs, state.notedLeases.earliestMs)
     for (const { lastHeardMs } of this.#learners.values()) {
       untilMs = Math.min(untilMs, state.overdueAtMs(lastHeardMs))
     }
@@ -194,6 +199,7 @@ export class Leading {
       return
     }
     this.#handOver.begin(successor)
+    this.#leases.stopGranting()
   }
 
   /** Commits, proposes new pages, then begins a round if one is requested. */
@@ -205,8 +211,10 @@ export class Leading {
     this.#broadcast.advanceCommit()
     this.#broadcast.acknowledge()
     this.#broadcast.propose()
+    this.#leases.step(this.#broadcast.quorumPosition)
     if (this.#heartbeat.endStep(this.epoch)) {
       machine.onRoundConfirmed(this.#heartbeat.confirmedRound)
+      this.#leases.onRoundConfirmed(this.#heartbeat.confirmedRound, this.readIndex)
       for (const learner of this.#learners.values()) this.#maybeUpToDate(learner)
     }
     // A leader that is being removed keeps leading until the configuration without its vote is committed.
@@ -266,6 +274,13 @@ export class Leading {
         return this.#onAckNewLeader(learner, message)
       case 'ack':
         return this.#onAck(learner, message.upTo)
+      case 'received':
+        return this.#onReceived(learner, message.upTo)
+      case 'lease-request':
+      case 'lease-return':
+        if (learner.stage !== 'synced') return `Z14: ${message.type} before UPTODATE`
+        this.#leases.onMessage(learner.peer, message)
+        return null
       case 'requests':
       case 'session-requests':
       case 'session-moves':
@@ -284,6 +299,7 @@ export class Leading {
       case 'goodbye':
       case 'ping':
       case 'sync-reply':
+      case 'lease-grant':
         return `Z14: a learner never sends ${message.type}`
     }
   }
@@ -322,6 +338,7 @@ export class Leading {
       this.#startSync(learner)
       return null
     }
+    if (this.#phase === 'discovery') this.#leases.inherit(message.leases ?? [])
     // A more recent history ends the leadership, but only until the leader is established (Z11).
     const refusal = this.#discovery.onAckEpoch(learner, message)
     if (refusal !== null) this.#end(refusal)
@@ -356,7 +373,8 @@ export class Leading {
     if (!enrolled || message.epoch !== this.epoch) return 'Z14: ACK-LD out of place'
     if (!this.#state.history.reaches(message.upTo)) return 'Z13: ACK-LD of another history'
     learner.stage = 'acked'
-    learner.ackedUpTo = message.upTo
+    learner.ackedUpTo = learner.receivedUpTo = message.upTo
+    this.#leases.onJoined(learner.peer)
     if (learner.counts) this.#broadcast.noteDurable(learner.peer, message.upTo)
     else this.requestRound()
     this.#maybeEstablish()
@@ -365,13 +383,14 @@ export class Leading {
   }
 
   /**
-   * Commits the initial history once it is durable at a quorum and at this peer. Starts broadcast once that history is
-   * applied.
+   * Commits the initial history once it is durable at a quorum and at this peer, and the read leases of earlier epochs
+   * have ended (C12). Starts broadcast once that history is applied.
    */
   #maybeEstablish(): void {
     if (this.#phase !== 'synchronization' || !this.#ownEpochDurable) return
     const state = this.#state
     if (!state.quorum.includes([state.id, ...countedIn(this.#learners.values(), 'acked')])) return
+    if (!state.notedLeases.isEmpty) return
     const refusal = state.commit(state.history.end.last, '')
     assert(refusal === null, 'Z11: the initial history is committed whole')
     if (!state.isApplied) return
@@ -409,12 +428,20 @@ export class Leading {
     if (!this.#state.history.reaches(upTo)) return 'Z9: an ACK of what was never proposed'
     if (upTo <= learner.ackedUpTo) return null
     learner.ackedUpTo = upTo
+    learner.receivedUpTo = Math.max(learner.receivedUpTo, upTo)
     if (learner.counts) this.#broadcast.noteDurable(learner.peer, upTo)
     return null
   }
 
+  #onReceived(learner: Learner, upTo: Zxid): string | null {
+    if (learner.stage !== 'synced') return 'Z14: RECEIVED before UPTODATE'
+    if (!this.#state.history.reaches(upTo)) return 'Z9: a receipt of what was never proposed'
+    learner.receivedUpTo = Math.max(learner.receivedUpTo, upTo)
+    return null
+  }
+
   #maybeSayGoodbye(): void {
-    if (!this.#handOver.isDue(this.#broadcast.outstandingCount)) return
+    if (!this.#handOver.isDue(this.#broadcast.outstandingCount, this.#leases.isOwnReturned)) return
     this.#broadcast.announce()
     this.#handOver.sendGoodbye()
     const { last } = this.#state.history.end
@@ -433,6 +460,7 @@ export class Leading {
     this.#reason = null
     this.#broadcast.forget(peer)
     this.#heartbeat.forget(peer)
+    this.#leases.onLearnerGone(peer)
     this.#state.machine.onLearnerGone(peer)
   }
 

@@ -30,6 +30,10 @@ export interface Learner {
   sync: LearnerSync | null
   /** The end of the durable part of its log, in this leader's history; 0 before ACK-LD. */
   ackedUpTo: number
+  /** The end of its log, durable or not, as far as it has told. */
+  receivedUpTo: number
+  /** The highest zxid that a LEADER-ACK to it has named. */
+  leaderAckedUpTo: number
   /** The last heartbeat round that it has echoed while it was synced. */
   round: number
   lastHeardMs: number
@@ -53,6 +57,8 @@ export function newLearner(
     history: null,
     sync: null,
     ackedUpTo: 0,
+    receivedUpTo: 0,
+    leaderAckedUpTo: 0,
     round: 0,
     lastHeardMs: nowMs,
     lastProgressMs: nowMs,

@@ -1,14 +1,12 @@
 /**
- * Tells how far the log has *spread*: up to which zxid every peer that is in contact with the leader has received it. A
- * commit needs only a quorum, so a third voter or an observer may lack a write that has been answered.
+ * Tells how far the log has *spread*: up to which zxid every peer of 0.10.0 that is in contact with the leader has received
+ * it. Those hold no read leases, so their local reads of web sessions rely on each save waiting for that.
  *
- * The leader knows that from the ACKs of its learners. A learner asks once in each conversation, and is then told of
+ * The leader knows it from the ACKs of its learners. A learner asks once in each conversation, and is then told of
  * every change. Nothing is computed or sent until a peer asks.
- *
- * Invariant C12: the spread passes a zxid only once each synced learner has acknowledged it, or is overdue.
  */
 import type { PeerId } from '../ids.ts'
-import type { SpreadMessage } from '../step/messages.ts'
+import { leaseProtocolVersion, type SpreadMessage } from '../step/messages.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
@@ -16,6 +14,8 @@ import type { Zab } from './zab.ts'
 
 /** A learner that takes longer to acknowledge a committed page is left out, until it has caught up. */
 const maxLagMs = 500
+/** The spread while there is nobody to wait for. It never changes, so it costs no messages. */
+const everywhere = Number.MAX_SAFE_INTEGER as Zxid
 
 interface Progress {
   /** The last commit at `sinceMs`, which the learner had not acknowledged then. */
@@ -27,7 +27,7 @@ interface Progress {
 }
 
 export class Spread {
-  /** As of the last step. It is the end of this peer's log if there is nobody to wait for, or no leader. */
+  /** As of the last step. It is at least the end of this peer's log if there is nobody to wait for, or no leader. */
   upTo = zeroZxid
   /** True once a session of this peer has asked. */
   isWanted = false
@@ -70,7 +70,7 @@ export class Spread {
   }
 
   #measure(learners: ReadonlyMap<PeerId, Readonly<Learner>>): Zxid {
-    let upTo = this.#state.history.end.last
+    let upTo = everywhere
     for (const learner of learners.values()) {
       if (this.#isAwaited(learner)) upTo = Math.min(upTo, learner.ackedUpTo) as Zxid
     }
@@ -84,7 +84,8 @@ export class Spread {
   }
 
   #isAwaited(learner: Readonly<Learner>): boolean {
-    if (learner.stage !== 'synced') return false
+    const isOlder = this.#state.protocolVersionOf(learner.peer) < leaseProtocolVersion
+    if (learner.stage !== 'synced' || !isOlder) return false
     const { nowMs, lastCommitted } = this.#state
     const progress = this.#progressOf(learner)
     const isLate = nowMs - progress.sinceMs > maxLagMs

@@ -28,6 +28,8 @@ import type { Outbox } from '../step/outbox.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
 import type { Replica } from '../state/replica.ts'
 import { epochOf, formatZxid, type Zxid } from '../zxid.ts'
+import { HeldLease } from './held-lease.ts'
+import { NotedLeases } from './noted-leases.ts'
 import { hasFoundingPage } from './lost-stores.ts'
 import { History } from './history.ts'
 import { SilenceDeadline } from './silence-deadline.ts'
@@ -66,6 +68,8 @@ export class ZabState {
   readonly history: History
   readonly silence: SilenceDeadline
   readonly configurations: Configurations
+  readonly heldLease = new HeldLease()
+  readonly notedLeases: NotedLeases
   /** This peer's server id. With discovery it can change, and is 0 while the peer is not a member. */
   id: PeerId
   /** Why the store may have lost data, or `null`. Cleared once the peer has synced with a leader. */
@@ -84,6 +88,8 @@ export class ZabState {
   claimedEpoch = 0
   /** Asks the archiver whether this peer can keep the promise of an echoed round: that no hold has begun (U9). */
   mayEcho: () => boolean = () => true
+  /** Asks the archiver whether the ensemble must not serve. */
+  isPaused: () => boolean = () => false
 
   #nowMs = 0
   #checksSilence = true
@@ -133,6 +139,7 @@ export class ZabState {
     this.#acceptedEpoch = recovered.acceptedEpoch
     this.#acceptedLeader = recovered.acceptedLeader
     this.#currentEpoch = recovered.currentEpoch
+    this.notedLeases = new NotedLeases(this.#currentEpoch > 0)
     assert(this.#currentEpoch <= this.#acceptedEpoch, 'Z2: currentEpoch ≤ acceptedEpoch')
     assert(machine.end.last <= this.history.end.last, 'Z17: applied ≤ logged')
   }
@@ -160,7 +167,7 @@ export class ZabState {
    * Advances the clock. After a process pause, timeout checks are skipped for one step, but never for two in a row.
    * Planned sleep until `dueMs` is not a pause.
    */
-  tick(nowMs: number, dueMs = -Infinity): void {
+  tick(nowMs: number, dueMs = -Infinity, wallMs = nowMs): void {
     const lateMs = nowMs - Math.max(this.#nowMs, dueMs)
     // The first step is not late.
     if (this.#nowMs > 0) this.silence.tick(nowMs, lateMs)
@@ -169,6 +176,8 @@ export class ZabState {
     if (paused) this.#diskSilentSinceMs += lateMs
     this.#checksSilence = !(paused && this.#checksSilence)
     this.#nowMs = nowMs
+    this.heldLease.tick(nowMs, wallMs)
+    this.notedLeases.tick(nowMs)
     this.#appliedBytes = 0
     if (!this.#checksSilence) this.outbox.stepAgain()
   }
@@ -268,6 +277,7 @@ export class ZabState {
       case 'page':
         this.history.append(record.page, seq)
         this.#noteConfiguration(record.page)
+        if (record.page.reconfigures) this.heldLease.drop()
         break
       case 'truncate':
         assert(record.to.last >= this.machine.end.last, 'Z10: applied pages are never cut')

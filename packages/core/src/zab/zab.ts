@@ -361,9 +361,15 @@ export class Zab implements Agreement {
       this.#settle()
     } else if (phase.ended !== null) {
       this.#startElection(phase.ended)
-    } else if (this.#closing && phase instanceof Following) {
+    } else if (this.#closing && phase instanceof Following && !this.#returnsLease(phase)) {
       this.#startElection('closes')
     }
+  }
+
+  /** Returns true until the leader's ping shows that it has got the read lease back. Otherwise its commits would wait. */
+  #returnsLease({ phase }: Following): boolean {
+    const { id, heldLease, notedLeases } = this.#state
+    return phase === 'broadcast' && (heldLease.isAsked || notedLeases.leftMs(id) > 0)
   }
 
   #lead(founding: boolean): void {
@@ -397,6 +403,7 @@ export class Zab implements Agreement {
     } else if (phase instanceof Leading) {
       phase.close(reason)
     }
+    this.#state.heldLease.onLeaderGone()
     this.#state.machine.dropLeader()
     const { nowMs, options } = this.#state
     const standsAsideUntilMs = this.#standsAsideNext ? nowMs + options.timing.silentPeerMs : 0

@@ -59,6 +59,8 @@ export class TestPeer {
   slowDisk = false
   /** While true, the store does not answer anything else. */
   slowStore = false
+  /** If true, a start makes the peer wait for the read leases that it may have noted before, as a real one does. */
+  forgetsLeases = false
   /** Counts the starts of this peer. */
   incarnation = 0
   machine = new WordMachine()
@@ -106,6 +108,8 @@ export class TestPeer {
     const timing = defaultTiming
     const options = { id: this.id, members, seed, codec: wordCodec, limits, timing }
     this.state = new ZabState(options, recovered, this.machine, this.#outbox)
+    this.state.notedLeases.tick(nowMs)
+    if (!this.forgetsLeases) this.state.notedLeases.replace([])
     this.incarnation += 1
     this.zab = new Zab(this.state, 1000 * this.incarnation + this.id)
     this.checkpoints = new Checkpoints(this.state, recovered.replica)

@@ -9,8 +9,11 @@ import {
   maxFailureLength,
   maxHostLength,
   maxPeerId,
+  readLeaseMs,
+  type LeaseNote,
   type Message,
   type PageEnd,
+  type PeerId,
   type Role,
   type SessionId,
 } from '@conclave/core/internal'
@@ -81,7 +84,14 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     ping: {
       number: 2,
-      write: (m) => [m.epoch, m.round, m.proofsAcknowledged, m.proposed, m.progress],
+      write: (m) => [
+        m.epoch,
+        m.round,
+        m.proofsAcknowledged,
+        m.proposed,
+        m.progress,
+        ...(m.holders === undefined ? [] : [m.holders]),
+      ],
       read: (tuple) => ({
         type: 'ping',
         epoch: tuple.epoch('epoch'),
@@ -89,6 +99,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         proofsAcknowledged: tuple.count('proofsAcknowledged'),
         proposed: tuple.zxid('proposed'),
         progress: tuple.count('progress'),
+        ...(tuple.more && { holders: readHolders(tuple.list('holders', maxPeerId)) }),
       }),
     },
     pong: {
@@ -128,6 +139,21 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         upTo: tuple.zxid('upTo'),
       }),
     },
+    'lease-request': {
+      number: 7,
+      write: (m) => [m.number],
+      read: (tuple) => ({ type: 'lease-request', number: tuple.count('number') }),
+    },
+    'lease-grant': {
+      number: 8,
+      write: (m) => [m.number, m.upTo],
+      read: (tuple) => ({
+        type: 'lease-grant',
+        number: tuple.count('number'),
+        upTo: tuple.zxid('upTo'),
+      }),
+    },
+    'lease-return': { number: 9, write: () => [], read: () => ({ type: 'lease-return' }) },
     report: {
       number: 6,
       write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...optionalReportFields(m)],
@@ -167,6 +193,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         m.end.last,
         m.end.crc,
         bounded('epochEnds', m.epochEnds).flatMap((end) => [end.last, end.crc]),
+        ...(m.leases === undefined ? [] : [m.leases.flat()]),
       ],
       read: (tuple) => ({
         type: 'ack-epoch',
@@ -174,6 +201,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         currentEpoch: tuple.epoch('currentEpoch'),
         end: tuple.pageEnd('end'),
         epochEnds: readPageEnds(tuple.list('epochEnds', 2 * maxListLength)),
+        ...(tuple.more && { leases: readLeaseNotes(tuple.list('leases', 2 * (maxPeerId + 1))) }),
       }),
     },
     diff: {
@@ -228,6 +256,11 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       number: 26,
       write: (m) => [m.upTo],
       read: (tuple) => ({ type: 'ack', upTo: tuple.zxid('upTo') }),
+    },
+    received: {
+      number: 47,
+      write: (m) => [m.upTo],
+      read: (tuple) => ({ type: 'received', upTo: tuple.zxid('upTo') }),
     },
     commit: {
       number: 27,
@@ -377,6 +410,20 @@ function readSessionHeartbeats(tuple: Tuple | null) {
   const sessions: [SessionId, number][] = []
   while (flat.more) sessions.push([flat.count('session') as SessionId, flat.durationMs('age')])
   return { number, sessions }
+}
+
+function readHolders(list: readonly unknown[]): PeerId[] {
+  const flat = wireTuple(list, 'holders')
+  const holders: PeerId[] = []
+  while (flat.more) holders.push(flat.integer('holder', 1, maxPeerId))
+  return holders
+}
+
+function readLeaseNotes(list: readonly unknown[]): LeaseNote[] {
+  const flat = wireTuple(list, 'leases')
+  const notes: LeaseNote[] = []
+  while (flat.more) notes.push([flat.peer('holder'), flat.integer('leftMs', 0, readLeaseMs + 1)])
+  return notes
 }
 
 function readPageEnds(list: readonly unknown[]): PageEnd[] {

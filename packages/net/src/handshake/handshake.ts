@@ -33,7 +33,7 @@ import type { RefusalCode, RefusalFacts, VersionRange } from '../refusal.ts'
 import type { Identity } from '../transport.ts'
 
 /** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
-export const protocolVersions: VersionRange = { min: 9, max: 9 }
+export const protocolVersions: VersionRange = { min: 9, max: 10 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {

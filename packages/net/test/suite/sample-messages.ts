@@ -132,6 +132,10 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
     progress: 1,
   },
   'sync-request': { type: 'sync-request', epoch: 4, sync: 1 },
+  'lease-request': { type: 'lease-request', number: 5 },
+  'lease-grant': { type: 'lease-grant', number: 5, upTo: makeZxid(4, 2) },
+  'lease-return': { type: 'lease-return' },
+  received: { type: 'received', upTo: makeZxid(4, 3) },
   'sync-reply': { type: 'sync-reply', epoch: 4, sync: 1, upTo: makeZxid(4, 2) },
   report: { type: 'report', role: 'follower', behind: 2 ** 31, loopDelayMs: 12.5 },
   'follower-info': {

@@ -28,6 +28,7 @@ import { orAborted } from '../support/abort-signals.ts'
 import { jsonFields } from '../support/encoding/json-text.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { Dependencies } from '../support/writes/retry.ts'
+import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import type { JobMember } from './jobs.ts'
 import type { Work } from './work.ts'
@@ -144,12 +145,12 @@ export function beginSchedules<Data>(
     async get(key, read) {
       const znode = schedulePath(path, key)
       return perform('during', read, ({ session }, signal) =>
-        describeSchedule<Data>(session, znode, { read: read?.read, signal }),
+        describeSchedule<Data>(session, znode, { read: read?.read ?? 'linearizable', signal }),
       )
     },
     async list(given = {}) {
       checkCallOptions(given, ['after', 'limit', 'read', ...callKeys])
-      const { after, limit, read } = given
+      const { after, limit, read = 'linearizable' } = given
       return perform(
         'during',
         { signal: given.signal, timeoutMs: given.timeoutMs },
@@ -166,24 +167,30 @@ function controlsOf(
   path: string,
 ): Pick<Schedules, Operation | 'nextRun' | 'history'> {
   const { clock, entropy } = reconnecting
+  const controlOf = async (key: string, signal: AbortSignal): Promise<PlanControl> =>
+    new PlanControl(await reconnecting.session(signal), path, key, { clock, entropy })
   // Do not retry in a new session: a repeated `runNow` could cause a second run.
-  const control = <T>(
-    as: 'during' | 'writing',
+  const operation = (method: Operation) => (key: string, call?: Call) =>
+    reconnecting.writing(what, call, async (signal) => {
+      const control = await controlOf(key, signal)
+      return orUnknown(`${method}() of ${control.path}`, control[method]({ signal }), signal)
+    })
+  const read = <T>(
     key: string,
-    call: ReadOptions | undefined,
-    task: (one: PlanControl, call: ReadOptions) => Promise<T>,
+    options: ReadOptions | undefined,
+    task: (control: PlanControl, options: ReadOptions) => Promise<T>,
   ): Promise<T> =>
-    reconnecting[as](what, call, async (signal) => {
-      const one = new PlanControl(await reconnecting.session(signal), path, key, { clock, entropy })
-      return orAborted(task(one, { signal, read: call?.read }), signal)
+    reconnecting.during(what, options, async (signal) => {
+      const control = await controlOf(key, signal)
+      return orAborted(task(control, { signal, read: options?.read ?? 'linearizable' }), signal)
     })
   return {
-    runNow: (key, call) => control('writing', key, call, (one, rest) => one.runNow(rest)),
-    pause: (key, call) => control('writing', key, call, (one, rest) => one.pause(rest)),
-    resume: (key, call) => control('writing', key, call, (one, rest) => one.resume(rest)),
-    nextRun: (key, read) =>
-      control('during', key, read, async (one, rest) => (await one.get(rest))?.nextAt),
-    history: (key, read) => control('during', key, read, (one, rest) => one.history(rest)),
+    runNow: operation('runNow'),
+    pause: operation('pause'),
+    resume: operation('resume'),
+    nextRun: (key, options) =>
+      read(key, options, async (one, rest) => (await one.get(rest))?.nextAt),
+    history: (key, options) => read(key, options, (one, rest) => one.history(rest)),
   }
 }
 

@@ -129,7 +129,7 @@ export class ExactCounts implements Counts {
     const { layout } = table.reader
     if (!this.#hashesKeys) return table.change(what, layout.pathOf(key), change, call)
     // If the key already has an entry under its unhashed name, keep using that entry until it expires.
-    return table.find(what, key, call).then((plain) => {
+    return table.reads.findInOrder(what, key, call).then((plain) => {
       const path =
         plain === undefined ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)
       return table.change(what, path, change, call)

@@ -6,6 +6,7 @@ import { TextDecoder } from 'node:util'
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
+import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import { remainingLimits } from '../support/calls/deadline.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
@@ -88,8 +89,12 @@ export class ContenderQueue {
   /** Reads who the contenders are, from the position `from` to the one before `to`. */
   async contenders(from: number, to: number, options?: ReadOptions): Promise<Contender[]> {
     const remaining = remainingLimits(options, this.clock)
-    const names = await this.names(options)
-    return this.describe(names.slice(from, to), remaining())
+    for (let call = options; ; call = remaining()) {
+      const names = (await this.names(call)).slice(from, to)
+      const contenders = await this.describe(names, remaining())
+      // If all have left meanwhile, others may have taken their places.
+      if (contenders.length > 0 || names.length === 0) return contenders
+    }
   }
 
   /**
@@ -108,7 +113,7 @@ export class ContenderQueue {
     const holders = await orAborted(this.describe(names, { signal }), signal)
     const remove = ({ path }: QueuedName): Promise<void> =>
       retry(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
-    await orAborted(Promise.all(names.map(remove)), signal)
+    await orUnknown(`the release of ${this.path}`, Promise.all(names.map(remove)), signal)
     return holders
   }
 

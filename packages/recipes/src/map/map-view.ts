@@ -4,10 +4,11 @@
  *
  * Invariant: the replica has applied every write that was acknowledged before `confirmedMs`.
  */
-import type { Session, Zxid } from '@conclave/core'
+import type { ReadResult, Session, Zxid } from '@conclave/core'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { startTimer } from '../support/clock.ts'
 import { Wakeup } from '../support/wakeup.ts'
+import { localWaitMs } from '../table/contact.ts'
 import { decodeEntry, Layout, type EntryZnode } from '../table/layout.ts'
 import { LeaderClock } from '../table/leader-clock.ts'
 import type { TableSessions } from '../table/table-context.ts'
@@ -95,6 +96,17 @@ export class MapView<T> {
     const entry = decodeEntry(znode)
     if (entry === undefined || entry.expiresMs <= this.nowMs) return undefined
     return { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
+  }
+
+  /** Reads the znode of a key linearizably, unless the ensemble is silent, or takes as long as a local read waits. */
+  async findLatest(path: string): Promise<ReadResult | undefined | 'unanswered'> {
+    const session = this.answeredSession
+    if (session === undefined) return 'unanswered'
+    const find = async (): Promise<ReadResult | undefined> => {
+      const znode = await (session.unordered?.find(path, 'linearizable') ?? 'unavailable')
+      return znode === 'unavailable' ? session.find(path, { read: 'linearizable' }) : znode
+    }
+    return this.briefly(find(), localWaitMs())
   }
 
   /** Returns the result of a call to the ensemble, or `unanswered` if the call fails or is slow. The call continues. */

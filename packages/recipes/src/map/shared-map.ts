@@ -104,9 +104,9 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * Returns the value, or `undefined` if the key is absent or has expired. It sees all writes of this process that have
-   * resolved. With `read: 'linearizable'`, it also sees those of the others, and waits for this app's earlier writes of
-   * the key.
+   * Returns the value, or `undefined` if the key is absent or has expired. It sees every write that any process has been
+   * answered, and waits for this app's earlier writes of the key. With `read: 'local'`, it waits for at most a second, and
+   * then returns what its replica has.
    */
   async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return this.#valueOf(await this.#find(key, options))
@@ -225,6 +225,7 @@ export class SharedMap<T = unknown> {
     const prefix = prefixOf(options, readKeys)
     checkConsistency(options?.read)
     const table = this.#table
+    await table.catchUp(what, options)
     for await (const { found } of table.chunks(what, options, () => true, prefix)) {
       for (const { path, znode, entry } of found) {
         if (await table.isLive(what, entry, options)) {
@@ -246,13 +247,13 @@ export class SharedMap<T = unknown> {
       throw badOption('prefix', call.prefix, `expected text; to empty ${this.#name}, leave it out`)
     }
     const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
-    const options = { ...limits, read: 'linearizable' } as const
     const paths: string[] = []
     const removeListed = (): Promise<unknown> =>
       Promise.all(
         paths.splice(0).map(async (path) => this.#table.change(what, path, remove, limits)),
       )
-    for await (const chunk of this.#table.chunks(what, options, () => false, prefix)) {
+    await this.#table.catchUp(what, limits)
+    for await (const chunk of this.#table.chunks(what, limits, () => false, prefix)) {
       paths.push(...chunk.unread, ...chunk.found.map(({ path }) => path))
       if (paths.length >= maxChunkSize) await removeListed()
     }
@@ -260,7 +261,7 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * Returns the keys that have not expired, in no fixed order. It sees what a linearizable `get` sees. A key that is
+   * Returns the keys that have not expired, in no fixed order. It sees what `get` sees. A key that is
    * added or removed meanwhile may be missing.
    */
   async keys(options?: PrefixOptions): Promise<string[]> {
@@ -323,6 +324,11 @@ export class SharedMap<T = unknown> {
     }
   }
 
+  /** @internal An upper bound of the leader's time, once a read has found a key that expires. */
+  get nowMs(): number {
+    return this.#table.reader.clock.latestMs
+  }
+
   /** @internal Returns a view for reads that may be up to `maxStaleMs` behind. It works until the app closes. */
   view(maxStaleMs: number): MapView<T> {
     return new MapView(this.#tables.context.sessions, this.#path, maxStaleMs)
@@ -335,7 +341,7 @@ export class SharedMap<T = unknown> {
   #find(key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
     checkKey(key, this.#name)
     if (options !== undefined) checkConsistency(checkCallOptions(options, readKeys)['read'])
-    return this.#table.find(`a read of ${this.#name}`, key, options)
+    return this.#table.reads.find(`a read of ${this.#name}`, key, options)
   }
 
   /** Applies a mutation to one key. With `isStrict`, the result is linearizable even if nothing is written. */

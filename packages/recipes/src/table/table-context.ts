@@ -9,6 +9,7 @@ import { Gate } from '../support/gate.ts'
 import type { CallTimeouts } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue } from '../support/writes/write-queue.ts'
+import { Contact } from './contact.ts'
 import { EvictableSizes } from './evictable-sizes.ts'
 import { Writer, type QueuedMutation } from './writer.ts'
 
@@ -33,6 +34,7 @@ export class TableContext {
   readonly queue: WriteQueue<QueuedMutation, unknown>
   /** The timeouts of the queue. Reads use them too, so that reads and writes fail fast during the same outage. */
   readonly timeouts: CallTimeouts
+  readonly contact: Contact
   readonly commits = new Gate(maxCommits)
   readonly evictable = new EvictableSizes()
 
@@ -48,5 +50,6 @@ export class TableContext {
       maxBytes: 64 * 1024 * 1024,
     })
     this.timeouts = this.queue.timeouts
+    this.contact = new Contact(sessions)
   }
 }

@@ -2,16 +2,16 @@
  * A *table* is the replicated key-value store behind one map or limiter. `Table` offers reads, exactly-once mutations
  * and iteration. `Tables` holds the tables that an app is using.
  */
-import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
+import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import { integerOption, withCaller } from '@conclave/runtime'
-import { orAborted } from '../support/abort-signals.ts'
-import { certainty } from '../support/ownership/ownership.ts'
-import type { PendingCall } from '../support/calls/call-timeouts.ts'
-import { inSession } from '../support/calls/sessions.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { localWaitMs } from './contact.ts'
 import { Cursor, type Chunk } from './cursor.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
-import { decodeEntry, expiryOf, type Entry } from './layout.ts'
+import { KeyReads } from './key-reads.ts'
+import type { Entry } from './layout.ts'
+import { readInSession, type SessionRead } from './session-read.ts'
 import type { Mutation, Capacity } from './write-set.ts'
 import { TableReader } from './table-reader.ts'
 import { Sweeper } from './sweeper.ts'
@@ -19,21 +19,6 @@ import { UnsettledWrites } from './unsettled-writes.ts'
 import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
-/**
- * Limits of the key-to-path cache. Without it, a fifth of each read's time would go to building a new path string and
- * to the first lookup of that string.
- */
-const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
-
-/** A read as a member of a batch. An entry that the same batch writes has no expiry yet, so it gets the earliest one. */
-const peek: Mutation<Entry | undefined> = {
-  isStrict: true,
-  isRead: true,
-  apply: (entry, { earliestMs, provenMs }) => ({
-    entry,
-    result: entry && { ...entry, expiresMs: expiryOf(entry, Math.max(earliestMs, provenMs)) },
-  }),
-}
 
 /** The size limits of a map or a limiter. Every peer holds all its data in memory. */
 export interface SizeLimits {
@@ -66,14 +51,13 @@ export function capacityOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits
 export class Table {
   readonly reader: TableReader
   readonly sweeper: Sweeper
-  readonly #paths = new Map<string, string>()
+  readonly reads: KeyReads
   readonly #unsettled = new UnsettledWrites()
-  /** The reads that wait for the last queued write of each path. The write queue bounds the size of this map. */
-  readonly #waitingReads = new Map<string, PendingCall<Entry | undefined>[]>()
 
   constructor(reader: TableReader) {
     this.reader = reader
     this.sweeper = new Sweeper(reader)
+    this.reads = new KeyReads(reader, this.#unsettled)
   }
 
   /** See `WriteQueue.checkMemory`. */
@@ -87,80 +71,34 @@ export class Table {
     return withCaller(submit(this.reader, what, path, change, options))
   }
 
-  /** Like `change`, and later linearizable reads of the key wait for it. */
+  /** Like `change`, and later reads of the key wait for it. */
   write<T>(what: string, key: string, change: Mutation<T>, options?: Call): Promise<T> {
     const path = this.reader.layout.pathOf(key)
-    this.#queueWaitingReads(path)
+    this.reads.beforeWrite(path)
     const written = submit(this.reader, what, path, change, options)
     this.#unsettled.add(path, written)
     return withCaller(written)
   }
 
-  /** Reads the entry of a key, unless it may have expired. */
-  find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const path = this.#paths.get(key) ?? this.#cachePath(key)
-    const call = this.reader.context.timeouts.begin<Entry | undefined>(what, options)
-    const read = options?.read
-    const earlier = read === 'linearizable' ? this.#unsettled.of(path) : undefined
-    if (earlier === undefined) this.#findFor(call, path, read)
-    else this.#findAfter(earlier, call, path)
-    return call.promise
-  }
-
-  /** Reads once the key's writes have settled. Outside the queue, the read need not wait for other keys. */
-  #findAfter(earlier: Promise<unknown>, call: PendingCall<Entry | undefined>, path: string): void {
-    if (this.#waitingReads.get(path)?.push(call) !== undefined) return
-    const calls = [call]
-    this.#waitingReads.set(path, calls)
-    void earlier.then(() => {
-      if (this.#waitingReads.get(path) !== calls) return
-      this.#waitingReads.delete(path)
-      for (const one of calls) this.#findFor(one, path, 'linearizable')
+  /**
+   * Waits until `chunks` shows every write that was acknowledged before, and this app's own earlier ones. With `read: 'local'`,
+   * it waits as long as a read of a key would.
+   */
+  async catchUp(what: string, options: ReadOptions | undefined): Promise<void> {
+    const { contact } = this.reader.context
+    const isLocal = options?.read === 'local'
+    if (isLocal && contact.isLost) return
+    const timeoutMs = isLocal ? localWaitMs(options.timeoutMs) : options?.timeoutMs
+    const earlier = this.#unsettled.ofAll()
+    // The size limits the batches of a `clear`, which may be this process's first write.
+    await this.#timedRead(what, { signal: options?.signal, timeoutMs }, async (session, signal) => {
+      if (earlier) await earlier
+      await session.sync({ signal })
+      await this.reader.measure(session)
+    }).catch((error: unknown) => {
+      if (!isLocal || codeOf(error) !== 'TIMEOUT') throw error
+      contact.onLost()
     })
-  }
-
-  /** Gives the waiting reads a place before the key's next write, which could share a batch with the earlier ones. */
-  #queueWaitingReads(path: string): void {
-    const calls = this.#waitingReads.get(path)
-    if (calls === undefined) return
-    // Each read keeps its own timeout, and the place in the queue ends with the last of them.
-    const over = new AbortController()
-    void Promise.allSettled(calls.map(({ promise }) => promise)).then(() => over.abort())
-    const peeked = submit(this.reader, `a read of ${this.reader.name}`, path, peek, {
-      timeoutMs: Infinity,
-      signal: over.signal,
-    })
-    this.#waitingReads.delete(path)
-    peeked.then(
-      (entry) => {
-        const isLive =
-          entry !== undefined &&
-          (entry.expiresMs === Infinity || entry.expiresMs > this.reader.clock.latestMs)
-        for (const call of calls) call.resolve(isLive ? entry : undefined)
-      },
-      // A quota or an ACL that refuses the batch does not refuse a read.
-      () => {
-        for (const call of calls) this.#findFor(call, path, 'linearizable')
-      },
-    )
-  }
-
-  #findFor(call: PendingCall<Entry | undefined>, path: string, read: ReadOptions['read']): void {
-    const { context, layout } = this.reader
-    const inAnySession = (): void =>
-      this.#read(call, (session, signal) => this.#find(session, path, { read, signal }))
-    const { currentSession } = context.sessions
-    if (currentSession?.state === 'connected' && !call.isSettled) {
-      // Creating a signal costs more than a local read does. So only a read that waits for a quorum gets a signal.
-      const waiting = read === 'linearizable' ? { read, signal: call.over.signal } : undefined
-      this.#find(currentSession, path, waiting).then(
-        (entry) => call.resolve(entry),
-        (error: unknown) =>
-          waiting || currentSession.alive.aborted
-            ? inAnySession()
-            : call.fail(layout.redact(error)),
-      )
-    } else inAnySession()
   }
 
   /**
@@ -169,20 +107,11 @@ export class Table {
    */
   async *chunks(
     what: string,
-    options: ReadOptions | undefined,
+    options: Call | undefined,
     mustRead: (path: string) => boolean,
     prefix = '',
   ): AsyncGenerator<Chunk> {
     const { context, layout } = this.reader
-    if (options?.read === 'linearizable') {
-      const earlier = this.#unsettled.ofAll()
-      // The size limits the batches of a `clear`, which may be this process's first write.
-      await this.#timedRead(what, options, async (session, signal) => {
-        if (earlier) await earlier
-        await session.sync({ signal })
-        await this.reader.measure(session)
-      })
-    }
     // A search by prefix reads values that nobody has asked for, so it takes large ones a few at a time.
     const size = prefix === '' ? undefined : this.reader.chunkSize
     for (const cursor = new Cursor(layout, { prefix }); ;) {
@@ -239,47 +168,12 @@ export class Table {
     return entry.expiresMs > clock.latestMs
   }
 
-  #cachePath(key: string): string {
-    const path = this.reader.layout.pathOf(key)
-    if (this.#paths.size >= pathCache.maxCount) this.#paths.clear()
-    if (key.length <= pathCache.maxKeyLength) this.#paths.set(key, path)
-    return path
-  }
-
-  async #find(session: Session, path: string, options?: ReadOptions): Promise<Entry | undefined> {
-    const entry = decodeEntry(await session.find(path, options))
-    if (entry === undefined || entry.expiresMs === Infinity) return entry
-    const { clock } = this.reader
-    if (!clock.isKnown(session, entry.writtenMs)) await clock.learn(session)
-    return entry.expiresMs > clock.latestMs ? entry : undefined
-  }
-
   #timedRead<T>(what: string, options: Call | undefined, read: SessionRead<T>): Promise<T> {
     const call = this.reader.context.timeouts.begin<T>(what, options)
-    this.#read(call, read)
+    readInSession(this.reader, call, read)
     return call.promise
   }
-
-  /** Runs `read` in a session with a valid lease, retrying across sessions, and settles the call with the result. */
-  #read<T>(call: PendingCall<T>, read: SessionRead<T>): void {
-    if (call.isSettled) return
-    const { sessions } = this.reader.context
-    const options = { signal: call.over.signal }
-    sessions
-      .during(call.what, options, (signal) =>
-        inSession(sessions, signal, async (session) => {
-          await certainty(session, signal)
-          return orAborted(read(session, signal), signal)
-        }),
-      )
-      .then(
-        (result) => call.resolve(result),
-        (error: unknown) => call.reject(this.reader.layout.redact(error)),
-      )
-  }
 }
-
-type SessionRead<T> = (session: Session, signal: AbortSignal) => Promise<T>
 
 /** The open tables of an app. A table is dropped once it is unused and has nothing left to sweep. */
 export class Tables {

@@ -60,7 +60,7 @@ describe.each(Object.entries(calls))('%s', (_, call) => {
     let runCount = 0
     for (let turn = 0; turn < 5; turn += 1) await call(app, () => (runCount += 1), early)
     await call(app, () => undefined, early)
-    const holder = app.holder('x')
+    const holder = app.holder('x', { read: 'local' })
     const tried = app.tryLock('x', () => 'ran')
 
     expect([runCount, await holder, await tried]).toEqual([5, undefined, { result: 'ran' }])

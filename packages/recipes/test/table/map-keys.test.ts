@@ -105,15 +105,15 @@ test('a linearizable read from within an update of its key follows that update',
   await expect(awaiting).rejects.toMatchObject({ code: 'BAD_ARGUMENT' })
 })
 
-test('a read behind a write without a quorum keeps its own timeout, and a local one does not wait', async () => {
+test('a read behind a write without a quorum keeps its own timeout, and a local one takes what the replica has', async () => {
   await using group = await ensemble()
   const map = (await memberOf(group)).app.map('streams')
   await map.set('state', 1)
   group.partition([1], [2, 3])
   map.set('state', 2, { timeoutMs: Infinity }).catch(() => undefined)
 
-  expect(await map.get('state')).toBe(1)
-  const limits = { ...linearizable, timeoutMs: 100 }
+  expect(await map.get('state', { read: 'local' })).toBe(1)
+  const limits = { timeoutMs: 100 }
   await expect(map.get('state', limits)).rejects.toMatchObject({ code: 'TIMEOUT' })
   await expect(map.keys(limits)).rejects.toMatchObject({ code: 'TIMEOUT' })
 })

@@ -2,6 +2,7 @@
 import type { Invariant, Observed } from '../observed/observation.ts'
 import { WriteAccounting } from './calls/c1-write-accounting.ts'
 import { NoPhantom } from './calls/c10-no-phantom.ts'
+import { CurrentReadsAreLatest } from './calls/c12-current-reads.ts'
 import { LinearizableWrites } from './calls/c2-linearizable-writes.ts'
 import { ReadCorrectness } from './calls/c3-read-correctness.ts'
 import { MonotonicReads } from './calls/c4-monotonic-reads.ts'
@@ -90,6 +91,7 @@ export function allInvariants(observed: Observed, maxCounter: number): readonly 
     new SyncReachesAll(),
     new ConfirmedReads(),
     new NoPhantom(observed),
+    new CurrentReadsAreLatest(observed),
     new SessionIds(),
     new EphemeralOwners(observed),
     new SessionEnd(observed),

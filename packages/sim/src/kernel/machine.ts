@@ -25,7 +25,7 @@ export interface ReplicaSink {
 /** The part of `PeerCore` that a simulation uses. */
 export type SimulatedCore = Pick<
   PeerCore,
-  'step' | 'inspect' | 'replica' | 'recent' | 'sessionDeadlineMs'
+  'step' | 'inspect' | 'replica' | 'reads' | 'recent' | 'sessionDeadlineMs'
 >
 
 /** Creates peers and their state. */

@@ -35,6 +35,7 @@ export const streamNames = [
   'roaming',
   'backups',
   'restored',
+  'leases',
 ] as const
 export type StreamName = (typeof streamNames)[number]
 

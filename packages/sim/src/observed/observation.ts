@@ -52,6 +52,10 @@ export interface ObservedPeer {
    * Until when a session may act, by this peer's clock. `undefined` if the peer does not host it.
    */
   sessionDeadlineMs(session: SessionId): number | undefined
+  /** The last zxid that it has applied, while it holds a read lease. */
+  readonly appliedUnderLease: Zxid | undefined
+  /** Returns true if it would now answer a linearizable read of this znode, or of the whole tree, without a sync. */
+  isCurrent(path: string | undefined): boolean
   /** The recent changes that the peer keeps for watches; `undefined` while it is stopped. */
   readonly recent: RecentChanges | undefined
 }

@@ -217,6 +217,9 @@ export class Coverage implements Invariant {
           this.#unannounced.delete(from.id)
         break
       case 'leader-ack':
+      case 'lease-grant':
+      case 'lease-return':
+      case 'received':
       case 'goodbye':
         this.reach(message.type)
         break

@@ -18,6 +18,7 @@ import {
   type PeerId,
   type RecentChanges,
   type SessionId,
+  type Zxid,
 } from '@conclave/core/internal'
 import { isEventAt, isEffectAt, type CrashPoint } from './crash-points.ts'
 import { Disk } from '../disk/disk.ts'
@@ -136,6 +137,17 @@ export class Member implements ObservedPeer {
 
   sessionDeadlineMs(session: SessionId): number | undefined {
     return this.#core?.sessionDeadlineMs(session)
+  }
+
+  get appliedUnderLease(): Zxid | undefined {
+    const core = this.#core
+    return core !== null && this.nowMs < core.reads.leaseEnd.nowMs
+      ? core.replica.lastApplied
+      : undefined
+  }
+
+  isCurrent(path: string | undefined): boolean {
+    return this.#core?.reads.isCurrent(path, this.nowMs, this.clock.wallMs) === true
   }
 
   get recent(): RecentChanges | undefined {

@@ -28,6 +28,7 @@ const adjustments: Readonly<Record<string, (scenario: Scenario) => Scenario>> = 
   'moving-sessions': movingSessions,
   'power-at-promises': powerAtPromises,
   'narrow-quotas': narrowQuotas,
+  'read-leases': readLeases,
   'restored-again': restoredAgain,
   'returning-sessions': returningSessions,
   'short-epochs': shortEpochs,
@@ -276,6 +277,39 @@ function deposedLeaders(scenario: Scenario): Scenario {
   }
   const weights = { ...scenario.workload.weights, set: 20, sync: 20 }
   const busy = { clientCount: 8, thinkUs: 100 * millisecondUs, weights, pipelining: 16 }
+  return { ...withWorkload(scenario, busy), faults }
+}
+
+/**
+ * Cuts off the holders of read leases while clients keep writing. In the same moment, the leader hands over, or the others
+ * restart, so that a new epoch begins while the lease still lasts (C12).
+ */
+function readLeases(scenario: Scenario): Scenario {
+  const random = new Random(scenario.seed, 'leases', 1)
+  const faults: Fault[] = []
+  const leader = { role: 'leader', choice: 0 } as const
+  for (let at = 2 * secondUs; at + 2 * secondUs < scenario.faultyUs; at += 3 * secondUs) {
+    const target = {
+      role: random.pick(['leader', 'other'] as const),
+      choice: random.integer(0, 255),
+    }
+    const direction = random.pick(['both', 'in', 'out'] as const)
+    faults.push({ at, type: 'isolate', target, direction, forUs: secondUs })
+    const soon = at + random.integer(0, 100) * millisecondUs
+    const sequel = random.pick(['none', 'hand-over', 'restart'] as const)
+    if (sequel === 'hand-over')
+      faults.push({ at: soon, type: 'hand-over', target: leader, to: null })
+    if (sequel === 'restart')
+      faults.push({
+        at: soon,
+        type: 'crash',
+        target: leader,
+        parting: 'reset',
+        downUs: millisecondUs,
+      })
+  }
+  const weights = { ...scenario.workload.weights, set: 20, read: 20 }
+  const busy = { clientCount: 8, thinkUs: 50 * millisecondUs, weights, leases: true }
   return { ...withWorkload(scenario, busy), faults }
 }
 

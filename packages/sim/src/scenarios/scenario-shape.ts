@@ -309,6 +309,7 @@ const workload = recordOf<WorkloadProfile>({
   readOnly: orAbsent(flag, false),
   lists: orAbsent(flag, false),
   roaming: orAbsent(flag, false),
+  leases: orAbsent(flag, false),
 })
 
 const parts = recordOf<Scenario>({

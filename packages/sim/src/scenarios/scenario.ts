@@ -73,11 +73,12 @@ export function drawScenario(seed: number, seconds: number): Scenario {
     damage: random.chance(0.04) ? 'beyond' : 'recoverable',
     isRestored: false,
   }
-  // Optional features of the workload: read-only sessions, ACLs (`lists`), and sessions that move (`roaming`).
+  // Optional features of the workload: read-only sessions, ACLs (`lists`), sessions that move (`roaming`), and read leases.
   const readOnly = new Random(seed, 'read-only').chance(0.3)
   const lists = new Random(seed, 'lists').chance(0.25)
   const roaming = new Random(seed, 'roaming').chance(0.3)
-  const workload = { ...drawWorkload(random, timing), readOnly, lists, roaming }
+  const leases = new Random(seed, 'leases').chance(0.6)
+  const workload = { ...drawWorkload(random, timing), readOnly, lists, roaming, leases }
   const mix = drawFaultMix(random)
   const changes = new Random(seed, 'reconfiguration', 1)
   const guests =

@@ -119,6 +119,7 @@ export class Application {
   #use(session: SessionHistory, activity: Activity): void {
     switch (activity.type) {
       case 'read':
+        if (this.#profile.leases) this.#workload.wantLease(session)
         this.#workload.read(session, activity.path)
         return
       case 'watch':

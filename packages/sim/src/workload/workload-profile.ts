@@ -36,6 +36,8 @@ export interface WorkloadProfile {
   readonly lists: boolean
   /** Sessions can move to another peer, after a failure of their peer or without a reason. */
   readonly roaming: boolean
+  /** Each read makes its peer keep a read lease, as a linearizable one does. */
+  readonly leases: boolean
 }
 
 const usualWeights: Readonly<Record<ActivityType, number>> = {
@@ -58,7 +60,7 @@ const usualWeights: Readonly<Record<ActivityType, number>> = {
 export function drawWorkload(
   random: Random,
   timing: Timing,
-): Omit<WorkloadProfile, 'readOnly' | 'lists' | 'roaming'> {
+): Omit<WorkloadProfile, 'readOnly' | 'lists' | 'roaming' | 'leases'> {
   const weights = Object.fromEntries(
     activityTypes.map((activity) => {
       const kept = activity === 'create' || activity === 'set' || random.chance(0.8)

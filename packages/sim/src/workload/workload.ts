@@ -179,6 +179,10 @@ export class Workload implements ApplicationListener {
     return call
   }
 
+  wantLease(session: SessionHistory): void {
+    this.#memberOf(session).push({ type: 'lease-wanted' })
+  }
+
   abort(session: SessionHistory, call: Call): void {
     this.#memberOf(session).push({ type: 'call-aborted', call: call.id })
   }

@@ -36,6 +36,8 @@ export function peer(id: PeerId, fields: Partial<ObservedPeer> = {}): Writable<O
     snapshotEnd: noPage,
     nowMs: 0,
     sessionDeadlineMs: () => undefined,
+    appliedUnderLease: undefined,
+    isCurrent: () => false,
     recent: undefined,
     ...fields,
   }

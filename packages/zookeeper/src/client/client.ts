@@ -28,7 +28,16 @@ import type {
   SessionEnding,
 } from './client-options.ts'
 import { syncRequest } from './requests.ts'
-import { ServerConnection, type ConnectionListener } from './server-connection.ts'
+import {
+  readUnorderedReading,
+  readUnorderedSync,
+  type UnorderedReading,
+} from './unordered-answers.ts'
+import {
+  type InquiryReader,
+  ServerConnection,
+  type ConnectionListener,
+} from './server-connection.ts'
 import { nameOf, ServerList, type Server } from './server-list.ts'
 import { SessionLease } from './session-lease.ts'
 import { Silence, silentShare } from './silence.ts'
@@ -168,14 +177,24 @@ export class Client implements ConnectionListener {
     })
   }
 
-  /** Resolves with true if the server may have received a write of this znode that it has not applied. */
-  async isPending(path: string): Promise<boolean> {
-    return !this.isConnected || (await this.#connection?.inquire(xids.pendingPing, path)) !== false
+  /** Sends a read ping. Resolves with `undefined` if that gets no result, whatever the reason. */
+  readUnordered(path: string): Promise<UnorderedReading | undefined> {
+    return this.#inquire(xids.readPing, readUnorderedReading, path)
+  }
+
+  /** The same for a sync ping. Await it before the next one. */
+  syncUnordered(): Promise<Zxid | undefined> {
+    return this.#inquire(xids.syncPing, readUnorderedSync)
   }
 
   /** Sends a spread ping, and resolves with its answer or with the end of the connection. Await it before the next one. */
   async spread(): Promise<void> {
-    if (this.isConnected) await this.#connection?.inquire(xids.spreadPing)
+    await this.#inquire(xids.spreadPing, () => undefined)
+  }
+
+  #inquire<T>(xid: number, read: InquiryReader<T>, path?: string): Promise<T | undefined> {
+    const connection = this.isConnected ? this.#connection : undefined
+    return connection?.inquire(xid, read, path) ?? Promise.resolve(undefined)
   }
 
   /** Sends credentials now, and again on each new connection. */

@@ -189,6 +189,19 @@ export function syncRequest(): ClientRequest<Zxid> {
   }
 }
 
+/**
+ * A `sync` before a linearizable read. A Conclave peer skips it if its whole tree is current (C12). Other servers ignore the
+ * bool at the end of the frame.
+ */
+export function syncForReadRequest(): ClientRequest<Zxid> {
+  const sync = syncRequest()
+  const write: RequestFrame['write'] = (writer) => {
+    sync.write(writer)
+    writer.bool(true)
+  }
+  return { ...sync, write }
+}
+
 export function createRequest(operation: CreateOperation): ClientRequest<CreatedZnode> {
   const part = createPart(operation)
   return {

@@ -97,10 +97,10 @@ export class ServerConnection implements WireListener {
   #lastXid = 0
   /** Number of unanswered requests that restore watches. */
   #restoringCount = 0
-  /** The unanswered pings, oldest first: one for each local read in flight, and at most one of each other kind. */
+  /** The unanswered pings, oldest first: one for each unordered read in flight, and at most one of each other kind. */
   readonly #pings: SentPing[] = []
-  /** False once the server has answered an `inquire` without a result. */
-  #answersInquiries = true
+  /** The xids for which the server has answered an `inquire` without a result. */
+  readonly #unknownInquiries = new Set<number>()
   #isGreeted = false
   /** Holds the handshake response until SASL has succeeded. */
   #pendingSasl: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
@@ -185,12 +185,15 @@ export class ServerConnection implements WireListener {
     )
   }
 
-  /** Sends a `pendingPing` or a `spreadPing`. Resolves with its result, false if the server has none, or `lost`. */
-  inquire(xid: number, path?: string): Promise<boolean | 'lost'> {
-    if (!this.#answersInquiries) return Promise.resolve(false)
+  /** Sends a ping with one of Conclave's xids. Resolves with `undefined` if the server does not know it, or the connection ends. */
+  inquire<T>(xid: number, read: InquiryReader<T>, path?: string): Promise<T | undefined> {
+    if (this.#unknownInquiries.has(xid)) return Promise.resolve(undefined)
     const write = path === undefined ? undefined : (writer: JuteWriter) => writer.string(path)
     return new Promise((resolve) => {
-      this.#pings.push({ xid, resolve })
+      this.#pings.push({
+        xid,
+        onAnswer: (answer) => resolve(answer && read(answer.body, answer.error)),
+      })
       this.#wire.write(frameOf(xid, opcodes.ping, write))
     })
   }
@@ -220,7 +223,7 @@ export class ServerConnection implements WireListener {
   /** Removes and returns the calls that were sent and not answered, in order. */
   takeUnanswered(): ClientCall[] {
     const calls = [...this.#sent].map(({ call }) => call)
-    for (const { resolve } of this.#pings.splice(0)) resolve?.('lost')
+    for (const { onAnswer } of this.#pings.splice(0)) onAnswer?.(undefined)
     this.#sent.clear()
     this.#sentBytes = 0
     return calls
@@ -326,8 +329,11 @@ export class ServerConnection implements WireListener {
         // ZooKeeper answers all pings with this xid, in their order.
         this.#onPlainPong(this.#pings.shift())
         break
-      case xids.pendingPing:
+      case xids.readPing:
+      case xids.syncPing:
       case xids.spreadPing:
+        this.#onInquiryAnswer(header, reader)
+        return
       case xids.savePing:
         this.#onPeerPong(header.xid, reader)
         return
@@ -361,17 +367,30 @@ export class ServerConnection implements WireListener {
   /** Handles the answer of a Conclave peer to one of the pings that ZooKeeper does not know. */
   #onPeerPong(xid: number, body: JuteReader): void {
     if (body.remaining === 0) return this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
-    const at = this.#pings.findIndex((ping) => ping.xid === xid)
-    const ping = at < 0 ? undefined : this.#pings.splice(at, 1)[0]
+    this.#removePing(xid)
     if (xid === xids.leasePing) this.#listener.onPong(body.int())
-    else if (xid === xids.savePing) this.#listener.onSaveAnswer(readSaveProgress(body))
-    else ping?.resolve?.(body.bool())
+    else this.#listener.onSaveAnswer(readSaveProgress(body))
+  }
+
+  /** A peer of 0.10.0 answers a ping that it does not know with its xid, but without a record. */
+  #onInquiryAnswer({ xid, error }: ReplyHeader, body: JuteReader): void {
+    if (body.remaining === 0) this.#unknownInquiries.add(xid)
+    // The ping stays until its answer is read, so that a malformed one ends it with the connection.
+    this.#pings
+      .find((ping) => ping.xid === xid)
+      ?.onAnswer?.(body.remaining === 0 ? undefined : { body, error })
+    this.#removePing(xid)
+  }
+
+  #removePing(xid: number): void {
+    const at = this.#pings.findIndex((ping) => ping.xid === xid)
+    if (at >= 0) this.#pings.splice(at, 1)
   }
 
   #onPlainPong(ping: SentPing | undefined): void {
-    if (ping?.resolve !== undefined) {
-      this.#answersInquiries = false
-      ping.resolve(false)
+    if (ping?.onAnswer !== undefined) {
+      this.#unknownInquiries.add(ping.xid)
+      ping.onAnswer(undefined)
     } else if (ping?.xid === xids.savePing) this.#listener.onSaveAnswer(null)
     else this.#listener.onPong(undefined)
   }
@@ -434,8 +453,11 @@ export class ServerConnection implements WireListener {
 
 interface SentPing {
   readonly xid: number
-  readonly resolve?: (result: boolean | 'lost') => void
+  readonly onAnswer?: (answer: { body: JuteReader; error: number } | undefined) => void
 }
+
+/** Reads the answer to an inquiry. May throw `MalformedError`. */
+export type InquiryReader<T> = (body: JuteReader, error: number) => T
 
 interface SentCall {
   readonly xid: number

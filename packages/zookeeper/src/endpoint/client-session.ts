@@ -23,6 +23,7 @@ import type { EndpointHost, HostedClient } from './host/endpoint-host.ts'
 import { OpenRequests, type PeerRequest } from './open-requests.ts'
 import type { OutputBudget } from './output-budget.ts'
 import type { Outstanding } from './outstanding.ts'
+import { ReadPings } from './read-pings.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'
 import type { WrittenLists } from './written-lists.ts'
 
@@ -49,6 +50,7 @@ export class ClientSession implements HostedClient, ReadContext {
   readonly #listener: SessionListener
   readonly #outstanding: Outstanding
   readonly lists: WrittenLists
+  readonly readPings: ReadPings
   #connection: ClientConnection | null = null
   #identities: readonly Identity[] = []
   readonly #requests: OpenRequests
@@ -78,6 +80,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.timeoutMs = session.timeoutMs
     this.password = session.password
     this.#requests = new OpenRequests(host, this, outstanding, budget)
+    this.readPings = new ReadPings(host, this)
   }
 
   /** The session whose ephemerals `getEphemerals` lists. */
@@ -242,7 +245,7 @@ export class ClientSession implements HostedClient, ReadContext {
           this.#requests.onReadings(item)
           break
         default:
-          this.#requests.onAnswer(item)
+          if (!this.readPings.onAnswer(item)) this.#requests.onAnswer(item)
       }
     }
     // Answer reads last: they see everything that was applied, so watch events must come first (W4).

@@ -92,13 +92,13 @@ export function readWireRead(opcode: number, reader: JuteReader): WireRead | und
     case opcodes.addWatch:
       return addingWatch(readAddWatchRequest(reader))
     case opcodes.getAcl:
-      return plain(opcode, pathOf(readGetAclRequest(reader).path))
+      return plainRead(opcode, pathOf(readGetAclRequest(reader).path))
     case opcodes.getAllChildrenNumber:
-      return plain(opcode, pathOf(readGetAllChildrenNumberRequest(reader).path))
+      return plainRead(opcode, pathOf(readGetAllChildrenNumberRequest(reader).path))
     case opcodes.getEphemerals:
-      return plain(opcode, readGetEphemeralsRequest(reader).prefixPath ?? '')
+      return plainRead(opcode, readGetEphemeralsRequest(reader).prefixPath ?? '')
     case opcodes.whoAmI:
-      return plain(opcode, '')
+      return plainRead(opcode, '')
     case opcodes.multiRead:
       return { opcode, path: '', watch: null, parts: readMultiReadRequest(reader).map(readable) }
     default:
@@ -163,7 +163,7 @@ function readable(part: MultiReadPart): MultiReadPart {
   return part
 }
 
-function plain(opcode: number, path: string): WireRead {
+export function plainRead(opcode: number, path: string): WireRead {
   return { opcode, path, watch: null, parts: noParts }
 }
 
@@ -288,7 +288,7 @@ function multiReadResultOf(
   context: ReadContext,
 ): MultiReadResult {
   const path = rooted(pathOf(request.path))
-  const error = errorOfRead(plain(opcode, path), context)
+  const error = errorOfRead(plainRead(opcode, path), context)
   const znode = context.replica.tree.get(path)
   if (error !== wireErrors.ok || znode === undefined) return { opcode: opcodes.error, error }
   if (opcode === opcodes.getChildren) return { opcode, names: znode.childNames }

@@ -35,10 +35,10 @@ import { handleAuth, handleSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 import type { PeerRequest } from './open-requests.ts'
-import { answerPendingPing, answerSpreadPing } from './propagation-pings.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
 import { answerSavePing } from './save-pings.ts'
+import { answerPendingPing, answerSpreadPing } from './spread-pings.ts'
 import {
   createOperationOf,
   operationOf,
@@ -63,6 +63,8 @@ export function handleRequest(
   if (opcode === opcodes.ping) {
     connection.tellReplicas?.()
     if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
+    else if (xid === xids.readPing) session.readPings.onReadPing(connection, reader.string() ?? '')
+    else if (xid === xids.syncPing) session.readPings.onSyncPing(connection, session.sessionId)
     else if (xid === xids.pendingPing) answerPendingPing(session, connection, reader.string() ?? '')
     else if (xid === xids.spreadPing) answerSpreadPing(session, connection)
     else answerPing(session, connection, xid)
@@ -114,11 +116,18 @@ function dispatch(
       refuseReadOnly(session, connection, xid, opcode)
       return
     }
-    session.ask(connection, xid, opcode, peerRequest)
+    if (peerRequest.type === 'sync' && isForCurrentRead(session, reader))
+      session.refuse(connection, xid, opcode, wireErrors.ok)
+    else session.ask(connection, xid, opcode, peerRequest)
     return
   }
   connection.replyUnknown(xid)
   connection.finish()
+}
+
+/** Returns true if a `sync` is needless, given the rest of its frame: see `syncForReadRequest` in client/requests.ts. */
+function isForCurrentRead({ host }: ClientSession, rest: JuteReader): boolean {
+  return rest.remaining > 0 && rest.bool() && host.isCurrent()
 }
 
 /** Refuses a write or `sync` of a read-only session. Closing the session succeeds. */

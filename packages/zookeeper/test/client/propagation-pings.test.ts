@@ -1,5 +1,5 @@
-/** The pings behind local reads of web sessions, with scripted servers. */
-import { xids } from '@conclave/zookeeper'
+/** The pings that a client sends beside the order of its requests, with scripted servers. */
+import { wireErrors, xids } from '@conclave/zookeeper'
 import { expect, test } from 'vitest'
 import { ClientWorld } from './scripted-servers.ts'
 
@@ -9,30 +9,39 @@ function upWorld(): ClientWorld {
   return world
 }
 
-test('a held spread ping delays no answer about pending writes', async () => {
+test('a held sync ping delays no answer to a read ping', async () => {
   const { client, wire } = upWorld()
-  const spreading = client.spread()
-  const answers = Promise.all([client.isPending('/a'), client.isPending('/b')])
-  for (const isPending of [true, false])
-    wire.reply(xids.pendingPing, 0, 0, (writer) => writer.bool(isPending))
+  const syncing = client.syncUnordered()
+  const answers = Promise.all([client.readUnordered('/a'), client.readUnordered('/b')])
+  for (const isCurrent of [true, false]) {
+    wire.reply(xids.readPing, 0, wireErrors.noNode, (writer) => {
+      writer.bool(isCurrent)
+      writer.long(7)
+    })
+  }
 
-  expect(await answers).toEqual([true, false])
-  wire.reply(xids.spreadPing, 0, 0, (writer) => writer.bool(true))
-  await spreading
+  expect(await answers).toEqual([
+    { znode: undefined, isCurrent: true, appliedUpTo: 7 },
+    { znode: undefined, isCurrent: false, appliedUpTo: 7 },
+  ])
+  wire.reply(xids.syncPing, 0, 0, (writer) => writer.long(9))
+  expect(await syncing).toBe(9)
 })
 
-test('ZooKeeper is asked once, and nothing waits for it', async () => {
+test.each([
+  ['ZooKeeper', xids.ping],
+  ['a peer of 0.10.0', xids.readPing],
+])('%s gets only one read ping, and keeps the connection', async (_, xid) => {
   const { client, wire } = upWorld()
-  const first = client.isPending('/a')
+  const first = client.readUnordered('/a')
   wire.take()
-  wire.reply(xids.ping, 1)
+  wire.reply(xid, 1)
 
-  expect([await first, await client.isPending('/a')]).toEqual([false, false])
-  await client.spread()
+  expect([await first, await client.readUnordered('/a')]).toEqual([undefined, undefined])
   expect([wire.take(), wire.isClosed]).toEqual([[], false])
 })
 
-test.each([xids.leasePing, xids.savePing, xids.pendingPing, xids.spreadPing])(
+test.each([xids.leasePing, xids.savePing])(
   'a peer that answers the ping %i without a result is too old, and the client says so',
   (xid) => {
     const { client, wire } = upWorld()
@@ -43,11 +52,11 @@ test.each([xids.leasePing, xids.savePing, xids.pendingPing, xids.spreadPing])(
   },
 )
 
-test('a broken connection ends the waits, and then any write may be pending', async () => {
+test('a broken connection ends the waits without a result', async () => {
   const { client, wire } = upWorld()
-  const waits = Promise.all([client.isPending('/a'), client.spread()])
+  const waits = Promise.all([client.readUnordered('/a'), client.syncUnordered(), client.spread()])
   wire.break()
 
-  expect(await waits).toEqual([true, undefined])
-  expect(await client.isPending('/a')).toBe(true)
+  expect(await waits).toEqual([undefined, undefined, undefined])
+  expect(await client.readUnordered('/a')).toBeUndefined()
 })

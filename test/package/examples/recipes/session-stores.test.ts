@@ -204,10 +204,7 @@ test('with local reads, a replica that is cut off keeps its users logged in', as
   await using group = await ensemble()
   const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
   // import { fastifySessionStore } from 'conclave/stores'
-  const store = fastifySessionStore(app, 'sessions', {
-    read: 'local',
-    isLoggedIn: (data: { user?: string }) => data.user !== undefined,
-  })
+  const store = fastifySessionStore(app, 'sessions', { read: 'local' })
   const call = callerOf(store)
   await call('set', 'id', { user: 'ada' })
   group.partition([1])

@@ -23,8 +23,8 @@ export const shortcutMutants: readonly Mutant[] = [
     'a LEADER-ACK names pages that are not durable at the leader',
     {
       file: broadcast,
-      from: 'const upTo = (this.#positions.get(id) ?? 0) as Zxid',
-      to: 'const upTo = this.#state.history.end.last',
+      from: 'const durable = this.#positions.get(id) ?? 0',
+      to: 'const durable = this.#state.history.end.last',
     },
     swarm(),
     ['Z9'],

@@ -19,7 +19,11 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X330',
     'a map returns a key until it is swept',
-    ['table/table.ts', 'entry.expiresMs > clock.latestMs ? entry : undefined', 'entry'],
+    [
+      'table/key-reads.ts',
+      'entry.expiresMs > this.#reader.clock.latestMs ? entry : undefined',
+      'entry',
+    ],
     inMaps,
   ),
   mutant(

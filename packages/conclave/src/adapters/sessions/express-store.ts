@@ -141,8 +141,13 @@ function requestMethods(
     const expiresMs = await responses.whileSaving(session, saving)
     if (!isVoid) loaded.set(session, { id, cookie, expiresMs })
   }
-  const touch = async (id: string, session: Session): Promise<void> => {
-    if (sessions.touches) await sessions.renew(id, copyOfCookie(session), loadedAs(id, session))
+  /** Returns a promise only if the request must wait. */
+  const touch = (id: string, session: Session): Promise<void> | undefined => {
+    if (!sessions.touches) return undefined
+    const before = loadedAs(id, session)
+    if (local !== undefined) return local.renew(id, session, before)
+    if (before !== undefined && sessions.needsNoRenewal(session, before)) return undefined
+    return sessions.renew(id, copyOfCookie(session), before)
   }
   return {
     get(id: string, done?: Callback): unknown {
@@ -153,8 +158,7 @@ function requestMethods(
     },
     set: (id: string, session: Session, done?: Callback) => answer(save(id, session), done),
     touch(id: string, session: Session, done?: Callback): unknown {
-      if (local === undefined) return answer(touch(id, session), done)
-      const waiting = sessions.touches ? local.renew(id, session, loadedAs(id, session)) : undefined
+      const waiting = touch(id, session)
       if (waiting || !done) return answer(Promise.resolve(waiting), done)
       done(null)
       return undefined

@@ -4,7 +4,7 @@ import type { App } from '@conclave/recipes'
 import { checkHostVersion, isInstalledFrom } from '../../platform/host-versions.ts'
 import { registerStore } from './destroy-sessions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
-import { generationOf, type Session } from './session-format.ts'
+import { copyOfCookie, generationOf, type Session } from './session-format.ts'
 import type { SessionStoreOptions } from './session-options.ts'
 import { Sessions, type Callback } from './sessions.ts'
 
@@ -84,10 +84,11 @@ export function fastifySessionStore(
     set: (id, session, done) => answer(write(id, session), done),
     compareAndSet(id, generation, session, done?: Callback) {
       marksLoaded = false
-      const waiting =
-        local && isRolling(id, generation, session)
-          ? renew(local, id, generation, session)
-          : compareAndSet(id, generation, session)
+      const waiting = !isRolling(id, generation, session)
+        ? compareAndSet(id, generation, session)
+        : local
+          ? renewLocally(local, id, generation, session)
+          : renew(sessions, id, generation, session)
       if (waiting || !done) return answer(Promise.resolve(waiting), done)
       done(null)
       return undefined
@@ -103,8 +104,21 @@ function isRolling(id: string, generation: string, session: PluginSession): bool
   return generationOf(session, id) === generation && session.isModified?.() === false
 }
 
-/** Renews an unchanged session. Returns a promise only if the request must wait. */
-function renew(
+/** Renews an unchanged session, which rarely takes a write. */
+async function renew(
+  sessions: Sessions,
+  id: string,
+  generation: string,
+  session: Session,
+): Promise<void> {
+  const found = await sessions.read(id)
+  if (found === undefined || generationOf(found.session, id) !== generation) throw goneError()
+  if (sessions.needsNoRenewal(session, { ...found, cookie: found.session.cookie })) return
+  await sessions.renew(id, copyOfCookie(session), undefined)
+}
+
+/** The same with `read: 'local'`. Returns a promise only if the request must wait. */
+function renewLocally(
   local: LocalSessions,
   id: string,
   generation: string,

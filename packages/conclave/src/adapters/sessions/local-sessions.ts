@@ -1,10 +1,10 @@
 /**
- * The option `read: 'local'` of the session stores: reads from this process's replica, and renewals in the background.
+ * The option `read: 'local'` of the session stores: reads that continue without a quorum, and renewals in the background.
  * sessions.ts makes all writes, and the reads that need a quorum. ADR 0055 has the reasons.
  *
  * Invariants:
  * - Only a quorum says that a session does not exist.
- * - C12: a save or a removal is answered only once it has spread to the replicas that are in contact with the leader.
+ * - A save or a removal is answered only once it has spread to the replicas of 0.10.0, which hold no read leases.
  * - No read is more than `maxStaleMs` behind the ensemble.
  * - A renewal changes only the expiry and the cookie of the entry that exists at its commit.
  */
@@ -18,7 +18,6 @@ import {
   copyOfCookie,
   fieldsOfCookie,
   generationOf,
-  hasData,
   haveSameSettings,
   parseSession,
   type Cookie,
@@ -39,45 +38,37 @@ type Loaded = Pick<Copy, 'cookie' | 'expiresMs'>
 export function localSessionsOf(
   app: App,
   sessions: Sessions,
-  { read, maxStaleMs, isLoggedIn }: SessionStoreOptions = {},
+  { read, maxStaleMs }: SessionStoreOptions = {},
 ): LocalSessions | undefined {
   if (wordOption(read, 'read', ['local', 'linearizable']) !== 'local') {
     const advice = "it only applies to local reads; add read: 'local', or remove the option"
     if (maxStaleMs !== undefined) throw badOption('maxStaleMs', maxStaleMs, advice)
-    if (isLoggedIn !== undefined) throw badOption('isLoggedIn', isLoggedIn, advice)
     return undefined
   }
-  if (isLoggedIn !== undefined && typeof isLoggedIn !== 'function') {
-    const advice = 'expected a function, such as (session) => session.user !== undefined'
-    throw badOption('isLoggedIn', isLoggedIn, advice)
-  }
   const view = sessions.view(durationOption(maxStaleMs ?? defaultMaxStaleMs, 'maxStaleMs', 1_000))
-  if (isLoggedIn !== undefined) sessions.protectLogins(isLoggedIn)
-  return new LocalSessions(app, sessions, view, isLoggedIn ?? hasData)
+  return new LocalSessions(app, sessions, view)
 }
 
 export class LocalSessions {
   readonly #sessions: Sessions
   readonly #view: View
   readonly #replica: ReplicaReader
-  readonly #isLoggedIn: (session: Session) => unknown
   readonly #copies = new SessionCopies()
   /** The saves and removals in flight. Reads do not wait for renewals. */
   readonly #pending = new PendingWrites()
   /** The ids with a background renewal in flight. The app's write queue bounds the size of this set. */
   readonly #renewing = new Set<string>()
 
-  constructor(app: App, sessions: Sessions, view: View, isLoggedIn: (one: Session) => unknown) {
+  constructor(app: App, sessions: Sessions, view: View) {
     this.#sessions = sessions
     this.#view = view
     this.#replica = new ReplicaReader(view, localReplicaOf(app.peer))
-    this.#isLoggedIn = isLoggedIn
   }
 
   /** The fast path of `read`: returns a session that has not changed since the last read, or `undefined`. */
   known(id: string): Found | undefined {
     const copy = this.#copies.get(id)
-    if (copy?.source === undefined || !copy.isLoggedIn) return undefined
+    if (copy?.source === undefined) return undefined
     if (this.#pending.lastOf(id) !== undefined) return undefined
     const view = this.#view
     if (!view.isFresh() || copy.expiresMs <= view.nowMs) return undefined
@@ -164,13 +155,7 @@ export class LocalSessions {
   async #find(id: string): Promise<Copy | undefined> {
     const view = this.#view
     const local = view.isFresh() ? await this.#findOnReplica(id) : undefined
-    if (local === undefined) return this.#findOnQuorum(id)
-    if (local.isLoggedIn) return local
-    // Its user may just have logged in while this replica lags too far to be awaited.
-    return this.#findOnQuorum(id).catch((error: unknown) => {
-      if (view.isFresh(local.currentMs)) return local
-      throw error
-    })
+    return local ?? this.#findOnQuorum(id)
   }
 
   async #findOnReplica(id: string): Promise<Copy | undefined> {
@@ -230,7 +215,6 @@ export class LocalSessions {
       text: JSON.stringify(session),
       cookie: copyOfCookie(session),
       generation: generationOf(session, id),
-      isLoggedIn: Boolean(this.#isLoggedIn(session)),
       expiresMs,
       currentMs,
     }

@@ -1,12 +1,10 @@
 /**
- * Reads a znode as this process's replica has applied it, with or without a quorum. It tries, in this order:
- * 1. A read-only session, if the peer runs in this process. It never waits for a write, and its reads are cached.
- * 2. The app's session, while the ensemble answers it.
+ * Reads the znode of a web session, with or without a quorum. It tries, in this order:
+ * 1. A linearizable read, for a second, unless the ensemble is known to be silent.
+ * 2. A read-only session, if the peer runs in this process. It never waits for a write, and its reads are cached.
  * 3. A query to the peer, which needs no session. A client has no peer.
  *
- * Invariants:
- * - A peer that has reopened is not read before it has caught up, so it cannot undo a logout.
- * - C12: while the ensemble answers, a read sees every write that the replica has received, if that is committed.
+ * Invariant: a peer that has reopened is not read before it has caught up, so it cannot undo a logout.
  */
 import type { Session } from '@conclave/core'
 import type { SharedMap } from '@conclave/recipes'
@@ -43,29 +41,25 @@ export class ReplicaReader {
     this.#maybeOpen()
   }
 
-  /** Returns true if it can tell at once that the znode still has this version. */
+  /** Returns true if it can tell at once that this is the latest version of the znode. */
   isUnchanged(path: string, mzxid: number): boolean {
-    const session = this.#readOnly
-    if (session === undefined || propagationOf(session)?.isPending(path) === true) return false
-    try {
-      return session.peek(path)?.stat.mzxid === mzxid
-    } catch {
-      return false
-    }
+    return this.#view.session?.unordered?.known(path)?.value?.stat.mzxid === mzxid
   }
 
   /** Returns the znode, or `undefined` if it does not exist. Never rejects. */
   async find(path: string): Promise<Znode | undefined | 'unanswered'> {
+    // It must be open before an outage, because only a quorum tells that it has caught up.
+    if (this.#readOnly?.alive.aborted === true) this.#dropReadOnly()
+    this.#maybeOpen()
+    const latest = await this.#view.findLatest(path)
+    if (latest !== 'unanswered') return latest
     try {
-      if (this.#readOnly !== undefined) return await this.#findHere(this.#readOnly, path)
+      if (this.#readOnly !== undefined) return await this.#readOnly.find(path, ofPeer)
     } catch (error) {
       this.#isRefused = (error as { code?: string }).code === 'NO_AUTH'
       this.#dropReadOnly()
     }
-    this.#maybeOpen()
-    const session = this.#view.answeredSession
-    const znode = session ? await this.#view.briefly(findRemotely(session, path)) : 'unanswered'
-    return znode === 'unanswered' ? this.#view.briefly(this.#query(path), ofPeer.timeoutMs) : znode
+    return this.#view.briefly(this.#query(path), ofPeer.timeoutMs)
   }
 
   /** Repeats a `find` that was not answered, while the peer may be reopening. */
@@ -81,19 +75,11 @@ export class ReplicaReader {
     return 'unanswered'
   }
 
-  /** Waits briefly until the other replicas have received this process's writes. Never rejects. */
+  /** Waits briefly until the replicas of 0.10.0 have received this process's writes. Never rejects. */
   async spread(): Promise<void> {
     const session = this.#readOnly?.alive.aborted === false ? this.#readOnly : this.#view.session
     const spreading = session && propagationOf(session)?.spread()
     if (spreading !== undefined) await this.#view.briefly(spreading, ofPeer.timeoutMs)
-  }
-
-  async #findHere(session: Session, path: string): Promise<Znode | undefined> {
-    // Only the leader knows whether a pending write has been answered.
-    const isPending = propagationOf(session)?.isPending(path) === true
-    if (isPending && this.#view.answeredSession !== undefined)
-      await this.#view.briefly(session.sync(ofPeer))
-    return session.find(path, ofPeer)
   }
 
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
@@ -118,8 +104,6 @@ export class ReplicaReader {
   async #open(peer: Peer): Promise<void> {
     const session = await peer.session({ readOnly: true })
     try {
-      // The first question makes a peer's thread track its pending writes.
-      void propagationOf(session)?.isPending('/')
       await session.sync({ signal: this.#view.closed })
       this.#view.closed.throwIfAborted()
       this.#readOnly = session
@@ -132,15 +116,6 @@ export class ReplicaReader {
     this.#readOnly?.close().catch(() => undefined)
     this.#readOnly = undefined
   }
-}
-
-/** The question and the read share one round trip. */
-async function findRemotely(session: Session, path: string): Promise<Znode | undefined> {
-  const [isPending, znode] = await Promise.all([
-    propagationOf(session)?.isPending(path),
-    session.find(path),
-  ])
-  return isPending === true ? session.find(path, { read: 'linearizable' }) : znode
 }
 
 /** Returns `undefined` for a session of the application's own making. */

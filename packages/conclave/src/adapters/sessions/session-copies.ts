@@ -15,7 +15,6 @@ export interface Copy {
   readonly generation: string
   /** By the leader's clock. */
   readonly expiresMs: number
-  readonly isLoggedIn: boolean
   /** The znode, if the copy comes from a local read. */
   readonly source?: { readonly path: string; readonly mzxid: number }
   /** It shows every write that was acknowledged before this time of the process. */

@@ -65,11 +65,6 @@ export function generationOf(session: Session, id: string): string {
   return session.__fastifySessionMetadata?.generation ?? id
 }
 
-/** Returns true if the application has stored anything in the session. */
-export function hasData(session: Session): boolean {
-  return Object.keys(session).some((key) => key !== 'cookie' && key !== '__fastifySessionMetadata')
-}
-
 /** Returns true if the session differs from the JSON `text` in its cookie at most. */
 export function hasSameData(session: Session, text: string): boolean {
   const dataOf = (one: Session): string => JSON.stringify({ ...one, cookie: undefined })

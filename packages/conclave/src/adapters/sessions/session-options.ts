@@ -32,8 +32,8 @@ export interface SessionStoreOptions extends MapOptions {
   /** For express-session: a request that does not change its session does not renew it either. Default: false. */
   readonly disableTouch?: boolean | undefined
   /**
-   * `linearizable` asks a quorum. `local` uses a session that the replica has, even during an outage. Both see every
-   * save and logout that has been answered, except on a replica that is cut off. Default: `linearizable`.
+   * Both kinds see every save and logout that has been answered. Without a quorum, `linearizable` fails, and `local` uses
+   * the session that the replica has after a second. Default: `linearizable`.
    */
   readonly read?: 'linearizable' | 'local' | undefined
   /**
@@ -42,9 +42,8 @@ export interface SessionStoreOptions extends MapOptions {
    */
   readonly maxStaleMs?: number | undefined
   /**
-   * With `read: 'local'`: tells whether a stored session has a user. A full store then ends other sessions to make room,
-   * even without `evict`. Those are also read from a quorum while there is one. Default: a full store treats all
-   * sessions alike, and only empty ones are read from a quorum.
+   * Tells whether a stored session has a user. A full store then ends other sessions to make room,
+   * even without `evict`. Default: a full store treats all sessions alike.
    */
   // The type of a session is the application's.
   // oxlint-disable-next-line typescript/no-explicit-any

@@ -2,16 +2,18 @@
  * Stores the web sessions of express-session and `@fastify/session` in a replicated map. Each session expires with its
  * cookie. local-sessions.ts adds `read: 'local'` on top. ADR 0055 has the reasons.
  *
- * Invariant: a login and a logout take effect at once on every replica. Each read asks a quorum, and a session that a
+ * Invariant: a login and a logout take effect at once on every replica. Each read is linearizable, and a session that a
  * request has loaded is only saved while its entry exists.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import { systemClock, type App, type SharedMap } from '@conclave/recipes'
-import { checkCallOptions, checkOptions, flagOption } from '@conclave/runtime'
+import { badOption, checkCallOptions, checkOptions, flagOption } from '@conclave/runtime'
 import { PendingWrites } from '../pending-writes.ts'
 import { requireApp } from '../../options/require-app.ts'
 import {
+  copyOfCookie,
   digestOf,
+  fieldsOfCookie,
   generationOf,
   haveSameSettings,
   isDigest,
@@ -66,7 +68,7 @@ export class Sessions {
   constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
     requireApp(app, what)
     checkOptions(options, optionKeys, what)
-    const { timeoutMs, hashKeys, disableTouch } = options
+    const { timeoutMs, hashKeys, disableTouch, isLoggedIn } = options
     const ofMap = mapOptionsOf(options)
     this.#call = { timeoutMs }
     checkCallOptions(this.#call)
@@ -77,6 +79,7 @@ export class Sessions {
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.touches = !flagOption(disableTouch, 'disableTouch')
     this.#hashesKeys = flagOption(hashKeys, 'hashKeys')
+    if (isLoggedIn !== undefined) this.#protectLogins(isLoggedIn)
   }
 
   /**
@@ -101,7 +104,11 @@ export class Sessions {
   }
 
   /** Lets a full store end the sessions of visitors to make room. */
-  protectLogins(isLoggedIn: (session: Session) => unknown): void {
+  #protectLogins(isLoggedIn: (session: Session) => unknown): void {
+    if (typeof isLoggedIn !== 'function') {
+      const advice = 'expected a function, such as (session) => session.user !== undefined'
+      throw badOption('isLoggedIn', isLoggedIn, advice)
+    }
     this.#map.expend((text) => {
       try {
         return !isLoggedIn(JSON.parse(text) as Session)
@@ -114,10 +121,8 @@ export class Sessions {
 
   async read(id: string): Promise<Found | undefined> {
     return this.#pending.after(id, async () => {
-      for (const [at, key] of this.keysOf(id).entries()) {
-        // Only the first read needs a quorum, because a later local read is at least as fresh.
-        const read = at === 0 ? 'linearizable' : 'local'
-        const found = await this.#map.getExpiring(key, { ...this.#call, read })
+      for (const key of this.keysOf(id)) {
+        const found = await this.#map.getExpiring(key, this.#call)
         if (found) return { session: parseSession(found.value, id), expiresMs: found.expiresMs }
       }
       return undefined
@@ -210,6 +215,16 @@ export class Sessions {
     return isWithinSlack(leftMs, this.ttlOf(cookie))
   }
 
+  /** Returns true if a request has just read its session, and neither its cookie nor its expiry calls for a renewal. */
+  needsNoRenewal(session: Session, loaded: Pick<Found, 'cookie' | 'expiresMs'>): boolean {
+    const fields = fieldsOfCookie(session)
+    // A field that is no JSON value is equal only in the copy.
+    const isSame =
+      haveSameSettings(fields, loaded.cookie) ||
+      haveSameSettings(copyOfCookie(session), loaded.cookie)
+    return isSame && this.lastsAsAsked(fields, loaded.expiresMs - this.#map.nowMs)
+  }
+
   async remove(id: string): Promise<void> {
     const keys = isDigest(id) ? [id] : this.keysOf(id)
     await this.#pending.track(id, Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
@@ -224,7 +239,7 @@ export class Sessions {
   /** Reads all sessions, a few hundred at a time. Each comes with its id, or with the digest of that. */
   async *entries(): AsyncGenerator<[string, Session]> {
     await this.#pending.settled()
-    for await (const [key, text] of this.#map.entries({ ...this.#call, read: 'linearizable' }))
+    for await (const [key, text] of this.#map.entries(this.#call))
       yield [key, JSON.parse(text) as Session]
   }
 

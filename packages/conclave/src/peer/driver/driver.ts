@@ -40,6 +40,7 @@ import type { FormationWork, Warn } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
 import { PeerPropagation } from './peer-propagation.ts'
+import { PeerReads } from './peer-reads.ts'
 import { SaveRequests } from './save-requests.ts'
 import { SessionRegistry } from './session-registry.ts'
 import type { LocalSession } from '../../session/local/local-session.ts'
@@ -72,6 +73,7 @@ export class Driver implements SessionHost {
   readonly measured = new Measurements()
   readonly saves: SaveRequests = new SaveRequests(this, (event) => this.#enqueue(event))
   readonly propagation: PeerPropagation = new PeerPropagation(this, (event) => this.#enqueue(event))
+  readonly reads: PeerReads = new PeerReads(this, (event) => this.#enqueue(event))
   #world: DriverWorld | undefined
   #snapshot: SnapshotRepair | undefined
   #storeWork: StoreWork | undefined
@@ -198,6 +200,10 @@ export class Driver implements SessionHost {
     return this.core.recent
   }
 
+  isCurrent(path?: string): boolean {
+    return this.reads.isCurrent(path)
+  }
+
   nextCall(): CallId {
     return (this.#lastCall += 1)
   }
@@ -278,6 +284,7 @@ export class Driver implements SessionHost {
     if (this.#isStopped) return
     this.#isStopped = true
     this.#alarm.stop()
+    this.reads.stop()
     this.#snapshot?.stop(error)
     const unsent = neverForwarded(this.#world?.core, this.events.calls, error)
     this.events.clear()

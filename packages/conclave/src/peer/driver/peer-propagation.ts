@@ -1,12 +1,10 @@
 /** The peer's side of `Propagation`. The core's spread.ts knows what the other peers have received. */
-import type { Event, Page, PeerCore, Txn, Zxid } from '@conclave/core/internal'
+import type { Event, PeerCore, Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { Propagation } from '../../session/propagation.ts'
 
 /** The leader gives up a learner sooner, so this limits only the wait for a leader that has fallen silent. */
 const maxWaitMs = 1_000
-
-type Change = Txn | Extract<Txn, { readonly txns: unknown }>['txns'][number]
 
 interface Wait {
   readonly upTo: Zxid
@@ -16,7 +14,6 @@ interface Wait {
 export class PeerPropagation implements Propagation {
   readonly #peer: { readonly core: PeerCore; readonly clock: Clock }
   readonly #submit: (event: Event) => void
-  readonly #paths = new WeakMap<Page, ReadonlySet<string>>()
   /** In the order of their zxids. At most one for each connection, and for each write of the last second. */
   readonly #waits = new Set<Wait>()
 
@@ -31,24 +28,6 @@ export class PeerPropagation implements Propagation {
   get isSpread(): boolean {
     const { spreadUpTo, replica } = this.#peer.core
     return spreadUpTo !== undefined && spreadUpTo >= replica.lastApplied
-  }
-
-  isPending(path: string): boolean {
-    return this.#peer.core.unappliedPages.some((page) => {
-      const paths = this.#paths.get(page) ?? new Set(this.pathsOf(page))
-      this.#paths.set(page, paths)
-      return paths.has(path)
-    })
-  }
-
-  /** Returns the znodes that the sessions' writes in an unapplied page change. */
-  pathsOf(page: Page): string[] {
-    const paths: string[] = []
-    for (const txn of this.#peer.core.txnsOf(page)) {
-      if ('txns' in txn) for (const one of txn.txns) addPath(paths, one)
-      else addPath(paths, txn)
-    }
-    return paths
   }
 
   spread(): Promise<void> | undefined {
@@ -79,8 +58,4 @@ export class PeerPropagation implements Propagation {
   stop(): void {
     for (const { end } of this.#waits) end()
   }
-}
-
-function addPath(paths: string[], txn: Change): void {
-  if (txn.type === 'create' || txn.type === 'set' || txn.type === 'delete') paths.push(txn.path)
 }

@@ -129,6 +129,7 @@ function hostOf(
     deadlineMs: (session) => driver.deadlineMs(session),
     ensembleText: (needsAuth) => (needsAuth ? alarmsText : ensembleText)(peer.status()),
     save: (request) => driver.save(request),
+    isCurrent: (path) => driver.isCurrent(path),
     propagation: driver.propagation,
     diskUse: () => diskUse(dir),
     leaderFigures: () => {

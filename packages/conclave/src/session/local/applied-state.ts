@@ -81,6 +81,11 @@ export interface AppliedState {
   known(path: string, identities: readonly Identity[]): ReadResult | undefined
   /** Like `known`, but other reads may share the bytes. */
   peek(path: string, identities: readonly Identity[]): ReadResult | undefined
+  /** Returns the result of `find` if it is available synchronously. Unlike `known`, it may overtake reads in flight. */
+  latest(
+    path: string,
+    identities: readonly Identity[],
+  ): { readonly value: ReadResult | undefined } | undefined
   /** Answers a read. Throws or rejects as documented at `Session`. */
   answer<Type extends ReadType>(
     read: StateRead<Type>,
@@ -168,6 +173,15 @@ export class ReplicaState implements AppliedState {
 
   peek(path: string, identities: readonly Identity[]): ReadResult | undefined {
     return this.known(path, identities)
+  }
+
+  latest(
+    path: string,
+    identities: readonly Identity[],
+  ): { readonly value: ReadResult | undefined } | undefined {
+    const value = this.known(path, identities)
+    const isForbidden = value === undefined && this.#source.replica.tree.get(path) !== undefined
+    return isForbidden ? undefined : { value }
   }
 
   answer<Type extends ReadType>(

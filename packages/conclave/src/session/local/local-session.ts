@@ -30,6 +30,7 @@ import type {
   Watch,
 } from '@conclave/core'
 import type { CheckedWatch } from '../../options/watch-options.ts'
+import { attempt } from '../attempt.ts'
 import type { Propagation } from '../propagation.ts'
 import { describeWrite, readOnlyError } from '../refusals.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
@@ -37,6 +38,8 @@ import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
 import { SessionLife } from '../session-life.ts'
 import { checkQuota, refuseRelated, writeQuota } from '../session-quotas.ts'
 import { SessionSaves, type SaveSource } from '../session-saves.ts'
+import { SessionUnorderedReads, type ReadSource } from '../unordered-reads.ts'
+import { knownAt, readAt } from './host-reads.ts'
 import type { SessionListener, SessionHost } from './session-host.ts'
 import { SessionIdentities } from './session-identities.ts'
 import { SessionReads } from './session-reads.ts'
@@ -51,6 +54,7 @@ export class LocalSession implements SessionBackend, SessionListener {
   /** The id that peers use. */
   readonly sessionId: NumericSessionId
   readonly life: SessionLife
+  readonly unordered: SessionUnorderedReads
   readonly #host: SessionHost
   readonly #calls: UnansweredCalls
   readonly #identities: SessionIdentities
@@ -80,6 +84,7 @@ export class LocalSession implements SessionBackend, SessionListener {
     this.#reads = new SessionReads(host, sessionId, this.life, this.#calls, this.#identities)
     this.#scans = new SessionScans(host, this.life, this.#reads, this.#identities)
     this.#watches = new SessionWatches(host, sessionId, this.#identities)
+    this.unordered = new SessionUnorderedReads(this.#readSource())
   }
 
   get limits(): Limits {
@@ -211,6 +216,19 @@ export class LocalSession implements SessionBackend, SessionListener {
     this.#reads.rejectAll()
     this.#scans.endAll()
     this.#watches.endAll((path) => this.life.errorFor(`watch ${path}`))
+  }
+
+  #readSource(): ReadSource {
+    const [host, identities] = [this.#host, this.#identities]
+    const failed = (): undefined => undefined
+    return {
+      known: (path) => (this.life.isOver ? undefined : knownAt(host, path, identities.list)),
+      read: (path) =>
+        this.life.isOver
+          ? Promise.resolve(undefined)
+          : readAt(host, path, identities.list, host.isCurrent(path)).catch(failed),
+      sync: () => attempt(() => this.#reads.sync(undefined)).catch(failed),
+    }
   }
 
   #saveSource(): SaveSource {

@@ -25,6 +25,11 @@ export interface SessionHost {
   readonly clock: Clock
   readonly state: AppliedState
   readonly propagation: Propagation
+  /**
+   * Returns true if a later read of this znode from `state`, or of the whole tree, is linearizable without a sync (C12).
+   * Each call makes the peer keep a read lease for a minute.
+   */
+  isCurrent(path?: string): boolean
   /** Returns the id of a new call, greater than all before. */
   nextCall(): CallId
   /**

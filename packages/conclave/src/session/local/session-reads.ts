@@ -2,8 +2,8 @@
  * Implements a session's reads, and its methods `sync()` and `reached()`. Local reads are the hot path: they copy only
  * the data and create only the caller's promise.
  *
- * A *quorum round* is the leader's check with a majority that it still leads. `sync` and linearizable reads wait for
- * one.
+ * A *quorum round* is the leader's check with a majority that it still leads. `sync` waits for one, and so does a
+ * linearizable read unless the peer's read lease makes it current (C12).
  *
  * Invariants: C5, C6 a session reads after its own earlier writes; C7, C8 a linearizable read sees every write
  * that was acknowledged before it, and never reuses the quorum round of another read.
@@ -117,13 +117,15 @@ export class SessionReads {
     if (this.#life.refuses(options)) {
       throw this.#life.refusalOf(`${name} ${path}`, options, path)
     }
-    if (options?.read !== 'linearizable' && !this.#calls.hasWrites) {
+    // The whole tree must be current, because later local reads are at least as fresh as this one.
+    const needsSync = options?.read === 'linearizable' && !this.#host.isCurrent()
+    if (!needsSync && !this.#calls.hasWrites) {
       const answer = query()
       if (!(answer instanceof Promise) || options === undefined) return Promise.resolve(answer)
-      return this.#readAfterWaiting(`${name} ${path}`, path, options, () => answer)
+      return this.#readAfterWaiting(`${name} ${path}`, path, options, false, () => answer)
     }
     this.#throwIfBusy(`${name} ${path}`, path)
-    return this.#readAfterWaiting(`${name} ${path}`, path, options, query)
+    return this.#readAfterWaiting(`${name} ${path}`, path, options, needsSync, query)
   }
 
   /** Throws `BUSY` if `maxSessionReads` reads are waiting. */
@@ -135,15 +137,16 @@ export class SessionReads {
     throw new CoordinationError('BUSY', message, path === undefined ? {} : { path })
   }
 
-  /** Runs a query after the session's own writes; a linearizable one also after a quorum round. */
+  /** Runs a query after the session's own writes; with `needsSync` also after a quorum round. */
   #readAfterWaiting<T>(
     what: string,
     path: string,
-    options: ReadOptions | undefined,
+    options: Call | undefined,
+    needsSync: boolean,
     query: () => T | Promise<T>,
   ): Promise<T> {
     return new Promise((resolve, reject: (error: Error) => void) => {
-      const sync = options?.read === 'linearizable' ? this.#host.nextCall() : undefined
+      const sync = needsSync ? this.#host.nextCall() : undefined
       let waiting: WaitingRead | undefined
       const release = onCancelled(options, this.#host.clock, (cancellation) => {
         if (waiting !== undefined) waiting.run = undefined

@@ -14,6 +14,7 @@ import { cancelledBefore, cancellationError, onCancelled } from '../../platform/
 import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
 import { resolveConnect, resolveFound, type ConnectOptions } from './connect-options.ts'
 import { ApplicationSession } from '../application-session.ts'
+import type { NearbyHost } from './remote-read-source.ts'
 import { RemoteSession } from './remote-session.ts'
 
 /** The replicas of a service, which a client finds by itself. */
@@ -41,11 +42,11 @@ export function connect(servers: string, options?: ConnectOptions): Promise<Sess
   return openRemoteSession(servers, options)
 }
 
-/** With a `finder`, `servers` only names the service. */
+/** With a `finder`, `servers` only names the service. With `nearby`, they are one peer, which may run in this process. */
 export async function openRemoteSession(
   servers: string,
   options?: ConnectOptions,
-  finder?: FoundService,
+  { finder, nearby }: { readonly finder?: FoundService; readonly nearby?: NearbyHost } = {},
 ): Promise<Session> {
   const resolved = finder === undefined ? resolveConnect(servers, options) : resolveFound(options)
   const early = cancelledBefore(options)
@@ -71,6 +72,7 @@ export async function openRemoteSession(
             maxFrameBytes,
             chroot,
             graceMs,
+            nearby,
           })
           resolve(new ApplicationSession(session))
         },

@@ -8,7 +8,7 @@ import { CoordinationError, type Limits, type Zxid } from '@conclave/core/intern
 import type { ReadOptions } from '@conclave/core'
 import {
   ClientCall,
-  syncRequest,
+  syncForReadRequest,
   wireErrors,
   type Client,
   type ClientRequest,
@@ -184,9 +184,9 @@ function busy(why: string, what: string, path: string | undefined): Coordination
   return new CoordinationError('BUSY', message, path === undefined ? {} : { path })
 }
 
-/** Returns a `sync`. `onError` gets the error of its answer before later requests are answered. */
+/** Returns a `sync` for a read. `onError` gets the error of its answer before later requests are answered. */
 function syncCall(onError: (error: number) => void): ClientCall {
-  return new ClientCall(syncRequest(), {
+  return new ClientCall(syncForReadRequest(), {
     onAnswer: ({ error }) => onError(error),
     onNoAnswer: () => onError(wireErrors.systemError),
   })

@@ -1,6 +1,6 @@
 /** `Propagation` over the wire. ZooKeeper cannot tell, so nothing waits there. */
 import type { Clock } from '@conclave/runtime'
-import type { Chroot, Client } from '@conclave/zookeeper'
+import type { Client } from '@conclave/zookeeper'
 import type { Propagation } from '../propagation.ts'
 
 /** The peer answers within a second, unless it has stalled. */
@@ -8,21 +8,15 @@ const maxWaitMs = 1_000
 
 export class RemotePropagation implements Propagation {
   readonly #client: Client
-  readonly #chroot: Chroot
   readonly #clock: Clock
   /** The last spread ping. A connection may have only one in flight. */
   #asked: Promise<unknown> = Promise.resolve()
   /** The wait of those who have called since that ping was sent. They share the next one. */
   #next: Promise<void> | undefined
 
-  constructor(client: Client, chroot: Chroot, clock: Clock) {
+  constructor(client: Client, clock: Clock) {
     this.#client = client
-    this.#chroot = chroot
     this.#clock = clock
-  }
-
-  isPending(path: string): Promise<boolean> {
-    return this.#client.isPending(this.#chroot.whole(path))
   }
 
   spread(): Promise<void> {

@@ -17,11 +17,13 @@ import type { CallAnswers, SessionBackend, SessionCall } from '../session-backen
 import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
 import { SessionLife } from '../session-life.ts'
 import { SessionSaves } from '../session-saves.ts'
+import { SessionUnorderedReads } from '../unordered-reads.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
 import { RemoteCredentials } from './remote-credentials.ts'
 import { RemotePropagation } from './remote-propagation.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
+import { RemoteReadSource, type NearbyHost } from './remote-read-source.ts'
 import { RemoteReads } from './remote-reads.ts'
 import { RemoteSaves } from './remote-saves.ts'
 import { RemoteScans } from './remote-scans.ts'
@@ -35,6 +37,7 @@ export interface RemoteSessionOptions {
   readonly chroot: Chroot
   /** See `ConnectOptions`. */
   readonly graceMs?: number
+  readonly nearby?: NearbyHost | undefined
 }
 
 /** Caps `graceMs` at this share of the session timeout. Otherwise the lease would often end between two heartbeats. */
@@ -46,6 +49,7 @@ export class RemoteSession implements SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly propagation: RemotePropagation
+  readonly unordered: SessionUnorderedReads
   readonly #client: Client
   readonly #clock: Clock
   readonly #proofs: RemoteCredentials
@@ -79,7 +83,10 @@ export class RemoteSession implements SessionBackend {
     this.#writes = new RemoteWrites(calls, chroot)
     this.#quotas = new RemoteQuotas(calls, chroot)
     this.#saves = new SessionSaves(new RemoteSaves(client, calls), this.life, clock)
-    this.propagation = new RemotePropagation(client, chroot, clock)
+    this.propagation = new RemotePropagation(client, clock)
+    this.unordered = new SessionUnorderedReads(
+      new RemoteReadSource(client, chroot, this.life, options.nearby),
+    )
     this.#scans = new RemoteScans(client, calls, this.#reads, this.life, chroot)
     this.#watches = new RemoteWatches(client, calls, this.life, order, chroot)
     this.#ended = new Promise((resolve) => {

@@ -17,6 +17,7 @@ import { closedError } from '../../peer/driver/failures.ts'
 import type { BackupChunks, PeerBackend } from '../../peer/peer-backend.ts'
 import type { PeerEvents, Role, Status } from '../../peer/api/peer.ts'
 import type { Reconfigured, ReconfigureOptions } from '../../peer/api/reconfiguration.ts'
+import type { ReadHost } from '../../session/local/host-reads.ts'
 import type { SessionOpener } from '../../session/local/session-opening.ts'
 import type { RenewedCertificates } from '../../options/tls-options.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
@@ -85,6 +86,10 @@ export class ThreadBackend implements PeerBackend {
   }
 
   get sessionOpener(): SessionOpener {
+    return this.#host
+  }
+
+  get readHost(): ReadHost {
     return this.#host
   }
 

@@ -54,6 +54,11 @@ export class ThreadHost implements SessionHost {
     return this.#sessions.all()
   }
 
+  isCurrent(path?: string): boolean {
+    const { sharedState } = this.#thread
+    return !this.#isOver && sharedState.lease.neededFor(path, this.clock) <= sharedState.lastApplied
+  }
+
   nextCall(): CallId {
     return (this.#lastCall += 1)
   }

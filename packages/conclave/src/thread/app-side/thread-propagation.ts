@@ -9,13 +9,8 @@ export class ThreadPropagation implements Propagation {
     this.#thread = thread
   }
 
-  isPending(path: string): boolean {
-    const { sharedState } = this.#thread
-    return sharedState.propagation.lastReceivedOf(path) > sharedState.lastApplied
-  }
-
   spread(): Promise<void> | undefined {
-    if (this.#thread.sharedState.propagation.isSpread) return undefined
+    if (this.#thread.sharedState.isSpread) return undefined
     // A peer that has closed or failed has nobody to wait for.
     return this.#thread.ask({ type: 'spread' }).catch(() => undefined) as Promise<void>
   }

@@ -94,6 +94,13 @@ export class ThreadState implements AppliedState {
     return this.#cache.znode(path)
   }
 
+  latest(
+    path: string,
+    identities: readonly Identity[],
+  ): { readonly value: ReadResult | undefined } | undefined {
+    return isAnonymous(identities) ? this.#cache.answerTo({ type: 'find', path }) : undefined
+  }
+
   answer<Type extends ReadType>(
     read: StateRead<Type>,
     identities: readonly Identity[],

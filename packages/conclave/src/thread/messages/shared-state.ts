@@ -5,7 +5,7 @@
 import type { Zxid } from '@conclave/core/internal'
 import type { Role } from '../../peer/api/peer.ts'
 import { slotCount, slotOf } from './path-slots.ts'
-import { SharedPropagation, sharedPropagationBytes } from './shared-propagation.ts'
+import { SharedLease, sharedLeaseBytes } from './shared-lease.ts'
 
 /** Time between two updates of `appSeenMs`, while the application's event loop runs. */
 export const pulseMs = 100
@@ -13,28 +13,28 @@ export const pulseMs = 100
 const roles: readonly Role[] = ['looking', 'leader', 'follower', 'observer']
 
 /** Indexes of the 32-bit values, at the start of the memory. */
-const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4 } as const
+const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4, isSpread: 5 } as const
 /** Indexes of the 64-bit values, after them. */
 const long = { appSeen: 0, wallAhead: 1, lastApplied: 2 } as const
 const wordBytes = 24
 const sharedStateBytes = wordBytes + 24
-const propagationOffset = sharedStateBytes + 4 * slotCount
+const leaseOffset = sharedStateBytes + 4 * slotCount
 
 /** The values of a peer. */
 export class SharedPeerState {
   readonly memory: SharedArrayBuffer
-  readonly propagation: SharedPropagation
+  readonly lease: SharedLease
   readonly #words: Int32Array
   readonly #longs: BigInt64Array
   /** A counter for each slot of paths, which invalidates cached reads. */
   readonly #versions: Int32Array
 
-  constructor(memory = new SharedArrayBuffer(propagationOffset + sharedPropagationBytes)) {
+  constructor(memory = new SharedArrayBuffer(leaseOffset + sharedLeaseBytes)) {
     this.memory = memory
-    this.#words = new Int32Array(memory, 0, 5)
+    this.#words = new Int32Array(memory, 0, 6)
     this.#longs = new BigInt64Array(memory, wordBytes, 3)
     this.#versions = new Int32Array(memory, sharedStateBytes, slotCount)
-    this.propagation = new SharedPropagation(memory, propagationOffset)
+    this.lease = new SharedLease(memory, leaseOffset)
   }
 
   get role(): Role {
@@ -52,6 +52,15 @@ export class SharedPeerState {
 
   set id(id: number) {
     Atomics.store(this.#words, word.id, id)
+  }
+
+  /** See `Propagation`. The peer sets it before the replies of a step, so it covers every write that has been answered. */
+  get isSpread(): boolean {
+    return Atomics.load(this.#words, word.isSpread) === 1
+  }
+
+  set isSpread(isSpread: boolean) {
+    Atomics.store(this.#words, word.isSpread, Number(isSpread))
   }
 
   get lastApplied(): Zxid {

@@ -9,6 +9,7 @@
  */
 import {
   maxClockNoiseMs,
+  noLease,
   zeroZxid,
   type CallId,
   type Delivery,
@@ -46,7 +47,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #keepsStalled: boolean
   readonly #guests = new Map<SessionId, Guest>()
   readonly #callIds = new CallNames()
-  readonly #notedPages = new WeakSet<Page>()
+  readonly #markedPages = new WeakSet<Page>()
   #driver: Driver | undefined
   #nextPollMs = 0
   /** Bytes of all watch events sent, modulo 2 ** 32. The application counts those it has read in the shared `taken`. */
@@ -149,6 +150,7 @@ export class ApplicationSessions implements GuestSessions {
   onTime(nowMs: number, wallMs: number): void {
     const aheadMs = wallMs - nowMs
     const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs
+    if (this.#sharedState.lease.takeWasRead()) this.#driver?.reads.onRead(nowMs)
     this.#isFull = this.#unreadBytes > this.#maxUnreadBytes
     const isDue = nowMs >= this.#nextPollMs || hasSlept
     if (isDue) this.#publishDeadlines(nowMs)
@@ -158,19 +160,20 @@ export class ApplicationSessions implements GuestSessions {
     if (isDue && this.#unreadBytes < this.#maxUnreadBytes / 2) this.tellAllGaps()
   }
 
-  /** Publishes what the peer has received, before it acknowledges that to anybody (C12). */
+  /** Publishes the read lease and what the peer has received, before it tells anybody of that (C12). */
   onStepped(): void {
     if (this.#driver === undefined) return
     const { core, propagation } = this.#driver
-    const shared = this.#sharedState.propagation
-    shared.isSpread = propagation.isSpread
-    if (!shared.isTrackingWanted) return
-    for (const page of core.unappliedPages) {
-      if (this.#notedPages.has(page)) continue
-      this.#notedPages.add(page)
-      shared.noteReceived(propagation.pathsOf(page), page.last)
+    const { lease } = this.#sharedState
+    this.#sharedState.isSpread = propagation.isSpread
+    // Marks cost time for every write, and only a lease needs them.
+    const { reads } = core
+    for (const page of reads.leaseEnd === noLease ? [] : reads.pendingPages) {
+      if (this.#markedPages.has(page)) continue
+      this.#markedPages.add(page)
+      lease.markReceived(reads.pathsChangedBy(page), page.last)
     }
-    shared.noteTracking()
+    lease.publish(reads.leaseEnd)
   }
 
   /** Runs after a step's deliveries: sends them, and publishes the applied zxid in shared memory. */
@@ -193,6 +196,7 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   onGone(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
+    this.#sharedState.lease.publish(noLease)
     const names = new Set<CallId>()
     for (const call of unsent) {
       const name = this.#callIds.take(call)

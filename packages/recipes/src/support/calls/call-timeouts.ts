@@ -181,6 +181,11 @@ export class CallTimeouts {
     this.#hasTimedOut = false
   }
 
+  /** Notes a call that was answered without waiting, so that it can end a known outage as `begin` would. */
+  onImmediateAnswer(): void {
+    this.#isKnownOutage()
+  }
+
   #forget(call: WaitingCall): void {
     this.#calls.delete(call)
     this.#maybeStop()

@@ -108,8 +108,10 @@ export interface EndpointHost {
   deadlineMs(session: SessionId): number
   /** Asks for an upload to the bucket. Resolves within a second, with `null` if there is no bucket. Never rejects. */
   save(request: SaveRequest): Promise<SaveProgress | null>
-  /** Answers the pings `pendingPing` and `spreadPing`. `spread` resolves within a second, and never rejects. */
-  readonly propagation: { isPending(path: string): boolean; spread(): Promise<void> | undefined }
+  /** Returns true if a read of this znode, or of the whole tree, is linearizable without a `sync` (C12). */
+  isCurrent(path?: string): boolean
+  /** Answers `spreadPing`. `spread` resolves within a second, and never rejects. */
+  readonly propagation: { spread(): Promise<void> | undefined }
   diskUse(): Promise<DiskUse>
   /** Returns `null` unless this peer leads an ensemble. */
   leaderFigures(): LeaderFigures | null

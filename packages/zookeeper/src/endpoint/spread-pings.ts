@@ -1,4 +1,4 @@
-/** Answers the pings `pendingPing` and `spreadPing`, outside the order of the session's other replies. */
+/** Answers `pendingPing` and `spreadPing`, on which the local reads of web sessions in a process of 0.10.0 rely. */
 import { zeroZxid } from '@conclave/core/internal'
 import { wireErrors, xids } from '../messages/headers.ts'
 import type { ClientConnection } from './client-connection.ts'
@@ -12,8 +12,7 @@ export function answerPendingPing(
   connection: ClientConnection,
   path: string,
 ): void {
-  const isPending = host.propagation.isPending(path)
-  connection.beginReply(xids.pendingPing, zeroZxid, wireErrors.ok).bool(isPending)
+  connection.beginReply(xids.pendingPing, zeroZxid, wireErrors.ok).bool(!host.isCurrent(path))
   connection.end()
 }
 
