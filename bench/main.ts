@@ -11,6 +11,7 @@ await runNamed('bench', {
   durable: ['bench/durable.ts', 'writes that wait for the shared storage'],
   wal: ['bench/wal.ts', "PostgreSQL's WAL under durable writes"],
   registry: ['bench/registry.ts', 'replicas whose ensemble is a bucket'],
+  reads: ['bench/reads.ts', 'linearizable reads, and what their leases cost the writes'],
   sessions: ['bench/sessions.ts', 'local reads of sessions, and the memory of a quiet replica'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })

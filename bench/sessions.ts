@@ -10,8 +10,9 @@ import { parseArgs } from 'node:util'
 import { root } from '../test/support/source-files.ts'
 import { startShop, type Shop } from '../test/system/acceptance/stores/flows/shop.ts'
 import { failuresAt, programOf, shopOf } from '../test/system/acceptance/stores/flows/trial.ts'
+import { byTurns } from './by-turns.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
-import { benchDirectory, environment, median } from './harness.ts'
+import { benchDirectory, environment } from './harness.ts'
 import type { TimedRequest } from './sessions-replica.ts'
 
 const { values, positionals } = parseArgs({
@@ -52,24 +53,12 @@ function ask(shop: Shop<TimedRequest>, at: number, request: TimedRequest): Promi
   return shop.replicas[at]?.ask(request) ?? Promise.reject(new Error(`no replica ${at}`))
 }
 
-/** Returns the median time of each column's calls. The columns take turns, and the first three turns only warm up. */
-async function byTurns(columns: readonly (() => Promise<number[]>)[]): Promise<number[]> {
-  const all = columns.map((measure) => ({ measure, timesMs: [] as number[] }))
-  for (let turn = -3; turn < Number(values.turns); turn += 1) {
-    for (const { measure, timesMs } of turn % 2 === 0 ? all : all.toReversed()) {
-      const measured = await measure()
-      if (turn >= 0) timesMs.push(...measured)
-    }
-  }
-  return all.map(({ timesMs }) => median(timesMs))
-}
-
 async function reads(): Promise<void> {
   const endings: (() => Promise<unknown>)[] = []
   await using old = await timedShop('released', 2)
   await using current = await timedShop('current', 2)
   const { port } = await startDurableRedis(endings)
-  const [oldMs = NaN, currentMs = NaN, redisMs = NaN] = await byTurns([
+  const [oldMs = NaN, currentMs = NaN, redisMs = NaN] = await byTurns(Number(values.turns), [
     () => ask(old, 1, { type: 'reads', count: 100 }),
     () => ask(current, 1, { type: 'reads', count: 100 }),
     () => ask(current, 1, { type: 'redis-reads', count: 100, port }),
@@ -87,6 +76,7 @@ async function saves(): Promise<void> {
     await using current = await timedShop('current', count)
     for (const [at, role] of ['leader', 'follower'].entries()) {
       const [oldMs = NaN, currentMs = NaN] = await byTurns(
+        Number(values.turns),
         [old, current].map((shop) => () => ask(shop, at, { type: 'saves', count: 200 })),
       )
       console.log(

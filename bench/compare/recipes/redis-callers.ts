@@ -1,5 +1,4 @@
 /** A service that locks with Redlock, on one Redis or on several. It has the other calls only on one. */
-import type { SessionStore } from '@fastify/session'
 import { Redis } from 'ioredis'
 import Redlock from 'redlock'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
@@ -14,6 +13,7 @@ import {
 import { keyvCallsOf } from './keyv-calls.ts'
 import { limitCallsOf, rate } from './limit-calls.ts'
 import { routeCallsOf } from './route-calls.ts'
+import { redisSessionStore } from './redis-sessions.ts'
 import { sessionReaderOf } from './session-calls.ts'
 
 export type RedisRequest =
@@ -96,19 +96,8 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   return 'ready'
 })
 
-/** The session store has one command for each call, as connect-redis has. So its `compareAndSet` compares nothing. */
 function webCallsOf(redis: Redis): Calls {
-  const set: SessionStore['set'] = (id, session, done) =>
-    void redis.set(`sessions/${id}`, JSON.stringify(session), 'EX', 3_600, done)
-  const sessions: SessionStore = {
-    get: (id, done) =>
-      void redis.get(`sessions/${id}`, (error, text) =>
-        done(error, text ? (JSON.parse(text) as never) : null),
-      ),
-    set,
-    compareAndSet: (id, _generation, session, done) => set(id, session, done),
-    destroy: (id, done) => void redis.del(`sessions/${id}`, done),
-  }
+  const sessions = redisSessionStore(redis)
   return {
     ...routeCallsOf(() => ({ limits: { redis }, sessions })),
     'session-get': sessionReaderOf(sessions),

@@ -17,11 +17,12 @@ export interface Shop<Request> extends AsyncDisposable {
 
 /**
  * Starts a replica for each program, and resolves once the votes are given. A program takes the options of `join` as
- * its argument, sends a notice when it has joined, and answers the request `status`.
+ * its first argument, sends a notice when it has joined, and answers the request `status`.
  */
 export async function startShop<Request>(
   programs: readonly string[],
   delayMs = 0,
+  moreArguments: readonly string[] = [],
 ): Promise<Shop<Request | { readonly type: 'status' }>> {
   const relays: Server[] = []
   const ensemble = await Ensemble.create<Request | { readonly type: 'status' }>({
@@ -38,7 +39,13 @@ export async function startShop<Request>(
         secret: 'a1'.repeat(32),
       }
       return {
-        command: [process.execPath, '--no-warnings', programs[id - 1]!, JSON.stringify(options)],
+        command: [
+          process.execPath,
+          '--no-warnings',
+          programs[id - 1]!,
+          JSON.stringify(options),
+          ...moreArguments,
+        ],
       }
     },
     started: (member) => member.process.nextNotice(),
