@@ -1,6 +1,7 @@
 /** Messages between the threads, packed. */
 import {
   makeZxid,
+  noSession,
   type Delivery,
   type Operation,
   type SessionId,
@@ -8,6 +9,7 @@ import {
   type WriteResult,
 } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
+import { publicStat } from '../../src/session/local/session-results.ts'
 import type { Mail, ToPeer } from '../../src/thread/messages/messages.ts'
 import { packMail, unpackMail } from '../../src/thread/messages/packed-mail.ts'
 import { packRequests, unpackRequests } from '../../src/thread/messages/packed-requests.ts'
@@ -94,6 +96,12 @@ test('mail arrives unchanged and in order', () => {
     { type: 'watch-gap', watch: 1 },
     ...results.map((result, at) => ({ type: 'reply', call: at + 1, zxid, result }) as const),
   ]
+  const znodes = [0, 100, 5_000].flatMap((size) =>
+    [session, noSession].map((ephemeralOwner) => ({
+      data: new Uint8Array(size).fill(7),
+      stat: publicStat({ ...stat, ephemeralOwner }),
+    })),
+  )
   const mail: Mail = {
     at: zxid,
     messages: [
@@ -102,6 +110,7 @@ test('mail arrives unchanged and in order', () => {
       { type: 'part', series: 2, changes: [{ type: 'deleted', path, zxid }], isLast: true },
       { type: 'reply', number: 3, reply: { value: undefined } },
       { type: 'reply', number: 4, reply: { value: 0 } },
+      ...znodes.map((znode) => ({ type: 'znode', number: 5, znode }) as const),
       { type: 'lapsed' },
     ],
   }

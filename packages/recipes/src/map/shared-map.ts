@@ -292,6 +292,14 @@ export class SharedMap<T = unknown> {
     return entry && { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
   }
 
+  /** @internal `getExpiring`, if that needs no wait. So `undefined` does not mean that the key is absent. */
+  knownExpiring(key: string): Expiring<T> | undefined {
+    checkKey(key, this.#name)
+    const entry = this.#table.reads.known(key)
+    if (entry === undefined || entry === 'unknown') return undefined
+    return { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
+  }
+
   /**
    * @internal An `update` that can leave the key as it is. `decide` gets the leader's time and the old value, even one
    * that has expired but is not deleted yet. A result without a write can come from a stale value, unless `read` is

@@ -48,14 +48,10 @@ export class KeyReads {
 
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const path = this.#paths.get(key) ?? this.#cachePath(key)
+    const path = this.#pathOf(key)
+    const known = options?.signal?.aborted === true ? 'unknown' : this.#knownAt(path)
+    if (known !== 'unknown') return Promise.resolve(known)
     const earlier = this.#unsettled.of(path)
-    const isImmediate = earlier === undefined && options?.signal?.aborted !== true
-    const known = isImmediate ? this.#known(path) : 'unknown'
-    if (known !== 'unknown') {
-      this.#reader.context.timeouts.onImmediateAnswer()
-      return Promise.resolve(known)
-    }
     const call = this.#begin(what, path, options)
     const isLocal = options?.read === 'local'
     if (isLocal && this.#reader.context.contact.isLost) this.#read(call, path, 'local')
@@ -65,6 +61,11 @@ export class KeyReads {
       else void earlier.then(() => this.#read(call, path, 'linearizable'))
     }
     return call.promise
+  }
+
+  /** The same without waiting, if this thread has the latest entry. */
+  known(key: string): Entry | undefined | 'unknown' {
+    return this.#knownAt(this.#pathOf(key))
   }
 
   /** Reads the entry as the replica has it. Such reads end in the order of their calls. */
@@ -106,11 +107,14 @@ export class KeyReads {
     )
   }
 
-  /** The fast path, which needs no timeout: the latest entry, if this thread has it. */
-  #known(path: string): Entry | undefined | 'unknown' {
-    const session = this.#reader.context.sessions.currentSession
+  /** The fast path, which needs no timeout. */
+  #knownAt(path: string): Entry | undefined | 'unknown' {
+    if (this.#unsettled.of(path) !== undefined) return 'unknown'
+    const { sessions, timeouts } = this.#reader.context
+    const session = sessions.currentSession
     const known = session?.unordered?.known(path)
     if (session === undefined || known === undefined) return 'unknown'
+    timeouts.onImmediateAnswer()
     const entry = decodeEntry(known.value)
     return this.#canJudge(entry, session) ? this.#unlessExpired(entry) : 'unknown'
   }
@@ -170,6 +174,10 @@ export class KeyReads {
   #unlessExpired(entry: Entry | undefined): Entry | undefined {
     if (entry === undefined || entry.expiresMs === Infinity) return entry
     return entry.expiresMs > this.#reader.clock.latestMs ? entry : undefined
+  }
+
+  #pathOf(key: string): string {
+    return this.#paths.get(key) ?? this.#cachePath(key)
   }
 
   #cachePath(key: string): string {

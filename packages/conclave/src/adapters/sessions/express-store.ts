@@ -151,7 +151,7 @@ function requestMethods(
   }
   return {
     get(id: string, done?: Callback): unknown {
-      const known = done && local?.known(id)
+      const known = done && entries.known(id)
       if (!known) return answer(read(id), done)
       done(null, load(id, known))
       return undefined

@@ -6,7 +6,7 @@ import { registerStore } from './destroy-sessions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { copyOfCookie, generationOf, type Session } from './session-format.ts'
 import type { SessionStoreOptions } from './session-options.ts'
-import { Sessions, type Callback } from './sessions.ts'
+import { Sessions, type Callback, type Found } from './sessions.ts'
 
 /** What \@fastify/session calls. */
 export interface FastifySessionStore {
@@ -53,12 +53,12 @@ export function fastifySessionStore(
   const entries = local ?? sessions
   // Before 11.2 the plugin saves every session with `set`, which must not undo a logout. A bundle hides its version.
   let marksLoaded = !local && !isInstalledFrom('@fastify/session', '11.2.0')
-  const read = async (id: string): Promise<PluginSession | null> => {
-    const found = await entries.read(id)
+  const load = (id: string, found: Found | undefined): PluginSession | null => {
     if (found === undefined) return null
     const { session, expiresMs } = found
     return marksLoaded ? { ...session, __conclaveLoaded: () => ({ id, expiresMs }) } : session
   }
+  const read = async (id: string): Promise<PluginSession | null> => load(id, await entries.read(id))
   const write = async (id: string, session: PluginSession): Promise<void> => {
     if (local && session.isModified && !session.isPersisted) {
       const advice =
@@ -76,9 +76,9 @@ export function fastifySessionStore(
   const { answer } = sessions
   const store: FastifySessionStore = {
     get(id, done?: Callback) {
-      const known = done && local?.known(id)
+      const known = done && entries.known(id)
       if (!known) return answer(read(id), done)
-      done(null, known.session)
+      done(null, load(id, known))
       return undefined
     },
     set: (id, session, done) => answer(write(id, session), done),
@@ -104,20 +104,25 @@ function isRolling(id: string, generation: string, session: PluginSession): bool
   return generationOf(session, id) === generation && session.isModified?.() === false
 }
 
-/** Renews an unchanged session, which rarely takes a write. */
-async function renew(
+/** Renews an unchanged session, which rarely takes a write. Returns a promise only if the request must wait. */
+function renew(
   sessions: Sessions,
   id: string,
   generation: string,
   session: Session,
-): Promise<void> {
-  const found = await sessions.read(id)
-  if (found === undefined || generationOf(found.session, id) !== generation) throw goneError()
-  if (sessions.needsNoRenewal(session, { ...found, cookie: found.session.cookie })) return
-  await sessions.renew(id, copyOfCookie(session), undefined)
+): Promise<void> | undefined {
+  const renewFound = (found: Found | undefined): Promise<void> | undefined => {
+    if (found === undefined || generationOf(found.session, id) !== generation)
+      return Promise.reject(goneError())
+    const loaded = { cookie: found.session.cookie, expiresMs: found.expiresMs }
+    if (sessions.needsNoRenewal(session, loaded)) return undefined
+    return sessions.renew(id, copyOfCookie(session), undefined)
+  }
+  const known = sessions.known(id)
+  return known ? renewFound(known) : sessions.read(id).then(renewFound)
 }
 
-/** The same with `read: 'local'`. Returns a promise only if the request must wait. */
+/** The same with `read: 'local'`. */
 function renewLocally(
   local: LocalSessions,
   id: string,

@@ -119,6 +119,18 @@ export class Sessions {
     })
   }
 
+  /** The fast path of `read`: returns a session if that needs no wait, or else `undefined`. */
+  known(id: string): Found | undefined {
+    if (isDigest(id) || this.#pending.lastOf(id) !== undefined) return undefined
+    try {
+      const found = this.#map.knownExpiring(this.#hashesKeys ? digestOf(id) : id)
+      return found && { session: parseSession(found.value, id), expiresMs: found.expiresMs }
+    } catch {
+      // `read` passes the error to the callback.
+      return undefined
+    }
+  }
+
   async read(id: string): Promise<Found | undefined> {
     return this.#pending.after(id, async () => {
       for (const key of this.keysOf(id)) {

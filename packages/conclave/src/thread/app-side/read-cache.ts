@@ -70,8 +70,17 @@ export class ReadCache {
     put(entry, type, answer)
     entry.bytes += bytes
     this.#bytes += bytes
+    if (this.#isAbove(1)) this.#makeRoom()
+  }
+
+  #isAbove(part: number): boolean {
+    return this.#entries.size > part * maxEntries || this.#bytes > part * maxBytes
+  }
+
+  /** Evicts many entries at once, because each iterator of a `Map` first passes the gaps of all earlier evictions. */
+  #makeRoom(): void {
     for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size <= maxEntries && this.#bytes <= maxBytes) return
+      if (!this.#isAbove(0.95)) return
       this.#evict(oldest)
     }
   }

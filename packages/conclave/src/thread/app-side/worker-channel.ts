@@ -44,7 +44,7 @@ interface OpenRequest {
 const nothingMore: SeriesPart = { type: 'part', series: 0, isLast: true }
 
 /** Messages that are not answers. They go to the listener. */
-export type PeerMessage = Exclude<ToApplication, { readonly type: 'reply' | 'part' }>
+export type PeerMessage = Exclude<ToApplication, { readonly type: 'reply' | 'znode' | 'part' }>
 
 /** The worker, and the channels to it. */
 export interface ThreadParts {
@@ -316,6 +316,8 @@ export class WorkerChannel {
     switch (message.type) {
       case 'reply':
         return this.#settle(message.number, message.reply)
+      case 'znode':
+        return this.#settle(message.number, { value: message.znode })
       case 'part': {
         const reading = this.#partReceivers.get(message.series)
         this.#partReceivers.delete(message.series)

@@ -14,7 +14,7 @@ import type {
   WatchEvent,
   Zxid,
 } from '@conclave/core/internal'
-import type { Change, Depth } from '@conclave/core'
+import type { Change, Depth, ReadResult } from '@conclave/core'
 import type { DatabaseLogin } from '../../archive/url/database-password.ts'
 import type { StateRead } from '../../session/local/applied-state.ts'
 import type { Query } from '../../peer/monitoring/inspection.ts'
@@ -142,6 +142,8 @@ export type ToApplication =
   | { readonly type: 'lapsed' }
   | { readonly type: 'applied'; readonly zxid: Zxid }
   | { readonly type: 'reply'; readonly number: number; readonly reply: Reply }
+  /** The reply to a `get` or `find` that has found its znode. */
+  | { readonly type: 'znode'; readonly number: number; readonly znode: ReadResult }
   | SeriesPart
   | {
       readonly type: 'event'

@@ -1,15 +1,18 @@
 /**
- * Encodes the worker's messages to the application's thread as a `Packet`. Replies to writes and empty results are
- * frequent, so they are written field by field. Everything else uses structured cloning.
+ * Encodes the worker's messages to the application's thread as a `Packet`. Replies to writes, znodes and empty results
+ * are frequent, so they are written field by field. Everything else uses structured cloning.
  */
-import type {
-  Delivery,
-  OperationResult,
-  SessionId,
-  Stat,
-  WriteResult,
-  Zxid,
+import {
+  copyOfData,
+  noSession,
+  type Delivery,
+  type OperationResult,
+  type SessionId,
+  type Stat,
+  type WriteResult,
+  type Zxid,
 } from '@conclave/core/internal'
+import { publicStat } from '../../session/local/session-results.ts'
 import type { Mail, ToApplication } from './messages.ts'
 import { PacketReader, PacketWriter, type Packet } from './packet.ts'
 
@@ -17,7 +20,7 @@ import { PacketReader, PacketWriter, type Packet } from './packet.ts'
  * The type tag that starts each message. `noBeginning`: a watch has no initial changes. `noValue`: a reply of
  * `undefined`.
  */
-const tags = { cloned: 0, deliver: 1, noBeginning: 2, noValue: 3 } as const
+const tags = { cloned: 0, deliver: 1, noBeginning: 2, noValue: 3, znode: 4 } as const
 /** The type tag that starts the result of a write. */
 const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
 const noChanges = [] as const
@@ -44,6 +47,11 @@ function write(message: ToApplication): void {
     writer.number(message.to)
     writer.number(message.items.length)
     for (const item of message.items) writeDelivery(item)
+  } else if (message.type === 'znode' && message.znode.stat.ephemeralOwner === undefined) {
+    writer.number(tags.znode)
+    writer.number(message.number)
+    writer.data(message.znode.data)
+    writeStat({ ...message.znode.stat, ephemeralOwner: noSession })
   } else if (message.type === 'part' && message.isLast && message.changes?.length === 0) {
     writer.number(tags.noBeginning)
     writer.number(message.series)
@@ -67,6 +75,11 @@ function read(reader: PacketReader): ToApplication {
       const items: Delivery[] = []
       for (let left = reader.number(); left > 0; left -= 1) items.push(readDelivery(reader))
       return { type: 'deliver', to, items }
+    }
+    case tags.znode: {
+      const number = reader.number()
+      const data = reader.data(copyOfData) as Uint8Array
+      return { type: 'znode', number, znode: { data, stat: publicStat(readStat(reader)) } }
     }
     case tags.noBeginning:
       return { type: 'part', series: reader.number(), changes: noChanges, isLast: true }

@@ -100,13 +100,13 @@ export class PacketReader {
   }
 
   /** Returns a copy, which does not keep the packet in memory. */
-  data(): Uint8Array | null {
+  data(copy = copyOfWrittenData): Uint8Array | null {
     const length = this.number()
     if (length === absent) return null
     if (length === cloned) return this.clone() as Uint8Array
     const from = 8 * this.#at
     this.#at += Math.ceil(length / 8)
     this.#bytes ??= new Uint8Array(this.#numbers.buffer)
-    return copyOfWrittenData(this.#bytes, from, from + length)
+    return copy(this.#bytes, from, from + length)
   }
 }

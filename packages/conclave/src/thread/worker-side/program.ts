@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
+import type { ReadResult } from '@conclave/core'
 import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
@@ -98,8 +99,9 @@ class PeerService {
         return this.#sessions.submit(message.event)
       case 'ask':
         this.#sessions.tellAllGaps()
-        void this.#answer(message.number, message.request)
-        return
+        if (message.request.type === 'read')
+          return this.#answerRead(message.number, message.request)
+        return void this.#answer(message.number, message.request)
       case 'cancel':
         this.#controllers.get(message.number)?.abort()
         return
@@ -146,12 +148,21 @@ class PeerService {
     this.#answerNow(number, { value })
   }
 
-  async #answer(number: number, request: WorkerRequest): Promise<void> {
+  #answerRead(number: number, request: WorkerRequest & { readonly type: 'read' }): void {
+    const reply = this.#replyNow(request)
+    const { type } = request.read
+    const hasZnode = (type === 'get' || type === 'find') && reply.error === undefined
+    const znode = hasZnode ? (reply.value as ReadResult | undefined) : undefined
+    this.#outbox.add(znode ? { type: 'znode', number, znode } : { type: 'reply', number, reply })
+  }
+
+  async #answer(
+    number: number,
+    request: Exclude<WorkerRequest, { readonly type: 'read' }>,
+  ): Promise<void> {
     let reply: Reply
     try {
-      const value =
-        request.type === 'read' ? this.#read(request) : this.#startRequest(number, request)
-      reply = { value: value instanceof Promise ? await value : value }
+      reply = { value: await this.#startRequest(number, request) }
     } catch (error) {
       reply = { error: packError(error) }
     }
@@ -199,7 +210,7 @@ class PeerService {
     try {
       switch (request.type) {
         case 'read':
-          return { value: this.#read(request) }
+          return { value: this.#started.driver.state.answerNow(request.read, request.identities) }
         case 'status':
           return { value: peer.status() }
         case 'renewCertificates':
@@ -209,10 +220,6 @@ class PeerService {
     } catch (error) {
       return { error: packError(error) }
     }
-  }
-
-  #read({ read, identities }: WorkerRequest & { readonly type: 'read' }): unknown {
-    return this.#started.driver.state.answerNow(read, identities)
   }
 }
 
