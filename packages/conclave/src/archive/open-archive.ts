@@ -1,34 +1,22 @@
 /** Opens the archive that the option `backup` names. */
-import { machineClock, warn } from '@conclave/runtime'
+import { machineClock } from '@conclave/runtime'
 import { Archive, FolderObjectStore, type ObjectStore } from '@conclave/storage'
 import type { ArchiveLocation, ArchivePlace } from './url/archive-options.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { AzureObjectStore } from './clouds/azure-object-store.ts'
 import { GoogleObjectStore } from './clouds/google-object-store.ts'
 import { S3ObjectStore } from './clouds/s3-object-store.ts'
-import { PostgresObjectStore, type OnPublishing } from './postgres/postgres-object-store.ts'
+import { PostgresObjectStore } from './postgres/postgres-object-store.ts'
 import { briefBytes, TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
-export function openArchive(
-  { place }: ArchiveLocation,
-  onPublishing = publishingWarner(warn),
-): Archive {
-  return new Archive(new TimedObjectStore(openObjectStore(place, onPublishing), machineClock), () =>
+export function openArchive({ place }: ArchiveLocation): Archive {
+  return new Archive(new TimedObjectStore(openObjectStore(place), machineClock), () =>
     systemEntropy.seed(),
   )
 }
 
-/** Warns only once, because a replica that may not create the table keeps trying. */
-export function publishingWarner(emit: typeof warn): OnPublishing {
-  let hasWarned = false
-  return (advice) => {
-    if (!hasWarned) emit('CONCLAVE_TABLE_PUBLISHED', advice)
-    hasWarned = true
-  }
-}
-
-function openObjectStore(place: ArchivePlace, onPublishing: OnPublishing): ObjectStore {
+function openObjectStore(place: ArchivePlace): ObjectStore {
   switch (place.type) {
     case 'file':
       return new FolderObjectStore(place.path)
@@ -39,6 +27,6 @@ function openObjectStore(place: ArchivePlace, onPublishing: OnPublishing): Objec
     case 'az':
       return new AzureObjectStore(place)
     case 'postgres':
-      return new PostgresObjectStore(place, briefBytes, onPublishing)
+      return new PostgresObjectStore(place, briefBytes)
   }
 }

@@ -13,13 +13,11 @@ const maxAgeMs = 60_000
 export async function bucketFindings(url: string, { signal }: Limits): Promise<readonly Finding[]> {
   const { checkBackup } = await import('conclave/backup')
   const checks = await checkBackup(url, { signal })
-  const warned = (access: string): string =>
-    access === 'write' ? 'backup: publications' : 'backup: weak settings'
   return checks.flatMap(({ access, failure, warning }) => [
     failures(`backup: failures to ${access}`, failure),
     ...(warning === undefined
       ? []
-      : [{ ...failures(warned(access), warning), ok: true, isWarning: true }]),
+      : [{ ...failures('backup: weak settings', warning), ok: true, isWarning: true }]),
   ])
 }
 

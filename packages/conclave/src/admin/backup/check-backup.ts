@@ -13,24 +13,16 @@ export interface BackupCheck {
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
-  /**
-   * What works, but is unsafe. With `read`: that a database's certificate is not verified. With `write`: that creating the table
-   * could stop a logical replication, so no write was tried.
-   */
+  /** What works, but is unsafe. With `read`: that a database's certificate is not verified. */
   readonly warning?: string
 }
-
-/** Ends a check that would harm the database. */
-class NotTried extends Error {}
 
 const unverified =
   "the database's certificate is not verified, so whoever can redirect the connection can read and change the data: add sslmode=verify-full to the URL, and sslrootcert=FILE for a private authority"
 
 /** Tries each kind of request that a peer makes to `backup`, a URL as for `open`. Changes no data. */
 export function checkBackup(backup: string, call?: Call): Promise<readonly BackupCheck[]> {
-  return usingArchive('checkBackup()', backup, call, work, (advice) => {
-    throw new NotTried(`no write was tried: ${advice}`)
-  })
+  return usingArchive('checkBackup()', backup, call, work)
 
   async function work(
     archive: Archive,
@@ -47,19 +39,13 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
     for (const [access, attempt] of attempts) {
       checks.push({
         access,
-        ...(await attempt().then(() => ({ failure: undefined }), outcomeOf)),
+        failure: await attempt().then(() => undefined, messageOf),
         ...(access === 'read' && isUnverified && { warning: unverified }),
       })
     }
     refuseAborted(call, 'checkBackup()')
     return checks
   }
-}
-
-function outcomeOf(error: unknown): Omit<BackupCheck, 'access'> {
-  return error instanceof NotTried
-    ? { failure: undefined, warning: error.message }
-    : { failure: messageOf(error) }
 }
 
 async function checkData(archive: Archive): Promise<void> {

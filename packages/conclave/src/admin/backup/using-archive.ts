@@ -7,7 +7,6 @@ import { archiveOption, type ArchiveLocation } from '../../archive/url/archive-o
 import { registryKeys } from '../../options/discovery-options.ts'
 import { resolveCall } from '../../options/options.ts'
 import { openArchive } from '../../archive/open-archive.ts'
-import type { OnPublishing } from '../../archive/postgres/postgres-object-store.ts'
 import {
   cancellationError,
   onCancelled,
@@ -21,7 +20,6 @@ export async function usingArchive<T>(
   backup: string,
   given: Call | undefined,
   work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
-  onPublishing?: OnPublishing,
 ): Promise<T> {
   const [location, call] = [archiveOption(backup, 'backup', registryKeys), resolveCall(given)]
   if (location === null)
@@ -31,7 +29,7 @@ export async function usingArchive<T>(
       "expected a URL such as 'postgres://host/shop' or 's3://bucket/shop'",
     )
   refuseAborted(call, what)
-  const archive = openArchive(location, onPublishing)
+  const archive = openArchive(location)
   let cancellation: Cancellation | undefined
   const release = onCancelled(call, machineClock, (one) => {
     cancellation = one

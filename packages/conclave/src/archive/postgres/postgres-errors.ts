@@ -2,7 +2,7 @@
 import { messageOf } from '@conclave/core/internal'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
-import { columns } from './postgres-statements.ts'
+import { statementsFor } from './postgres-statements.ts'
 
 /** The source of the password has failed. The message has its own advice. */
 export class NoPassword extends Error {}
@@ -41,13 +41,11 @@ export function postgresFailure(error: unknown, place: PostgresTable, isCreating
   return failure(advice, error)
 }
 
-/** Says what the subscribers of these publications need for the new table. */
-export function adviceOnPublications(
-  names: readonly string[],
-  { schema, table }: PostgresTable,
-): string {
-  const statements = `CREATE SCHEMA IF NOT EXISTS "${schema}"; CREATE TABLE "${schema}"."${table}" (${columns})`
-  return `the new table ${schema}.${table} stops the logical replication to each subscriber that lacks it, because the publication ${names.join(', ')} includes new tables. Run this on every subscriber: \`${statements}\``
+/** Says how to create a table that these publications would include. */
+export function adviceOnPublications(names: readonly string[], place: PostgresTable): string {
+  const { login, schema, table } = place
+  const statement = statementsFor(place).createTable.replace(/\s+/g, ' ')
+  return `the table ${schema}.${table} was not created, because the publication ${names.join(', ')} would include it, and a subscriber that lacks it would stop applying all changes. Run this on every subscriber, and then in this database as ${JSON.stringify(login.user)}: \`${statement}\``
 }
 
 function adviceOnStatement(

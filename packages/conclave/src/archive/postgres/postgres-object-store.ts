@@ -22,9 +22,6 @@ import { statementsFor, type Statements } from './postgres-statements.ts'
 /** The requests with a short time limit have their own connection, so a renewal of the head never waits behind a snapshot. */
 type LaneName = 'brief' | 'bulk'
 
-/** Called before the table is created, if that would publish it. If it throws, the write fails and creates nothing. */
-export type OnPublishing = (advice: string) => void
-
 const maxAttempts = 4
 /** The statements for which a missing table is created. */
 const creating = new Set<keyof Statements>(['put', 'putAll', 'insert'])
@@ -34,18 +31,17 @@ export class PostgresObjectStore implements ObjectStore {
   readonly #table: PostgresTable
   readonly #briefBytes: number
   readonly #statements: Statements
-  readonly #onPublishing: OnPublishing | undefined
   readonly #passwords: PostgresPasswords
   readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
+  #hasSeenTable = false
 
   /** An object of up to `briefBytes` is written with a short time limit. */
-  constructor(table: PostgresTable, briefBytes: number, onPublishing?: OnPublishing) {
+  constructor(table: PostgresTable, briefBytes: number) {
     const driver = loadSdk('pg', 'a URL with postgres://') as Driver
     this.database = { isMoveTarget: table.isMoveTarget }
     this.#table = table
     this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
-    this.#onPublishing = onPublishing
     this.#passwords = new PostgresPasswords(table.login)
     const hosts = new PostgresHosts(table.login.servers)
     const shared = { driver, login: table.login, hosts, passwords: this.#passwords }
@@ -151,7 +147,13 @@ export class PostgresObjectStore implements ObjectStore {
     const lane = this.#lanes[laneName]
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await lane.query(this.#statements[name], [this.#table.prefix, ...values], signal)
+        const rows = await lane.query(
+          this.#statements[name],
+          [this.#table.prefix, ...values],
+          signal,
+        )
+        this.#hasSeenTable = true
+        return rows
       } catch (error) {
         const isMissing = isMissingTable(error)
         if (isMissing && !creating.has(name)) return []
@@ -163,15 +165,21 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async #createTable(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
-    // A role that may not read the catalog can still create the table.
-    const found = await lane.query(this.#statements.publications, [], signal).catch(() => [])
-    const names = found.map((row) => row['pubname'] ?? '')
-    if (names.length > 0) this.#onPublishing?.(adviceOnPublications(names, this.#table))
+    // Subscribers keep a table that was dropped here, and a running service must upload its data again.
+    if (!this.#hasSeenTable) await this.#refusePublished(lane, signal)
     try {
       await lane.query(this.#statements.createTable, [], signal)
     } catch (error) {
       if (!isLostCreation(error)) throw postgresFailure(error, this.#table, true)
     }
+  }
+
+  /** Throws if a new table would be published. Only the operator can know that all subscribers have it. */
+  async #refusePublished(lane: PostgresLane, signal: AbortSignal | undefined): Promise<void> {
+    // A role that may not read the catalog can still create the table.
+    const found = await lane.query(this.#statements.publications, [], signal).catch(() => [])
+    const names = found.map((row) => row['pubname'] ?? '')
+    if (names.length > 0) throw new Error(adviceOnPublications(names, this.#table))
   }
 }
 

@@ -27,7 +27,7 @@ export type Statements = Readonly<
   >
 >
 
-export const columns =
+const columns =
   'prefix text COLLATE "C", key text COLLATE "C", id text NOT NULL, origin text NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (prefix, key)'
 const atKey = 'prefix = $1 AND key = $2'
 /** Keys are ASCII. Unlike LIKE, a range uses the index for any parameter. */

@@ -12,7 +12,7 @@ import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
 import { schemaWarner } from '../../archive/schema-warning.ts'
 import { moveWarner } from '../../archive/move-note.ts'
-import { openArchive, publishingWarner } from '../../archive/open-archive.ts'
+import { openArchive } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
 import { snapshotWarning } from '../driver/snapshot-repair.ts'
@@ -72,7 +72,7 @@ export async function openHere(
   const memory = new MemoryWatch({ container, shared, limitsTree, warn: emitWarning })
   const disk = new DiskWatch(options, emitWarning)
   const segmentBytes = segmentBytesFor(await freeBytesOf(dir), container?.().limitBytes)
-  const archive = options.archive && openArchive(options.archive, publishingWarner(emitWarning))
+  const archive = options.archive && openArchive(options.archive)
   const clients = new PeerPortClients()
   const started = await startPeer(options, {
     onLoading: (treeBytes) => memory.onLoading(treeBytes, machineClock.nowMs()),

@@ -1,6 +1,6 @@
 /** A publication that includes new tables would carry Conclave's to subscribers that lack it. */
 import { checkBackup } from 'conclave/backup'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { newOwner, objectStoreAt, urlOf } from './databases.ts'
 
@@ -9,37 +9,43 @@ afterAll(() => server.close())
 const [{ version } = { version: 0 }] = await server.query<{ version: number }>(
   "SELECT current_setting('server_version_num')::int AS version",
 )
+const bytes = Buffer.from('bytes')
 
-/** Returns the check of writes after these statements, and whether it has created the table. */
+/** Returns the failures of `checkBackup` after these statements, and whether it has created the table. */
 async function checkAfter(statements: string) {
   const name = await newOwner(server)
   await server.query(`CREATE SCHEMA conclave AUTHORIZATION ${name}; ${statements}`, name)
   const checks = await checkBackup(urlOf(server, name))
-  expect(checks.flatMap(({ failure }) => failure ?? [])).toEqual([])
   const tables = await server.query("SELECT FROM pg_tables WHERE schemaname = 'conclave'", name)
-  const warning = checks.find(({ access }) => access === 'write')?.warning
-  return { name, warning, hasTable: tables.length > 0 }
+  const failures = checks.flatMap(({ failure }) => failure ?? [])
+  return { name, failures, hasTable: tables.length > 0 }
 }
 
-test('beside a publication of all tables, checkBackup creates nothing, and a write warns of the step', async () => {
-  const {
-    name,
-    warning = '',
-    hasTable,
-  } = await checkAfter('CREATE PUBLICATION reports FOR ALL TABLES')
-  expect(warning).toContain('the publication reports')
+test('beside a publication of all tables, writes are refused until the operator has created the table', async () => {
+  const { name, failures, hasTable } = await checkAfter('CREATE PUBLICATION reports FOR ALL TABLES')
+  expect(failures).toEqual([expect.stringContaining('the publication reports')])
   expect(hasTable).toBe(false)
-  const codes: unknown[] = []
-  const onWarning = ({ code }: NodeJS.ErrnoException): number => codes.push(code)
-  process.on('warning', onWarning)
-  onTestFinished(() => void process.off('warning', onWarning))
+  const store = objectStoreAt(urlOf(server, name))
+  await expect(store.put('a', bytes)).rejects.toThrow(failures[0])
 
-  await objectStoreAt(urlOf(server, name)).put('a', Buffer.from('bytes'))
+  await server.query(`SET ROLE ${name}; ${/`(.*)`/.exec(failures[0]!)![1]!}`, name)
 
-  expect(codes).toEqual(['CONCLAVE_TABLE_PUBLISHED'])
-  const subscriber = await newOwner(server)
-  await server.query(`SET ROLE ${subscriber}; ${/`(.*)`/.exec(warning)![1]!}`, subscriber)
-  await objectStoreAt(urlOf(server, subscriber)).put('a', Buffer.from('bytes'))
+  await store.put('a', bytes)
+  expect(await objectStoreAt(urlOf(server, name)).get('a')).toEqual(bytes)
+})
+
+test('a store creates its dropped table again, also beside a publication', async () => {
+  const name = await newOwner(server)
+  const store = objectStoreAt(urlOf(server, name))
+  await store.put('a', bytes)
+  await server.query(
+    'CREATE PUBLICATION reports FOR ALL TABLES; DROP SCHEMA conclave CASCADE',
+    name,
+  )
+
+  await store.put('b', bytes)
+
+  expect(await store.get('b')).toEqual(bytes)
 })
 
 test('a role that may not create the table fails the check, also beside a publication', async () => {
@@ -58,7 +64,7 @@ test.skipIf(version < 150_000)(
     expect(await checkAfter(`${publish} conclave`)).toMatchObject({ hasTable: false })
     expect(await checkAfter(`${publish} public`)).toMatchObject({
       hasTable: true,
-      warning: undefined,
+      failures: [],
     })
   },
 )
