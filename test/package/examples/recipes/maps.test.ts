@@ -12,7 +12,7 @@ test('a login code is valid for a minute, and attempts are counted', async () =>
 
   const codes = app.map<string>('login-codes')
   await codes.set(user, code, { ttlMs: 60_000 })
-  const isValid = (await codes.get(user, { read: 'linearizable' })) === code
+  const isValid = (await codes.get(user)) === code
 
   const attempts = app.map<number>('attempts', { ttlMs: 900_000 })
   const count = await attempts.increment(user)
