@@ -18,7 +18,10 @@ test('a mistaken call names the right one', async () => {
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
   const [fn, users] = [vi.fn(), app.channels('users')]
   const topic = app.topic('t') as { subscribe(...args: unknown[]): Promise<unknown> }
-  const untyped = app as unknown as Record<'counter' | 'lead', (...args: unknown[]) => unknown>
+  const untyped = app as unknown as Record<
+    'counter' | 'lead' | 'partitions',
+    (...args: unknown[]) => unknown
+  >
   const mistakes = [
     [() => app.map('m').set('k', 1, { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
     [async () => app.map('m', { ttl: 5 } as never), 'BAD_OPTION', 'write ttlMs'],
@@ -30,6 +33,16 @@ test('a mistaken call names the right one', async () => {
     [() => app.map('m').delete('k', { durable: true } as never), 'BAD_OPTION', 'app.durable('],
     [async () => untyped.counter('c', { initial: 9 }), 'BAD_OPTION', 'option initial'],
     [async () => untyped.lead('l', fn, { retry: 3 }), 'BAD_OPTION', 'option retry'],
+    [
+      async () => untyped.partitions('p', { count: 1 }, fn, { weight: 2 }),
+      'BAD_OPTION',
+      'option weight',
+    ],
+    [
+      () => users.subscribe({ prefix: 'a', onGap: fn } as never, fn),
+      'BAD_OPTION',
+      'after the listener',
+    ],
     [async () => app.map('é'.repeat(1e6)), 'BAD_ARGUMENT', '…, with 1000000 characters'],
     [() => users.subscribe(/a/ as never, fn), 'BAD_ARGUMENT', '{ prefix }'],
     [() => users.subscribe('ada', undefined as never), 'BAD_ARGUMENT', 'expected a function'],

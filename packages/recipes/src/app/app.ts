@@ -129,6 +129,8 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #tables: Tables
   readonly #localLimiters: LocalLimiters
   readonly #windows = new Windows()
+  /** Resolves once the first attempt to register as a member has ended. */
+  readonly #registered: Promise<void>
   #topics: Topics | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
@@ -151,11 +153,11 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#localLimiters = new LocalLimiters(reconnecting, (name, options) =>
       this.topic(name, options),
     )
+    let onRegistered: () => void
+    this.#registered = new Promise((resolve) => (onRegistered = resolve))
     reconnecting.eachSession(membershipTask, async (session, signal) => {
-      const membership = await new Group(session, this.#membersPath, this.#context).join({
-        name: id,
-        ...details,
-      })
+      const group = new Group(session, this.#membersPath, this.#context)
+      const membership = await group.join({ name: id, ...details }).finally(onRegistered)
       try {
         await membership.stay(signal)
       } finally {
@@ -384,10 +386,17 @@ export class App<Peer = any> implements AsyncDisposable {
     name: string,
     options: PartitionOptions<Partition>,
     work: PartitionWork<Partition, Checkpoint>,
+  ): Work
+  partitions<Partition extends number | string, Checkpoint>(
+    name: string,
+    options: PartitionOptions<Partition>,
+    work: PartitionWork<Partition, Checkpoint>,
+    given?: unknown,
   ): Work {
     const path = this.#pathOf('partitions', name)
     checkPartitions(options)
     checkFunction(work, `partitions ${name}`)
+    checkOptions(given, [], `partitions ${name}`)
     const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
@@ -402,7 +411,11 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns all processes that have joined and whose sessions live, the oldest first. */
   members(call?: Call): Promise<readonly Member[]> {
-    return this.#group.members(call)
+    return this.#reconnecting.during('members()', call, async (signal) => {
+      // `join` does not wait for the registration, but the list must have this process.
+      await orAborted(this.#registered, signal)
+      return this.#group.members({ read: (call as ReadOptions | undefined)?.read, signal })
+    })
   }
 
   /**

@@ -1,7 +1,14 @@
 /** Checks the arguments that logged and direct channels share. `name` is for errors, such as `channels users`. */
 import { CoordinationError } from '@conclave/core'
 import { showType } from '@conclave/core/internal'
-import { badOption, callKeys, checkCallOptions, isRecord, type Route } from '@conclave/runtime'
+import {
+  badOption,
+  badSecretOption,
+  callKeys,
+  checkCallOptions,
+  isRecord,
+  type Route,
+} from '@conclave/runtime'
 import { checkFunction } from '../support/option-checks.ts'
 
 const listenerKeys = ['onGap', ...callKeys]
@@ -29,9 +36,13 @@ export function checkSubscription(
 
 function routeOf(name: string, channel: unknown): Route {
   if (typeof channel === 'string') return channel
-  const prefix = isRecord(channel) ? channel['prefix'] : undefined
-  if (typeof prefix === 'string') return { prefix }
-  throw badChannel(name, channel, 'a string, or { prefix } with a string')
+  const { prefix, ...others } = isRecord(channel) ? channel : {}
+  if (typeof prefix !== 'string')
+    throw badChannel(name, channel, 'a string, or { prefix } with a string')
+  const [key] = Object.entries(others).find(([, value]) => value !== undefined) ?? []
+  if (key === undefined) return { prefix }
+  const advice = 'the first argument takes only prefix: pass options after the listener'
+  throw badSecretOption(key, others[key], advice)
 }
 
 function badChannel(name: string, channel: unknown, expected: string): CoordinationError {
