@@ -1,6 +1,15 @@
 /** C12: linearizable reads from a replica's memory. Times are virtual. */
 import { makeZxid, noLease } from '@conclave/core/internal'
-import { join, type App } from 'conclave/recipes'
+import {
+  Election,
+  JobControl,
+  join,
+  listPlans,
+  Lock,
+  PlanControl,
+  Semaphore,
+  type App,
+} from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { SharedPeerState } from '../src/thread/messages/shared-state.ts'
@@ -130,13 +139,29 @@ describe("a read of a map with read: 'local'", () => {
   })
 })
 
-test('holder, leader and a stored schedule are read linearizably, and from memory', async () => {
+test('holders, leaders, jobs and stored schedules are read linearizably, and from memory', async () => {
   await using group = await ensemble()
   const { ids, apps } = await readersOf(group)
+  const session = await apps[2]!.session()
+  const job = apps[2]!.schedule('x', '0 3 * * *', () => undefined)
+  await group.advance(200)
+  const plan = new PlanControl(session, '/shop/schedules/x', 'key')
   const reads = (): Promise<unknown>[] => [
     apps[2]!.holder('x'),
     apps[2]!.leader('x'),
     apps[2]!.schedules('x').get('key'),
+    apps[2]!.schedules('x').list(),
+    apps[2]!.onceRecord('x'),
+    job.lastRun(),
+    job.nextRun(),
+    new JobControl(session, '/shop/jobs/x').history(),
+    new Lock(session, '/lock').holder(),
+    new Lock(session, '/lock').waiters(),
+    new Semaphore(session, '/semaphore', 2).holders(),
+    new Election(session, '/election').leader(),
+    plan.get(),
+    plan.history(),
+    listPlans(session, '/shop/schedules/x'),
   ]
   expect(await timed(group, Promise.all(reads()))).toMatchObject({ ms: 0 })
 

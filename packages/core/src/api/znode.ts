@@ -142,7 +142,7 @@ export interface CreateOptions extends Call {
 export interface ReadOptions extends Call {
   /**
    * How fresh the result must be. `local`: as this peer has applied it. `linearizable`: with every write that
-   * was acknowledged before the call. Default: `local`.
+   * was acknowledged before the call. Default: `linearizable` for recipes, but `local` for a session, a `Group` and `overview`.
    */
   readonly read?: Consistency | undefined
 }

@@ -192,8 +192,7 @@ export class AppLocks {
     return this.#reconnecting.during(what, options, (signal) =>
       inSession(this.#reconnecting, signal, async (session) => {
         const { queue } = requestIn(session)
-        const read = options?.read ?? 'linearizable'
-        return (await queue.contenders(0, 1, { read, signal }))[0]
+        return (await queue.contenders(0, 1, { read: options?.read, signal }))[0]
       }),
     )
   }

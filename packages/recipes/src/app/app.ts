@@ -370,10 +370,7 @@ export class App<Peer = any> implements AsyncDisposable {
     const path = this.#pathOf('leaders', name)
     return this.#reconnecting.during(`leader ${name}`, options, (signal) =>
       inSession(this.#reconnecting, signal, (session) =>
-        new Election(session, path, this.#queueOptions).leader({
-          read: options?.read ?? 'linearizable',
-          signal,
-        }),
+        new Election(session, path, this.#queueOptions).leader({ read: options?.read, signal }),
       ),
     )
   }

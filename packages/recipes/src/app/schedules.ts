@@ -145,12 +145,12 @@ export function beginSchedules<Data>(
     async get(key, read) {
       const znode = schedulePath(path, key)
       return perform('during', read, ({ session }, signal) =>
-        describeSchedule<Data>(session, znode, { read: read?.read ?? 'linearizable', signal }),
+        describeSchedule<Data>(session, znode, { read: read?.read, signal }),
       )
     },
     async list(given = {}) {
       checkCallOptions(given, ['after', 'limit', 'read', ...callKeys])
-      const { after, limit, read = 'linearizable' } = given
+      const { after, limit, read } = given
       return perform(
         'during',
         { signal: given.signal, timeoutMs: given.timeoutMs },
@@ -182,7 +182,7 @@ function controlsOf(
   ): Promise<T> =>
     reconnecting.during(what, options, async (signal) => {
       const control = await controlOf(key, signal)
-      return orAborted(task(control, { signal, read: options?.read ?? 'linearizable' }), signal)
+      return orAborted(task(control, { signal, read: options?.read }), signal)
     })
   return {
     runNow: operation('runNow'),

@@ -11,6 +11,7 @@ import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from '../lock/queue.ts'
 import { Deadline } from '../support/calls/deadline.ts'
+import { latestRead } from '../support/calls/latest-read.ts'
 import { changesOf, readLeader, type Leader } from './leader-changes.ts'
 import { HeldLeadership, type Leadership } from './leadership.ts'
 
@@ -72,8 +73,8 @@ export class Election {
   }
 
   /** Returns the leader; `undefined` if there is none. */
-  leader(options?: ReadOptions): Promise<Leader | undefined> {
-    return readLeader(this.#queue, options)
+  async leader(options?: ReadOptions): Promise<Leader | undefined> {
+    return readLeader(this.#queue, latestRead(options))
   }
 
   /**

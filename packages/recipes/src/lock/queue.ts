@@ -8,6 +8,7 @@ import { childPath, validatePath } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import { orUnknown } from '../support/writes/unknown-outcome.ts'
 import { remainingLimits } from '../support/calls/deadline.ts'
+import { latestRead } from '../support/calls/latest-read.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
@@ -87,7 +88,8 @@ export class ContenderQueue {
   }
 
   /** Reads who the contenders are, from the position `from` to the one before `to`. */
-  async contenders(from: number, to: number, options?: ReadOptions): Promise<Contender[]> {
+  async contenders(from: number, to: number, given?: ReadOptions): Promise<Contender[]> {
+    const options = latestRead(given)
     const remaining = remainingLimits(options, this.clock)
     for (let call = options; ; call = remaining()) {
       const names = (await this.names(call)).slice(from, to)

@@ -36,7 +36,7 @@ export async function jobPage(
   { path, query, isWritable, nowMs }: JobQuery,
 ): Promise<Markup> {
   const job = await readJob(session, path)
-  const history = await new JobControl(session, path).history({ timeoutMs })
+  const history = await new JobControl(session, path).history({ read: 'local', timeoutMs })
   return html`
     <section>
       <h2 class="title">${job.name} <span class="count">${job.group}</span></h2>

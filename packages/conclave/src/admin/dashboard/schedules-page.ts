@@ -40,8 +40,8 @@ export async function schedulePage(
 ): Promise<Markup> {
   const control = new PlanControl(session, path, key)
   const [schedule, history] = await Promise.all([
-    control.get({ timeoutMs }),
-    control.history({ timeoutMs }),
+    control.get({ read: 'local', timeoutMs }),
+    control.history({ read: 'local', timeoutMs }),
   ])
   if (schedule === undefined)
     throw new CoordinationError('NO_NODE', `there is no plan ${key} at ${path}`)
@@ -65,6 +65,7 @@ export async function schedulesPage(
   const { plans: schedules, next } = await listPlans(session, path, {
     after,
     limit: pageSize,
+    read: 'local',
     timeoutMs,
   })
   const lost = [

@@ -12,6 +12,7 @@ import { codeOf } from '../../support/error-codes.ts'
 import { checkFunction } from '../../support/option-checks.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
 import { sessionsOf } from '../../support/calls/sessions.ts'
+import { latestRead } from '../../support/calls/latest-read.ts'
 import { Supervisor } from '../../support/ownership/supervisor.ts'
 import { recordOf, type RunRecord } from '../runs/run-record.ts'
 import { RunZnode, type Runner } from '../runs/run-znode.ts'
@@ -78,7 +79,9 @@ export class Once {
 
   /** Reads the state of the function's last run. Returns `undefined` if it was never begun, or has expired. */
   async record(options?: ReadOptions): Promise<OnceRecord | undefined> {
-    const reading = await new RunZnode(this.#session, this.path, this.#runner).read(options)
+    const reading = await new RunZnode(this.#session, this.path, this.#runner).read(
+      latestRead(options),
+    )
     if (reading === undefined || hasExpired(reading, this.#runner.clock.now())) return undefined
     const { stored } = reading
     const record = recordOf(stored)

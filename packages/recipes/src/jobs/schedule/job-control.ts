@@ -9,6 +9,7 @@ import {
 import { validatePath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { latestRead } from '../../support/calls/latest-read.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { allRuns, jobRecordOf, type JobRecord } from '../runs/history.ts'
@@ -62,14 +63,14 @@ export class JobControl {
 
   /** Reads the last attempt, which may still be running. Returns `undefined` if there was none. */
   async lastRun(options?: ReadOptions): Promise<JobRecord | undefined> {
-    const reading = await this.#read(options)
+    const reading = await this.#read(latestRead(options))
     return reading && jobRecordOf(reading.stored)
   }
 
   /** Reads the last attempt and the job's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
     const remaining = remainingLimits(options, this.#runner.clock)
-    const reading = await this.#read(options)
+    const reading = await this.#read(latestRead(options))
     if (reading === undefined) return []
     const { details } = await readDetails(this.#session, this.path, {
       read: options?.read,

@@ -8,6 +8,7 @@
  */
 import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { latestRead } from '../../support/calls/latest-read.ts'
 import type { Grace } from '../../support/calls/grace.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 import { isConflict, isTransient } from '../../support/writes/retry.ts'
@@ -133,7 +134,7 @@ export class JobLoop {
   async nextRun(session: Session, options?: ReadOptions): Promise<Date | undefined> {
     const { path, schedule, runner } = this.#job
     const remaining = remainingLimits(options, runner.clock)
-    const record = await new RunZnode(session, path, runner).read(options)
+    const record = await new RunZnode(session, path, runner).read(latestRead(options))
     const { details } = await readDetails(session, path, { read: options?.read, ...remaining() })
     const nowMs = runner.clock.now()
     const step = record && this.#nextStep(record, details, nowMs)

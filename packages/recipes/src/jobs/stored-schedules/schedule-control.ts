@@ -11,6 +11,7 @@ import {
 import { show, validatePath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
 import { systemClock } from '../../support/clock.ts'
+import { latestRead } from '../../support/calls/latest-read.ts'
 import { systemEntropy } from '../../support/entropy.ts'
 import type { Dependencies } from '../../support/writes/retry.ts'
 import { jobRecordOf, type JobRecord } from '../runs/history.ts'
@@ -63,7 +64,7 @@ export class PlanControl {
   /** Reads the last attempt and the schedule's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
     const { session, clock } = this.#dependencies
-    const found = await readWithRecord(session, this.path, options, clock)
+    const found = await readWithRecord(session, this.path, latestRead(options), clock)
     return found === undefined ? [] : runsOf(found.record).flatMap((one) => jobRecordOf(one) ?? [])
   }
 

@@ -6,6 +6,7 @@ import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { remainingLimits } from '../../support/calls/deadline.ts'
+import { latestRead } from '../../support/calls/latest-read.ts'
 import { decodeJson } from '../../support/encoding/json-text.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy } from '../../support/entropy.ts'
@@ -91,20 +92,23 @@ export async function listPlans<Data = unknown>(
   validatePath(path)
   checkCallOptions(options, ['after', 'limit', 'read', ...callKeys])
   const { after, limit = 100, signal, timeoutMs } = options
-  const read = { read: options.read, signal, timeoutMs }
+  const call = { signal, timeoutMs }
+  const first = latestRead({ ...call, read: options.read })
   integerOption(limit, 'limit', limitBounds)
   const from = after === undefined ? { bucket: 0, name: '' } : placeOfKey(after)
   let paths: string[] = []
   for (let bucket = from.bucket; bucket < bucketCount && paths.length <= limit; bucket += 1) {
     const folder = bucketPath(path, bucket)
-    const names = (await childrenOf(session, folder, read)).sort()
+    // Later reads of the session are at least as fresh as the first.
+    const names = (await childrenOf(session, folder, bucket === from.bucket ? first : call)).sort()
     const later = names.filter((name) => bucket > from.bucket || name > from.name)
     paths = paths.concat(later.slice(0, limit + 1).map((name) => childPath(folder, name)))
   }
   const schedules: StoredPlan<Data>[] = []
+  const local = { ...call, read: 'local' } as const
   for (let at = 0; at < Math.min(limit, paths.length); at += batchSize) {
     const batch = paths.slice(at, Math.min(at + batchSize, limit))
-    const found = await Promise.all(batch.map((one) => describeSchedule<Data>(session, one, read)))
+    const found = await Promise.all(batch.map((one) => describeSchedule<Data>(session, one, local)))
     schedules.push(...found.filter((one) => one !== undefined))
   }
   return {
@@ -120,7 +124,7 @@ export async function describeSchedule<Data>(
   options?: ReadOptions,
   clock?: Clock,
 ): Promise<StoredPlan<Data> | undefined> {
-  const found = await readWithRecord(session, path, options, clock)
+  const found = await readWithRecord(session, path, latestRead(options), clock)
   return found && storedScheduleOf<Data>(path, found.reading, found.record)
 }
 
