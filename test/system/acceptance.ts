@@ -7,6 +7,7 @@ await runNamed('acceptance', {
   bucket: ['test/system/acceptance/bucket/run.ts', 'the option backup on a real object store'],
   registry: ['test/system/acceptance/registry/run.ts', 'shared storage as the ensemble'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
+  reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
   passwords: ['test/system/acceptance/passwords/run.ts', 'a database whose password expires'],
   stopping: ['test/system/acceptance/stopping.ts', "the README's program under signals"],
   rollouts: ['test/system/acceptance/web-rollouts/run.ts', 'web frameworks in a rollout'],

@@ -11,6 +11,7 @@ import { checkEvidence } from '../../faults/oracle.ts'
 import { Random } from '../../faults/random.ts'
 import type { ZnodeRead } from '../../faults/read-all.ts'
 import { readRecordings } from '../../faults/recorder.ts'
+import { kills, silences } from '../registry/faults.ts'
 import type { Fleet } from '../registry/fleet.ts'
 import { seconds } from '../registry/history.ts'
 import type { StepsOf } from '../registry/program.ts'
@@ -20,13 +21,6 @@ export interface Extent {
   /** Without a limit, each fault hits the leader once, and the follower once. */
   readonly maxFaultCount: number
 }
-
-/** Begins a fault, and returns the function that ends it. */
-type Fault = (
-  fleet: Fleet,
-  victim: number,
-  other: number,
-) => Promise<() => unknown> | (() => unknown)
 
 /** Around the moment of the casting vote, after it, and beyond a session's timeout. */
 const durationsMs = [
@@ -39,24 +33,6 @@ const pairingMs = 180_000
 
 const ask = <Answer>(fleet: Fleet, id: number, request: Request): Promise<Answer> =>
   fleet.ask(id, request, 60_000)
-
-const faults: Readonly<Record<string, Fault>> = {
-  async 'is killed, and replaced'(fleet, victim) {
-    await fleet.kill([victim])
-    return () => fleet.start().then(() => ask(fleet, fleet.ids.at(-1)!, 'begin'))
-  },
-  async 'is killed, and restarts'(fleet, victim) {
-    await fleet.kill([victim])
-    return () => fleet.restart(victim).then(() => ask(fleet, victim, 'begin'))
-  },
-  'is frozen': (fleet, victim) => fleet.freeze(victim),
-  'cannot send to the other': ({ subnet }, victim, other) =>
-    subnet.blackhole(victim, subnet.hostOf(other)),
-  'is cut off'({ subnet }, victim) {
-    subnet.cutOff(victim)
-    return () => subnet.reconnect(victim)
-  },
-}
 
 /** Waits until the clients of each of these replicas have written again. */
 async function progress(fleet: Fleet, ids: readonly number[]): Promise<void> {
@@ -91,7 +67,7 @@ export const histories: StepsOf<Extent> = async (fleet, say, { maxFaultCount }) 
   const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
   const random = new Random(seed)
   say(`SEED=${seed}`)
-  const plan = Object.entries(faults)
+  const plan = Object.entries({ ...kills, ...silences })
     .flatMap(([name, fault]) =>
       ['leader', 'follower'].map((role) => ({ name, fault, role, place: random.unit() })),
     )
@@ -112,10 +88,12 @@ export const histories: StepsOf<Extent> = async (fleet, say, { maxFaultCount }) 
     const [victim = 0, other = 0] = role === 'leader' ? ids : ids.toReversed()
     const [fromMs, upToMs] = random.pick(durationsMs)
     const durationMs = random.integer(fromMs, upToMs)
-    const end = await fault(fleet, victim, other)
+    const end = await fault(fleet, victim, [other])
     await sleep(durationMs)
     const endedMs = nowMs()
     await end()
+    const started = fleet.ids.find((id) => id !== other)!
+    if (name in kills) await ask(fleet, started, 'begin')
     await progress(fleet, fleet.ids)
     await fleet.settled(pairingMs)
     say(

@@ -1,0 +1,129 @@
+/**
+ * `npm run acceptance -- reads [--repeat N]`: three replicas read and write a map with default options, with the fleet of
+ * ../registry. They are upgraded from the last release, suffer one fault at a time, and are rolled out again. Their calls must be
+ * linearizable. `SEED` repeats the faults. Needs a build, root, iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`.
+ */
+import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { checkBlackBox } from '@conclave/sim'
+import { bundled } from '../../../support/processes/one-file.ts'
+import { sleep, until } from '../../../support/processes/waiting.ts'
+import { lastRelease } from '../../../support/releases.ts'
+import { Random } from '../../faults/random.ts'
+import { readRecordings } from '../../faults/recorder.ts'
+import { kills, silences } from '../registry/faults.ts'
+import { releasedReplica, type Fleet } from '../registry/fleet.ts'
+import { seconds } from '../registry/history.ts'
+import { program, type StepsOf } from '../registry/program.ts'
+import { isolate } from '../registry/subnet.ts'
+import { Runner } from '../runner.ts'
+import { emptyMap } from './map-history.ts'
+import type { Request } from './map-replica.ts'
+
+type Say = (line: string) => void
+
+interface Planned {
+  readonly name: keyof typeof faults
+  readonly role: 'leader' | 'follower'
+  readonly durationMs: number
+}
+
+const replica = 'test/system/acceptance/reads/map-replica.ts'
+const faults = { ...kills, ...silences }
+const minCallCount = 100_000
+/** Around the end of a read lease. */
+const shortMs = [350, 700] as const
+/** Beyond an election, and beyond the replacement of a silent voter. */
+const longMs = [2_500, 6_000] as const
+
+/** Returns each of the faults for the leader and for a follower, in random order. */
+function plan(
+  random: Random,
+  kinds: Partial<typeof faults>,
+  [fromMs, upToMs]: readonly [number, number],
+): Planned[] {
+  return (Object.keys(kinds) as Planned['name'][])
+    .flatMap((name) => (['leader', 'follower'] as const).map((role) => ({ name, role })))
+    .map((one) => ({ ...one, durationMs: random.integer(fromMs, upToMs), place: random.unit() }))
+    .sort((a, b) => a.place - b.place)
+}
+
+async function suffer(fleet: Fleet, { name, role, durationMs }: Planned, say: Say): Promise<void> {
+  const ids = await fleet.settled()
+  const [victim = 0, ...others] = role === 'leader' ? ids : ids.toReversed()
+  const end = await faults[name](fleet, victim, others)
+  await sleep(durationMs)
+  await end()
+  await fleet.settled()
+  say(`the ${role} ${victim} ${name}: ${seconds(durationMs)}`)
+}
+
+/** Waits until every replica holds a lease. A replica that has lagged gets none for 10 s. */
+async function leased(fleet: Fleet): Promise<void> {
+  const request: Request = 'reads-from-memory'
+  for (const id of fleet.ids)
+    await until(`replica ${id} reads from memory`, () => fleet.ask<boolean>(id, request, 20_000))
+}
+
+function judge(folder: string, say: Say): void {
+  const files = readdirSync(folder).filter((name) => name.endsWith('.calls'))
+  const { entries } = readRecordings(files.map((name) => join(folder, name)))
+  const calls = entries.filter((one) => one.type === 'call')
+  const answered = calls.filter(({ outcome }) => outcome === 'ok')
+  const reads = answered.filter(({ operation }) => operation.type === 'get')
+  const quick = reads.filter(({ calledAt, returnedAt }) => returnedAt! - calledAt <= 200)
+  say(
+    `${reads.length} reads, ${quick.length} of them within 0.2 ms; ${answered.length - reads.length} writes; ` +
+      `${calls.length - answered.length} calls without a result`,
+  )
+  const { verdict, problems, undecided } = checkBlackBox([...emptyMap, ...calls])
+  assert.equal(
+    verdict,
+    'ok',
+    [...problems, ...undecided.map((one) => `undecided: ${one}`)].join('\n'),
+  )
+  assert(answered.length >= minCallCount, `fewer than ${minCallCount} calls have succeeded`)
+  say('the history is linearizable')
+}
+
+const history: StepsOf<unknown> = async (fleet, say) => {
+  const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
+  const random = new Random(seed)
+  say(`SEED=${seed}`)
+  const [{ variables }, current] = [fleet, await bundled(replica)]
+  // The default read of 0.10.0 is local.
+  fleet.variables = { ...variables, READ: 'linearizable' }
+  fleet.program = await releasedReplica(replica)
+  await fleet.start(3)
+  await fleet.settled()
+
+  fleet.variables = variables
+  fleet.program = current
+  const duringUpgrade = plan(random, silences, longMs).slice(0, 2)
+  for (const id of fleet.ids) {
+    await fleet.start()
+    await fleet.stop([id])
+    say(`replica ${id} of ${lastRelease} is replaced`)
+    const fault = duringUpgrade.pop()
+    if (fault !== undefined) await suffer(fleet, fault, say)
+  }
+
+  for (const fault of [...plan(random, silences, shortMs), ...plan(random, faults, longMs)]) {
+    await leased(fleet)
+    await suffer(fleet, fault, say)
+  }
+
+  await leased(fleet)
+  await fleet.roll()
+  await leased(fleet)
+  say('all replicas are replaced again')
+  // The check blocks this process, through which the replicas reach their storage.
+  await fleet.stop(fleet.ids)
+  judge(fleet.folder, say)
+}
+
+isolate()
+const runner = new Runner<unknown>({ history: program('ipv4', history) }, {}, {})
+await runner.run(['history'])
+runner.finish()
