@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Definitions } from './spin.ts'
 
-type Invariant = 'B3' | 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14'
+type Invariant = 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14'
 
 export interface Check {
   readonly model: URL
@@ -46,61 +46,91 @@ function checksOf<Setting extends string>(
   ]
 }
 
+const ofCommits = checksOf('commits.pml', {
+  isLarge: true,
+  settings: {
+    bucket: { PLACE: 'BUCKET' },
+    'bucket-and-older-copies': { PLACE: 'BUCKET', HAS_COPIES: 1 },
+    'bucket-and-closing': { PLACE: 'BUCKET', CLOSES: 1 },
+    database: { PLACE: 'DATABASE', HAS_COPIES: 1, CLOSES: 1 },
+    standby: { PLACE: 'STANDBY' },
+  },
+  admitted: {},
+  rules: {
+    SAVE_BEFORE_COMMIT: ['database', 'B12'],
+    QUORUM_FIRST: ['standby', 'B12'],
+    OWN_VERSION: ['database', 'B12'],
+    NOT_WHEN_CLOSED: ['database', 'B12'],
+    ATOMIC_APPEND: ['database', 'B12'],
+    GET_AFTER_PUT: ['bucket', 'B12'],
+    SAVED_BY_ANSWER: ['standby', 'B12'],
+    CANCEL_IS_NO_ANSWER: ['standby', 'B12'],
+    TAIL_IS_DATA: ['database', 'B12'],
+    TAIL_FROM_END: ['bucket', 'B12'],
+    NEWEST_RUN: ['bucket', 'B12'],
+    COMPARE_AND_SWAP: ['database', 'B12'],
+    LIST_AFTER_CLAIM: ['database', 'B12'],
+    NEWEST_DATA: ['database', 'B12'],
+    OLDER_COPY_YIELDS: ['database', 'B12'],
+    BY_PAGE: ['database', 'B12'],
+    EPOCH_RISES: ['bucket', 'B12'],
+    HISTORY_FIRST: ['database', 'B12'],
+    END_AFTER_HISTORY: ['database', 'B12'],
+    HISTORY_IN_HEAD: ['bucket', 'B12'],
+    DISPLACED_ENDS_SESSIONS: ['database', 'B12'],
+  },
+})
+
+/** In ticks. It outlasts a hold and a session, so that a second successor can come before it has ended. */
+const GRACE = 3
+
 const ofOwnership = checksOf('ownership.pml', {
   isLarge: true,
   settings: {
-    // `bucketOutage=continue`, and every claimant is a member of the first ensemble.
-    continue: { REPLICAS: 2, MEMBERS: 2 },
-    stop: { REPLICAS: 3, MEMBERS: 2, STOPS: 1 },
-    'no-clocks': { REPLICAS: 3, MEMBERS: 1, HAS_CLOCKS: 0 },
-    exits: { REPLICAS: 2, MEMBERS: 2, EXITS: 1 },
-    'stop-and-exits': { REPLICAS: 3, MEMBERS: 2, STOPS: 1, EXITS: 1 },
-    database: { REPLICAS: 2, MEMBERS: 2, GOES_BACK: 1 },
-    'stop-and-database': { REPLICAS: 3, MEMBERS: 1, STOPS: 1, GOES_BACK: 1 },
-    dump: { REPLICAS: 2, MEMBERS: 2, GOES_BACK: 1, GETS_DUMP: 1 },
-    'stop-and-dump': { REPLICAS: 3, MEMBERS: 1, STOPS: 1, GOES_BACK: 1, GETS_DUMP: 1 },
-    standby: { REPLICAS: 2, MEMBERS: 1, HAS_CLOCKS: 0, HAS_STANDBY: 1 },
+    takeover: {},
+    closing: { CLOSERS: 7, HAS_LONG_SESSION: 1 },
+    grace: { GRACE },
+    'grace-and-closing': { GRACE, CLOSERS: 2 },
+    restart: { EVENT: 'RESTART', HAS_LONG_SESSION: 1 },
+    'going-back': { EVENT: 'GOES_BACK' },
+    'grace-and-going-back': { EVENT: 'GOES_BACK', GRACE, ENSEMBLES: 2 },
+    dump: { EVENT: 'DUMP' },
+    upgrade: { EVENT: 'UPGRADE' },
   },
-  admitted: { 'second-owner': [{ REPLICAS: 2, MEMBERS: 1 }, 'U1'] },
+  admitted: {},
   rules: {
-    COMPARE_AND_SWAP: ['no-clocks', 'B12'],
-    ONLY_OWN_HEAD: ['stop', 'U8'],
-    OWN_BEFORE_SERVING: ['continue', 'U1'],
-    HOLD: ['stop', 'B3'],
-    ONE_VERSION: ['stop', 'B3'],
-    WAIT_AFTER_CLOSE: ['stop', 'B3'],
-    SESSION_IN_HEAD: ['stop', 'B3'],
-    SESSION_IN_LOG: ['continue', 'U1'],
-    LEASE: ['continue', 'U1'],
-    LEASE_FROM_SENDING: ['stop', 'U8'],
-    LEASE_NEEDS_ANSWER: ['stop', 'U8'],
-    LEASE_COVERS_SESSION: ['stop', 'U8'],
-    STOP_NEEDS_HEAD: ['stop', 'U8'],
-    EVERY_ECHO: ['continue', 'U1'],
-    LEASE_FROM_PING: ['continue', 'U1'],
-    ECHO_NEEDS_LOG: ['continue', 'U1'],
-    ECHO_ENDS_HOLD: ['continue', 'U1'],
-    ECHO_ENDS_CLAIM: ['continue', 'U1'],
-    ECHO_AFTER_DELETION: ['continue', 'U1'],
-    ROUND_ENDS_HOLD: ['continue', 'U1'],
-    ROUND_ENDS_CLAIM: ['continue', 'U1'],
-    MARKER_BEFORE_CLOSE: ['stop', 'U8'],
-    WRITE_BEFORE_REOPEN: ['stop', 'U8'],
-    WAIT_AFTER_FINAL: ['exits', 'B3'],
-    MARKER_BEFORE_FINAL: ['stop-and-exits', 'U8'],
-    FINAL_ENDS_LEASE: ['exits', 'U1'],
-    FINAL_ENDS_ROUNDS: ['exits', 'U1'],
-    FINAL_FOR_ITS_EPOCH: ['exits', 'U1'],
-    WRITE_ENDS_FINAL: ['exits', 'U1'],
-    VERSION_HAS_ORIGIN: ['database', 'B3'],
-    INHERITED_IS_OPEN: ['database', 'U1'],
-    ONLY_ANCESTORS: ['stop-and-database', 'U8'],
-    DUMP_NEEDS_LEASE: ['stop-and-dump', 'U8'],
-    SAVED_BY_HEAD: ['no-clocks', 'B12'],
-    SAVED_BY_OWNER: ['no-clocks', 'B12'],
-    NEWEST_DATA: ['no-clocks', 'B12'],
-    SAVED_BY_ANSWER: ['standby', 'B12'],
-    CANCEL_IS_NO_ANSWER: ['standby', 'B12'],
+    ONLY_OWN_HEAD: ['takeover', 'U8'],
+    OWN_BEFORE_SERVING: ['takeover', 'U8'],
+    HOLD: ['takeover', 'U8'],
+    ONE_VERSION: ['takeover', 'U8'],
+    LEASE: ['takeover', 'U8'],
+    LEASE_FROM_SENDING: ['takeover', 'U8'],
+    LEASE_NEEDS_ANSWER: ['takeover', 'U8'],
+    KEEPS_SESSIONS: ['takeover', 'U1'],
+    EXPIRY_FROM_TAKEOVER: ['takeover', 'U1'],
+    MARKER_BEFORE_CLOSE: ['closing', 'U1'],
+    WRITE_BEFORE_REOPEN: ['closing', 'U1'],
+    WAIT_AFTER_CLOSE: ['closing', 'U1'],
+    OUTWAIT_AGAIN: ['closing', 'U1'],
+    SESSION_IN_HEAD: ['closing', 'U1'],
+    LEASE_COVERS_SESSION: ['restart', 'U1'],
+    GRACE_ONLY_SESSIONS: ['grace', 'U8'],
+    GRACE_NEEDS_ANSWER: ['grace', 'U1'],
+    GRACE_ENDS_AT_SENDING: ['grace', 'U1'],
+    EXPIRY_AFTER_GRACE: ['grace', 'U1'],
+    DUTY_IN_HEAD: ['grace', 'U1'],
+    DUTY_OUTLASTS_LEADER: ['grace', 'U1'],
+    DUTY_IN_CLOSED_HEAD: ['grace-and-closing', 'U1'],
+    WAIT_ADDS_GRACE: ['grace-and-closing', 'U1'],
+    VERSION_HAS_ORIGIN: ['restart', 'U1'],
+    INHERITED_IS_OPEN: ['going-back', 'U1'],
+    INHERITED_OUTWAITS: ['going-back', 'U1'],
+    INHERITED_ADDS_GRACE: ['grace-and-going-back', 'U1'],
+    INHERITED_STAYS: ['going-back', 'U1'],
+    HOLD_NEEDS_DATA: ['going-back', 'U1'],
+    NO_HOLD_OUTWAITS: ['upgrade', 'U1'],
+    ONLY_ANCESTORS: ['going-back', 'U8'],
+    DUMP_NEEDS_LEASE: ['dump', 'U8'],
   },
 })
 
@@ -112,8 +142,6 @@ const ofPair = checksOf('pair.pml', {
     'lost-head': { EVENT: 'LOST' },
     'copied-head': { EVENT: 'COPIED', HAS_ALIAS: 1, ENTRIES: 1 },
     'head-set-back': { EVENT: 'SET_BACK', CHECKS_LOGS: 0, ENTRIES: 1 },
-    relay: { RELAYS: 1 },
-    'relay-on-a-copy': { RELAYS: 1, EVENT: 'COPIED', ENTRIES: 1 },
   },
   admitted: { 'second-vote': [{ EVENT: 'SET_BACK' }, 'U12'] },
   rules: {
@@ -129,8 +157,6 @@ const ofPair = checksOf('pair.pml', {
     ALIAS_BY_WRITE: ['copied-head', 'U12'],
     ALIAS_IN_OWN_HEAD: ['copied-head', 'U12'],
     ONE_LEADER: ['head-set-back', 'U14'],
-    RELAY_SAME_HEAD: ['relay-on-a-copy', 'U12'],
-    RELAY_IF_FREE: ['relay', 'U12'],
   },
 })
 
@@ -171,7 +197,7 @@ const ofReadLeases = checksOf('read-leases.pml', {
   },
 })
 
-export const checks: readonly Check[] = [...ofOwnership, ...ofPair, ...ofReadLeases]
+export const checks: readonly Check[] = [...ofCommits, ...ofOwnership, ...ofPair, ...ofReadLeases]
 
 /** Longer logs, which take minutes. */
 export const deepChecks: readonly Check[] = ofPair

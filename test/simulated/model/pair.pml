@@ -12,7 +12,7 @@
  * - A leader proposes any voters. A peer uses any origin in any step, as if it restarted with another URL.
  * - A peer learns of a committed configuration without its log. It keeps a vote that it has read across restarts.
  *
- * Omitted: claims, leases and sessions, which ownership.pml has; disks that lose data; liveness.
+ * Omitted: claims, leases and sessions, which ownership.pml has; saves and older copies of a directory, which commits.pml has; liveness.
  */
 
 /* The settings. checks.ts overrides them. */
@@ -41,9 +41,6 @@
 #ifndef SWAPS_LAG       /* Otherwise a swap lands in the step that sends it. */
 #define SWAPS_LAG 0
 #endif
-#ifndef RELAYS          /* Another replica may fetch the vote for a peer. */
-#define RELAYS 0
-#endif
 #ifndef CHECKS_LOGS     /* Otherwise only U14 must hold. */
 #define CHECKS_LOGS 1
 #endif
@@ -54,8 +51,7 @@
 /* The rules. Each is explained where KEEPS asks for it. */
 mtype = {
   VOTE_BY_SWAP, ONE_HOLDER, RECORD_RISES, RECORD_STAYS, BOTH_VERSIONS, ONLY_ITS_VERSIONS, ONLY_PAIRS,
-  NEW_NONCE, ID_HAS_ORIGIN, ALIAS_BY_WRITE, ALIAS_IN_OWN_HEAD,
-  ONE_LEADER, RELAY_SAME_HEAD, RELAY_IF_FREE
+  NEW_NONCE, ID_HAS_ORIGIN, ALIAS_BY_WRITE, ALIAS_IN_OWN_HEAD, ONE_LEADER
 }
 #define KEEPS(rule) (WITHOUT != rule)
 
@@ -94,7 +90,7 @@ typedef Peer {
   byte known, knownContent              /* The last version that it knows to be committed. */
   byte before, beforeContent, inForce, content  /* Z18: the two versions that decide. They are equal unless one is uncommitted. */
   byte acked[PEERS]                     /* On a leader: 1 + the length of each follower's log, or 0. */
-  Vote held, asked, wanted
+  Vote held, asked
   bool wasOverwritten                   /* Only U14 knows this: another leader has written the head since this one did. */
 }
 Peer peers[PEERS]
@@ -257,23 +253,6 @@ inline ask(origin) {
   fi
 }
 
-/* archive/vote-relay.ts. A peer announces what it wants without reading the head, and a relay acts on that at any later time.
-   RELAY_SAME_HEAD: it uses only the head with the wanted id. RELAY_IF_FREE: it keeps the rules of the record. */
-inline want() {
-  RELAYS && (names(me.beforeContent, (idOf(0, 0))) || names(me.content, (idOf(0, 0)))) ->
-  printf("peer %d wants the versions %d to %d\n", p, me.before, me.inForce)
-  me.wanted.holder = p; me.wanted.first = me.before; me.wanted.last = me.inForce; me.wanted.id = idOf(0, 0)
-}
-
-#define isFreeToRelay(given) (given.holder == NOBODY || given.last < me.wanted.first || !KEEPS(RELAY_IF_FREE) || \
-  (given.holder == p && given.first <= me.wanted.first && given.last < me.wanted.last))
-inline relay(origin) {
-  me.wanted.holder == p && exists(origin) && isFreeToRelay(headAt(origin).vote) &&
-    (me.wanted.id == (ownId(origin)) || !KEEPS(RELAY_SAME_HEAD)) ->
-  printf("a relay fetches the vote of peer %d from origin %d\n", p, origin)
-  copyVote(headAt(origin).vote, me.wanted); copyVote(me.held, me.wanted); clearVote(me.wanted)
-}
-
 /* archive/tenure.ts. RECORD_STAYS: a renewal passes the record on. NEW_NONCE: a new head is not the one that a pair names.
    ONE_LEADER: the head names the leader of its epoch, so two leaders do not take turns for ever (U14). */
 inline renew() {
@@ -325,8 +304,6 @@ proctype peer(byte p) {
   forEachOfThree(learnFrom)
   forEachOfThree(ask)
   forEachOfThree(writeAlias)
-  forEachOfThree(relay)
-  :: d_step { want() }
   :: d_step { bind(0, 0) } :: d_step { bind(2, 2) } :: d_step { bind(0, 1) } :: d_step { bind(0, 2) } :: d_step { bind(2, 1) }
   :: d_step { mayPropose -> printf("peer %d proposes a write\n", p); append(0) }
   :: d_step { renew() }
