@@ -252,6 +252,7 @@ export { TransientMap, TransientSet } from './transient.ts'
 export {
   decodeMarker,
   markerPath,
+  noHost,
   markerTxnFor,
   type ArchiveMarker,
 } from './state/archive-marker.ts'

@@ -29,6 +29,8 @@ export class TimedObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
   readonly getAll?: NonNullable<ObjectStore['getAll']>
   readonly putAll?: NonNullable<ObjectStore['putAll']>
+  readonly putFenced?: NonNullable<ObjectStore['putFenced']>
+  readonly listFrom?: NonNullable<ObjectStore['listFrom']>
   readonly supplant?: NonNullable<ObjectStore['supplant']>
   readonly checkRights?: NonNullable<ObjectStore['checkRights']>
   readonly count?: NonNullable<ObjectStore['count']>
@@ -44,12 +46,20 @@ export class TimedObjectStore implements ObjectStore {
     this.#clock = clock
     const getAll = place.getAll?.bind(place)
     const putAll = place.putAll?.bind(place)
+    const putFenced = place.putFenced?.bind(place)
+    const listFrom = place.listFrom?.bind(place)
     const supplant = place.supplant?.bind(place)
     const checkRights = place.checkRights?.bind(place)
     const count = place.count?.bind(place)
     const deleteBelow = place.deleteBelow?.bind(place)
     if (getAll) this.getAll = (keys) => this.#download(transferMs, (signal) => getAll(keys, signal))
     if (putAll) this.putAll = (all) => this.#within(transferMs, (signal) => putAll(all, signal))
+    if (putFenced)
+      this.putFenced = (key, bytes, version) =>
+        this.#within(limitFor(bytes), (signal) => putFenced(key, bytes, version, signal))
+    if (listFrom)
+      this.listFrom = (folder, from) =>
+        this.#within(briefMs, (signal) => listFrom(folder, from, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
         this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
@@ -67,8 +77,7 @@ export class TimedObjectStore implements ObjectStore {
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    const ms = bytes.length > briefBytes ? transferMs : briefMs
-    return this.#within(ms, (signal) => this.#place.put(key, bytes, signal))
+    return this.#within(limitFor(bytes), (signal) => this.#place.put(key, bytes, signal))
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
@@ -155,6 +164,10 @@ export class TimedObjectStore implements ObjectStore {
       attempt(1)
     })
   }
+}
+
+function limitFor({ length }: Uint8Array): number {
+  return length > briefBytes ? transferMs : briefMs
 }
 
 function closedError(): Error {

@@ -8,7 +8,6 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { inspect } from 'node:util'
 import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
 import { machineClock, warn, warnAtExit } from '@conclave/runtime'
-import { hurryExit } from '../thread/app-side/process-exit.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 
@@ -132,7 +131,6 @@ function onSignal(signal: NodeJS.Signals): void {
     if (hasClosed && exitRequest !== undefined) exit(exitRequest.code ?? process.exitCode)
   } else if (!isDuplicate()) {
     process.off('exit', onEarlyExit)
-    hurryExit()
     exit(exitCodeOf(signal))
   }
 }

@@ -86,12 +86,8 @@ export interface EnsembleDiscovery {
    * `ensemble`, the vote of a killed replica moves after at most 2 s. Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
-  /**
-   * What the replicas do while they cannot write to the shared storage in `discover`. With `'continue'` they serve as long as
-   * they all reach each other. With `'stop'` they pause within 18 s, which rules out a second owner. Other forms of
-   * `discover` refuse this setting. Default: `'continue'`.
-   */
-  readonly bucketOutage?: 'continue' | 'stop' | undefined
+  /** Changes nothing: writes always stop while the replicas cannot use the shared storage in `discover`. */
+  readonly bucketOutage?: 'stop' | undefined
 }
 
 /** Where the addresses of the replicas come from. */
@@ -105,8 +101,6 @@ export type AddressSource =
 /** The checked options of discovery. */
 export interface Discovery extends PolicyOptions {
   readonly source: AddressSource
-  /** `bucketOutage=stop`. */
-  readonly stopsInOutage?: true
 }
 
 type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
@@ -154,6 +148,7 @@ export function discoveryOption(value: unknown): Discovery {
           ...(port !== undefined && { port: portOption(port, 'ensemble.port') }),
         }
   const voters = votersOption(bag)
+  checkBucketOutage(bag)
   return {
     source,
     isListFixed: source.type === 'list',
@@ -165,19 +160,14 @@ export function discoveryOption(value: unknown): Discovery {
     zone: zoneOption(bag),
     replaceAfterMs: replaceAfterOption(bag),
     maxId: maxPeerId,
-    ...(stopsInOutage(bag, source) && { stopsInOutage: true }),
   }
 }
 
-function stopsInOutage({ bucketOutage }: Bag, source: AddressSource): boolean {
-  if (bucketOutage === undefined) return false
-  if (source.type !== 'registry') {
-    const hint =
-      "it needs shared storage as the ensemble, such as 'postgres://host/shop?conclave.bucketOutage=stop' or 's3://bucket/shop?bucketOutage=stop'; otherwise leave it out"
-    throw badOption('ensemble.bucketOutage', bucketOutage, hint)
-  }
-  if (bucketOutage === 'stop' || bucketOutage === 'continue') return bucketOutage === 'stop'
-  throw badOption('ensemble.bucketOutage', bucketOutage, "expected 'stop' or 'continue'")
+function checkBucketOutage({ bucketOutage }: Bag): void {
+  if (bucketOutage === undefined || bucketOutage === 'stop') return
+  const hint =
+    'leave it out: a write always waits for the shared storage, because it could otherwise be lost. To write without that storage, use DNS or listed members, with volumes'
+  throw badOption('ensemble.bucketOutage', bucketOutage, hint)
 }
 
 /** Checks the option `backup`, which a registry implies. Throws `BAD_OPTION` if it names another place. */

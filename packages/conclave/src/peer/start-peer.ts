@@ -260,7 +260,7 @@ function archiveOptions(
     isRegistry: discovery?.source.type === 'registry',
     isDatabase: host?.archive.place.database !== undefined,
     applicationSchema: archive.applicationSchema,
-    stopsInOutage: discovery?.stopsInOutage === true,
+    appendsPerSecond: archive.appendsPerSecond ?? Infinity,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,
     fingerprintsFor: fingerprinter(network?.secret ?? ignoredSecrets ?? []),

@@ -45,12 +45,12 @@ test.each([
   expect(() => resolve(options)).toThrow(advice)
 })
 
-test.each([
-  ['?bucketOutage=stop', true],
-  ['?bucketOutage=continue', undefined],
-  ['', undefined],
-])('the query %j decides whether an outage of the bucket stops writes', (query, stops) => {
-  expect(resolve({ ensemble: `s3://bucket/shop${query}` }).discovery?.stopsInOutage).toBe(stops)
+test('bucketOutage=stop changes nothing, and no setting lets writes continue without the storage', () => {
+  const ensemble = 's3://bucket/shop'
+  expect(resolve({ ensemble: `${ensemble}?bucketOutage=stop` })).toEqual(resolve({ ensemble }))
+  expect(() => resolve({ ensemble: `${ensemble}?bucketOutage=continue` })).toThrow(
+    'a write always waits for the shared storage',
+  )
 })
 
 test('a host with the name of a scheme is still an address', () => {

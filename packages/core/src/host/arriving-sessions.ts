@@ -28,7 +28,8 @@ export class ArrivingSessions {
   /** New sessions, by password. */
   readonly created = new RequestedSessions(({ password }: SessionRequest) => passwordKey(password))
   readonly moved = new RequestedSessions(({ session }: SessionMove) => session)
-  #id: PeerId
+  /** This peer's server id. */
+  host: PeerId
   readonly #limits: Limits
   readonly #outbox: Outbox
   readonly #sessions: ForwardedWrites
@@ -41,21 +42,15 @@ export class ArrivingSessions {
     sessions: ForwardedWrites,
     deadlines: LocalDeadlines,
   ) {
-    this.#id = id
+    this.host = id
     this.#limits = limits
     this.#outbox = outbox
     this.#sessions = sessions
     this.#deadlines = deadlines
   }
 
-  /** This peer's server id. */
-  get host(): PeerId {
-    return this.#id
-  }
-
-  /** Changes the server id. Fails the session requests already sent under the old id; unsent requests stay queued. */
-  renumber(id: PeerId, detail: string): void {
-    this.#id = id
+  /** Fails the requests for new sessions that were sent. Unsent requests stay queued. */
+  failSent(detail: string): void {
     for (const { call, sentMs } of this.created.all()) {
       if (sentMs === null) continue
       this.created.remove(call)
@@ -90,7 +85,7 @@ export class ArrivingSessions {
    * expires.
    */
   onCreated({ id, host, timeoutMs, password, hostedSince }: SessionRecord): void {
-    if (host !== this.#id) return
+    if (host !== this.host) return
     const requested = this.created.take(passwordKey(password))
     if (requested === undefined) return
     const { call, sentMs } = requested
@@ -105,7 +100,7 @@ export class ArrivingSessions {
     if (requested === undefined) return
     // Without `sentMs` our request is not sent yet, so this move answers one from before our restart.
     // More moves from that time may follow in the log.
-    if (host !== this.#id || requested.sentMs === null) {
+    if (host !== this.host || requested.sentMs === null) {
       this.#failMove(requested, 'SESSION_MOVED', 'another request moved the session first')
       return
     }

@@ -94,11 +94,16 @@ export class Hosting {
    * (S7).
    */
   renumber(id: PeerId): void {
-    const detail = 'the ensemble has replaced this peer while it was cut off'
+    this.endAll('the ensemble has replaced this peer while it was cut off')
+    this.arriving.host = id
+  }
+
+  /** Ends the sessions that can write, and those that are being created. The leader expires them later. */
+  endAll(detail: string): void {
     for (const session of [...this.sessions.sessions()]) {
       if (!isReadOnlySession(session.id)) this.end(session, 'expired', 'unknown', detail)
     }
-    this.arriving.renumber(id, detail)
+    this.arriving.failSent(detail)
   }
 
   handle(event: SessionEvent): void {

@@ -27,7 +27,7 @@ import { Preparation } from './prepare.ts'
 import { validateReconfiguration } from './reconfiguration.ts'
 import { ReadIndexQueue, type PendingReadIndex } from './read-index-queue.ts'
 import { Reaper } from './reaper.ts'
-import type { ArchiveMarker } from '../state/archive-marker.ts'
+import { graceIn, noHost, type ArchiveMarker } from '../state/archive-marker.ts'
 import type { Replica } from '../state/replica.ts'
 import type {
   ForwardedRequest,
@@ -115,7 +115,9 @@ export class RequestProcessor {
     this.#expiry = new SessionExpiry(nowMs)
     this.#reaper = new Reaper(replica.tree, limits, nowMs)
     this.#wallMs = wallMs
-    for (const session of replica.sessions.sessions()) this.#expiry.add(session)
+    const graceMs = graceIn(replica.tree)
+    for (const session of replica.sessions.sessions())
+      this.#expiry.add(session, session.host === noHost ? graceMs : 0)
   }
 
   /** Number of requests and other work that wait for a page; 0 while draining. */

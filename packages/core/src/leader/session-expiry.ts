@@ -55,10 +55,10 @@ export class SessionExpiry {
     return this.#lastTickMs + this.#earliestMs - this.#clockMs
   }
 
-  /** Gives a session its full timeout from now. */
-  add(session: SessionRecord): void {
+  /** Gives a session its full timeout from now, and `graceMs` more. */
+  add(session: SessionRecord, graceMs = 0): void {
     const { id, timeoutMs } = session
-    const atMs = this.#clockMs + timeoutMs
+    const atMs = this.#clockMs + timeoutMs + graceMs
     this.#deadlines.set(id, { timeoutMs, atMs, isDue: false })
     this.#earliestMs = Math.min(this.#earliestMs, atMs)
   }

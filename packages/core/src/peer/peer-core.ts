@@ -101,11 +101,10 @@ export class PeerCore {
       })
     if (archiver !== undefined) {
       this.#router.isPaused = this.#state.isPaused = () => archiver.pause !== null
+      this.#router.keepsSessions = () => archiver.keepsSessions
       this.#state.mayEcho = () => archiver.mayEcho()
     }
-    // Other processes may share an exiting peer, and keep their locks when they take it over.
-    this.#router.keepsSessions = () => archiver?.pause === 'exiting'
-    this.#router.pausesReads = archive?.isRegistry === true
+    this.#router.pausesReads = archive?.replacesData === true
     this.#archiver = archiver ?? null
     this.#formation = formation === undefined ? null : new Formation(formation, parts, archiver)
   }
@@ -210,6 +209,7 @@ export class PeerCore {
     const wasPaused = this.#router.isPaused()
     this.#router.flush()
     this.#zab.endStep()
+    this.#archiver?.endStep()
     this.#spread.endStep()
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
@@ -267,7 +267,6 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
-        this.#archiver?.exits.onLinkUp(event.peer)
         return this.#zab.onLinkUp(event.peer, event.directoryId, event.protocolVersion)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
@@ -336,9 +335,7 @@ export class PeerCore {
       case 'watch-deleted':
         return this.#archiver?.onWatchDeleted()
       case 'save-requested':
-      case 'exit-requested':
-      case 'exit-cancelled':
-        return this.#archiver?.saves.handle(event)
+        return this.#archiver?.saves.request(event.upTo)
       case 'discovered':
       case 'discovery-failed':
       case 'registry-consulted':

@@ -63,9 +63,9 @@ export class RequestRouter implements StateMachine {
   memory = unlimitedMemory
   /** Returns true while the archive forbids serving. Requests wait, and no session's lease is extended. */
   isPaused: () => boolean = () => false
-  /** Returns true during a pause in which no other owner is possible, so that leases are extended after all. */
+  /** Returns true during a pause in which no successor would expire the sessions, so that leases are extended after all. */
   keepsSessions: () => boolean = () => false
-  /** With a registry, followers do not know of every pause, so the leader also holds back their linearizable reads. */
+  /** With a lease on the archive, followers do not know of every pause, so the leader also holds back their linearizable reads. */
   pausesReads = false
   #replica: Replica
   /** Sessions that have expired in earlier epochs of this peer. */
@@ -214,6 +214,10 @@ export class RequestRouter implements StateMachine {
   renumber(id: PeerId): void {
     assert(this.#upstream === null, 'F1: a peer changes its number only while it has no leader')
     this.#hosting.renumber(id)
+  }
+
+  endSessions(detail: string): void {
+    this.#hosting.endAll(detail)
   }
 
   /** Returns the txns of a page that is not applied yet. `apply` then need not decode it again. */

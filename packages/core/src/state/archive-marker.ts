@@ -12,6 +12,8 @@ import type { Zxid } from '../zxid.ts'
 
 export const markerParent = '/zookeeper'
 export const markerPath = `${markerParent}/backup`
+/** The host of an inherited session. No peer has this id. */
+export const noHost = 0
 export const markerAcl = [{ permissions: permissions.read, ...anyone }]
 
 export interface ArchiveMarker {
@@ -30,8 +32,11 @@ export interface ArchiveMarker {
    * ensemble has seen the owner alive (B11).
    */
   readonly origin?: 'survivor' | 'file' | 'drill' | undefined
-  /** Set while the head may be final, so that no leader serves under a lease from before (U15). */
-  readonly isFinal?: true | undefined
+  /**
+   * Set if the ensemble has inherited the sessions of the former owner: how much longer than their timeout each leader keeps
+   * them, because that owner may still confirm them (U15).
+   */
+  readonly graceMs?: number | undefined
 }
 
 /** Returns the data of the znode: JSON, which has only ASCII. */
@@ -41,9 +46,9 @@ export function encodeMarker({
   ensembleId,
   closedAt,
   origin,
-  isFinal,
+  graceMs,
 }: ArchiveMarker): Uint8Array {
-  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin, isFinal })
+  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin, graceMs })
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0))
 }
 
@@ -56,6 +61,11 @@ export function decodeMarker(data: Uint8Array | null | undefined): ArchiveMarker
   } catch {
     return null
   }
+}
+
+/** Returns how much longer than their timeout inherited sessions last. */
+export function graceIn(tree: Tree): number {
+  return decodeMarker(tree.get(markerPath)?.data)?.graceMs ?? 0
 }
 
 /** Returns the change that writes the marker, given the znode's next version, or its parent's next count of creates. */

@@ -94,8 +94,6 @@ export interface Ownership {
   readonly sessionMs: number
   /** True if the ensemble has never served, and its claim was removed. */
   readonly hasLostClaim: boolean
-  /** True if a write of the head has renewed that lease, and not a round of pings. */
-  readonly isByHead?: boolean
   /** True if the sender's last request for the head has failed. */
   readonly isHeadFailing?: boolean
   /** From a voter of a pair that cannot use the archive: the vote that another replica should fetch (U19). */

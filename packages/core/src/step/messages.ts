@@ -126,7 +126,7 @@ export type LeaseMessage =
 /** A read lease that may last for this long after the message was sent. The holder 0 stands for every member. */
 export type LeaseNote = readonly [holder: PeerId, leftMs: number]
 
-/** Peers of 0.10.0 have an earlier version, and know no read leases. They get no message and no field about them. */
+/** Peers of 0.10.0 have an earlier version, and know neither read leases nor commits that wait for a save. They get no message and no field about them. */
 export const leaseProtocolVersion = 10
 
 /**
@@ -230,19 +230,19 @@ export type DataMessage =
    * at once. `successor`, if given, is a synced peer and the only candidate.
    */
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
+  /** Leader to learner: the next commits may have pages that the shared storage lacks, so end your sessions (B15). */
+  | { readonly type: 'unsaved-commits' }
 
 /** The messages of saves.ts and relief.ts in formation/archive. They use the data lane. */
 export type SaveMessage =
   /** Learner to leader: get all writes up to `upTo` into the archive now. Replaces the sender's earlier request. */
-  | { readonly type: 'save-request'; readonly upTo: Zxid; readonly isExiting: boolean }
-  /** Leader to learner, whenever the answer changes: the head names all writes up to `upTo`. */
+  | { readonly type: 'save-request'; readonly upTo: Zxid }
+  /** Leader to learner, whenever the answer changes: all writes up to `upTo` are saved. */
   | {
       readonly type: 'save-reply'
       readonly upTo: Zxid
       /** Why the leader cannot upload. */
       readonly failure: string | null
-      /** True once the ensemble no longer needs a learner that is exiting. */
-      readonly mayExit: boolean
     }
   /** Leader to learner: the sender has no archive, so there is nothing to wait for. */
   | { readonly type: 'save-refusal' }

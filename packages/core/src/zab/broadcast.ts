@@ -1,6 +1,7 @@
 /**
  * BROADCAST on the leader's side: each page goes to the leader's log and to every enrolled learner.
- * A page is committed when a quorum has it durably, and every holder of a read lease has received it.
+ * A page is committed when a quorum has it durably, and every holder of a read lease has received it. Where a chain may replace
+ * the data, the shared storage must have it too (unsaved-pages.ts).
  *
  *   leader     propose              → PROPOSAL to every enrolled learner, and to its own log
  *   follower   log synced up to it  → ACK, which also covers all earlier pages
@@ -10,7 +11,7 @@
  * A page is a batch of txns. A learner (follower or observer) is "enrolled" once it has been sent the whole log, and
  * "synced" once it has been sent UPTODATE. A step is one batch of events that the peer handles.
  *
- * A follower that forms a quorum with the leader can commit its forwarded writes without that round trip:
+ * Without that storage, a follower that forms a quorum with the leader can commit its forwarded writes without that round trip:
  *
  *   leader     log synced up to it  → LEADER-ACK to every such follower
  *   follower   log synced up to it  → commits
@@ -24,11 +25,14 @@ import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { GrantedLeases } from './granted-leases.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
+import type { UnsavedPages } from './unsaved-pages.ts'
 
 /** The time between two pages of a throttled leader. It does not stop, so locks go on, and a hung disk is noticed. */
 const throttledPageMs = 250
 
 export class Broadcast {
+  /** Set before the first page, if commits wait for the shared storage. */
+  unsaved: UnsavedPages | null = null
   readonly #state: ZabState
   readonly #learners: ReadonlyMap<PeerId, Learner>
   readonly #leases: GrantedLeases
@@ -89,7 +93,10 @@ export class Broadcast {
    */
   advanceCommit(): void {
     const { quorum, lastCommitted } = this.#state
-    const reached = Math.min(this.quorumPosition, this.#leases.receivedByHolders()) as Zxid
+    const { unsaved, quorumPosition } = this
+    if (unsaved !== null) unsaved.quorumUpTo = Math.max(unsaved.quorumUpTo, quorumPosition) as Zxid
+    const limit = Math.min(this.#leases.receivedByHolders(), unsaved?.limit ?? Infinity)
+    const reached = Math.min(quorumPosition, limit) as Zxid
     if (reached <= lastCommitted) return
     const refusal = this.#state.commit(reached, '')
     assert(refusal === null, 'Z9: a position is a page end of the history')
@@ -108,6 +115,7 @@ export class Broadcast {
    * followers, so that a client that learns of the write can read it at any of them, as after a COMMIT.
    */
   acknowledge(): void {
+    if (this.unsaved !== null) return
     const { id, configurations, quorum, lastCommitted } = this.#state
     const durable = this.#positions.get(id) ?? 0
     const awaited = Math.min(durable, this.#awaitedUpTo)
@@ -183,6 +191,7 @@ export class Broadcast {
       const page = options.codec.encode(draft)
       this.#state.append({ type: 'page', page })
       this.#outstanding.push(page.last)
+      this.unsaved?.onProposed(page, draft.txns)
       this.#proposedMs = nowMs
       const proposal = { type: 'proposal', page } as const
       for (const { peer, sync } of this.#learners.values()) {

@@ -48,6 +48,7 @@ export class Following {
   readonly #waiting: Waiting[] = []
   readonly #incoming: IncomingHistory
   #newLeaderAcked = false
+  #hasHeardOfUnsaved = false
   /** The commit that UPTODATE named. The peer is synced once it has applied that. */
   #upToDateAt: Zxid | null = null
   /** True from when the promise is durable until ACKEPOCH is sent. */
@@ -195,6 +196,10 @@ export class Following {
         return
       case 'lease-grant':
         this.#state.heldLease.onGrant(message.number, message.upTo)
+        return
+      case 'unsaved-commits':
+        this.#hasHeardOfUnsaved = true
+        this.#state.onUnsavedCommits()
         return
       case 'goodbye':
         this.successor = message.successor ?? null
@@ -407,6 +412,7 @@ export class Following {
     }
     this.#noteProgress()
     this.#commit(committed, '')
+    this.#state.hasUnsavedCommits = this.#hasHeardOfUnsaved
     this.#upToDateAt = committed
     this.#maybeSynced()
   }

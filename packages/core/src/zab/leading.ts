@@ -38,6 +38,7 @@ import { Heartbeat } from './heartbeat.ts'
 import { LearnerSync } from './learner-sync.ts'
 import type { ZabMessage } from '../step/messages.ts'
 import type { ZabState } from './state.ts'
+import { UnsavedPages, warnOfUnsavedCommits } from './unsaved-pages.ts'
 
 export class Leading {
   readonly #state: ZabState
@@ -102,6 +103,11 @@ export class Leading {
   /** An upper bound of the zxids that any peer has committed. */
   get readIndex(): Zxid {
     return this.#broadcast.readIndex
+  }
+
+  /** What waits for the shared storage, from the time when a quorum has this leader's history. `null` if commits do not wait for it. */
+  get unsaved(): UnsavedPages | null {
+    return this.#broadcast.unsaved
   }
 
   nextRound(): number {
@@ -300,6 +306,7 @@ export class Leading {
       case 'ping':
       case 'sync-reply':
       case 'lease-grant':
+      case 'unsaved-commits':
         return `Z14: a learner never sends ${message.type}`
     }
   }
@@ -363,6 +370,7 @@ export class Leading {
     assert(history !== null, 'Z13: a learner has sent its history')
     learner.stage = 'syncing'
     learner.history = null
+    warnOfUnsavedCommits(this.#state, learner.peer)
     const isEstablished = (): boolean => this.#phase === 'broadcast'
     learner.sync = new LearnerSync(this.#state, learner.peer, this.epoch, isEstablished)
     learner.sync.begin(history.end, history.epochEnds)
@@ -383,14 +391,18 @@ export class Leading {
   }
 
   /**
-   * Commits the initial history once it is durable at a quorum and at this peer, and the read leases of earlier epochs
-   * have ended (C12). Starts broadcast once that history is applied.
+   * Commits the initial history once it is durable at a quorum and at this peer, it is saved (B15), and the read leases of earlier
+   * epochs have ended (C12). Starts broadcast once that history is applied.
    */
   #maybeEstablish(): void {
     if (this.#phase !== 'synchronization' || !this.#ownEpochDurable) return
     const state = this.#state
     if (!state.quorum.includes([state.id, ...countedIn(this.#learners.values(), 'acked')])) return
-    if (!state.notedLeases.isEmpty) return
+    if (state.options.archive?.replacesData === true && this.unsaved === null) {
+      this.#broadcast.unsaved = new UnsavedPages(state, this.#learners)
+      state.outbox.stepAgain()
+    }
+    if (!state.notedLeases.isEmpty || this.unsaved?.isEmpty === false) return
     const refusal = state.commit(state.history.end.last, '')
     assert(refusal === null, 'Z11: the initial history is committed whole')
     if (!state.isApplied) return
@@ -441,7 +453,8 @@ export class Leading {
   }
 
   #maybeSayGoodbye(): void {
-    if (!this.#handOver.isDue(this.#broadcast.outstandingCount, this.#leases.isOwnReturned)) return
+    const awaitedCount = this.unsaved?.isStalled === true ? 0 : this.#broadcast.outstandingCount
+    if (!this.#handOver.isDue(awaitedCount, this.#leases.isOwnReturned)) return
     this.#broadcast.announce()
     this.#handOver.sendGoodbye()
     const { last } = this.#state.history.end

@@ -33,6 +33,8 @@ export interface StateMachine {
   dropLeader(): void
   /** Changes this peer's server id, which ends the sessions that it hosts. */
   renumber(id: PeerId): void
+  /** Ends the sessions that this peer hosts. Their open writes have an unknown outcome. */
+  endSessions(detail: string): void
 
   /** The last applied configuration, or `null` before founding. */
   readonly configuration: Configuration | null

@@ -86,6 +86,8 @@ export class ZabState {
   knownEpoch = 0
   /** The same for the ensemble that has used the archive before (B4). */
   claimedEpoch = 0
+  /** True if this peer may have committed pages that the shared storage lacks (B15). */
+  hasUnsavedCommits = false
   /** Asks the archiver whether this peer can keep the promise of an echoed round: that no hold has begun (U9). */
   mayEcho: () => boolean = () => true
   /** Asks the archiver whether the ensemble must not serve. */
@@ -349,6 +351,12 @@ export class ZabState {
     this.#adoptInstalled(seq)
     // This also applies pages that were held back for a checkpoint that has since begun.
     this.applyCommitted()
+  }
+
+  /** Ends the hosted sessions, before they could see pages that the shared storage lacks (B15). */
+  onUnsavedCommits(): void {
+    this.hasUnsavedCommits = true
+    this.machine.endSessions('the leader could not save the last writes in the shared storage')
   }
 
   /** Returns true if the disk has confirmed `seq`. */

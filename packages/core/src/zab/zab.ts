@@ -24,6 +24,7 @@ import { isSaveMessage, isSpreadMessage, type Message, type Role } from '../step
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
+import type { UnsavedPages } from './unsaved-pages.ts'
 
 /** The reason for a peer's first election. Only that one is routine. */
 const startReason = 'starts'
@@ -133,6 +134,11 @@ export class Zab implements Agreement {
   /** The learners, if this peer is an established leader that is not handing over; otherwise `null`. */
   get servedLearners(): ReadonlyMap<PeerId, Readonly<Learner>> | null {
     return this.#phase instanceof Leading ? this.#phase.servedLearners : null
+  }
+
+  /** On a leader whose commits wait for the shared storage: also before it is established, and while it hands over. */
+  get unsaved(): UnsavedPages | null {
+    return this.#phase instanceof Leading ? this.#phase.unsaved : null
   }
 
   /** Changes this peer's server id, and closes all its links. Does nothing on a leader, which must hand over first. */

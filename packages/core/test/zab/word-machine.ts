@@ -207,6 +207,10 @@ export class WordMachine implements StateMachine {
     this.told.push('renumber')
   }
 
+  endSessions(): void {
+    this.told.push('end sessions')
+  }
+
   dropLeader(): void {
     this.#epoch = 0
     this.#words = []

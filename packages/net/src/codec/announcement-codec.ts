@@ -66,7 +66,8 @@ function optionalFields({
 
 function ownershipFields(one: Ownership): unknown[] {
   const { isHeadFailing = false, wantedVote, relayed, wantedClaim, relayedClaim } = one
-  const fields = [one.leaseMs, one.sessionMs, one.hasLostClaim, one.isByHead === true]
+  // The last one is `isByHead`, which only 0.10.0 reads. Without it, such a leader writes the head itself if it needs that.
+  const fields = [one.leaseMs, one.sessionMs, one.hasLostClaim, false]
   const hasClaim = wantedClaim !== undefined || relayedClaim !== undefined
   if (wantedVote === undefined && relayed === undefined && !hasClaim)
     return isHeadFailing ? [...fields, true] : fields
@@ -148,11 +149,12 @@ function readMemorySize(tuple: Tuple): Announcement['memorySize'] {
 
 function readOwnership(tuple: Tuple | null): Announcement['ownership'] {
   if (tuple === null) return undefined
+  const lease = { leaseMs: tuple.count('leaseMs'), sessionMs: tuple.count('sessionMs') }
+  const hasLostClaim = tuple.boolean('hasLostClaim')
+  tuple.boolean('isByHead')
   return {
-    leaseMs: tuple.count('leaseMs'),
-    sessionMs: tuple.count('sessionMs'),
-    hasLostClaim: tuple.boolean('hasLostClaim'),
-    ...(tuple.more && tuple.boolean('isByHead') && { isByHead: true }),
+    ...lease,
+    hasLostClaim,
     ...(tuple.more && tuple.boolean('isHeadFailing') && { isHeadFailing: true }),
     ...(tuple.more && readRelayFields(tuple)),
     ...(tuple.more && readClaimFields(tuple)),

@@ -273,22 +273,23 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'save-request': {
       number: 34,
-      write: (m) => [m.upTo, m.isExiting],
-      read: (tuple) => ({
-        type: 'save-request',
-        upTo: tuple.zxid('upTo'),
-        isExiting: tuple.boolean('isExiting'),
-      }),
+      // The last field of this message and the next is about the exit of a peer of 0.10.0, which never has to wait.
+      write: (m) => [m.upTo, false],
+      read: (tuple) => {
+        const upTo = tuple.zxid('upTo')
+        tuple.boolean('isExiting')
+        return { type: 'save-request', upTo }
+      },
     },
     'save-reply': {
       number: 35,
-      write: (m) => [m.upTo, m.failure, m.mayExit],
-      read: (tuple) => ({
-        type: 'save-reply',
-        upTo: tuple.zxid('upTo'),
-        failure: tuple.stringOrNull('failure', maxFailureLength),
-        mayExit: tuple.boolean('mayExit'),
-      }),
+      write: (m) => [m.upTo, m.failure, true],
+      read: (tuple) => {
+        const upTo = tuple.zxid('upTo')
+        const failure = tuple.stringOrNull('failure', maxFailureLength)
+        tuple.boolean('mayExit')
+        return { type: 'save-reply', upTo, failure }
+      },
     },
     'relief-request': { number: 36, write: () => [], read: () => ({ type: 'relief-request' }) },
     'relief-offer': { number: 37, write: () => [], read: () => ({ type: 'relief-offer' }) },
@@ -325,6 +326,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         requests: tuple.list('requests').map(readSessionMove),
       }),
     },
+    'unsaved-commits': { number: 48, write: () => [], read: () => ({ type: 'unsaved-commits' }) },
     goodbye: {
       number: 30,
       write: ({ successor }) => (successor === undefined ? [] : [successor]),

@@ -4,7 +4,7 @@
  */
 import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
-import type { Chain, Head, HeadReading, PageEnd, Zxid } from '@conclave/core/internal'
+import type { Chain, Head, HeadReading, Page, Zxid } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
 import { isAbandoned, startedBy } from './chain-history.ts'
 import {
@@ -23,11 +23,18 @@ import {
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
 import type { ObjectStore, StoredObject } from './object-store.ts'
+import { encodeRun, pagesInRun } from './runs.ts'
 
 /** gzip. Tests in virtual time pass one that does not wait for a thread. */
 export interface Compression {
   readonly pack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
   readonly unpack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
+}
+
+interface PackedRun {
+  readonly key: string
+  readonly bytes: Uint8Array
+  readonly chain: Chain
 }
 
 /** Below this size, the trip to the thread pool costs more than the work. */
@@ -80,13 +87,52 @@ export class Archive {
     const head = decodeHead(bytes, version)
     this.onHead?.(head)
     if (isInherited !== true) return { head, version }
-    // The record of the casting vote may be lost, and the owner may have returned after its exit.
-    const rest = { ...head, pairing: undefined, finalAt: undefined }
+    // The record of the casting vote may be lost.
+    const rest = { ...head, pairing: undefined }
     const members = head.profile?.members ?? []
     if (members.length === 0 || this.place.database?.isMoveTarget === true)
       return { head: rest, version, inherited: { members: [] } }
     const profile = head.profile && { ...head.profile, members: [] }
     return { head: { ...rest, profile }, version, inherited: { members } }
+  }
+
+  /**
+   * Returns the reading with the tail: the runs that the owner has appended since it wrote the head. The tail of a head with a claim
+   * has every write that was confirmed. A missing or corrupt run does not shorten it, so a restore reports that.
+   */
+  async withTail(reading: HeadReading): Promise<HeadReading> {
+    if (reading.head === null) return reading
+    const { head } = reading
+    const { chain, generation, isClosed, lineage } = head
+    // An operator may have chosen an end before the last run.
+    if (isClosed || chain?.generation !== generation) return reading
+    const [name] = chainsAmong([chain.id])
+    if (name === undefined) return reading
+    const folder = folderOf(chain.id)
+    const found = await (this.place.listFrom?.(folder, runsKeyAt(chain.id, chain.end.last)) ??
+      this.place.list(folder))
+    const tail = chainOf(name, found).runs.filter(({ after }) => after >= chain.end.last)
+    const run = tail.at(-1)
+    if (run === undefined) return reading
+    const extended = {
+      ...chain,
+      end: { last: run.last, crc: await this.#lastCrcIn(run.key) },
+      upToMs: run.atMs,
+      runCount: chain.runCount + tail.length,
+      logBytes: tail.reduce((sum, { bytes }) => sum + bytes, chain.logBytes),
+    }
+    const uploader = lineage.at(-1) ?? 0
+    return { ...reading, head: { ...head, chain: extended, uploader }, hasTail: true }
+  }
+
+  /** Returns 0 for a run that is missing or corrupt, so that no log continues it. */
+  async #lastCrcIn(key: string): Promise<number> {
+    const packed = await this.place.get(key)
+    try {
+      return [...pagesInRun(await this.compression.unpack(packed as Uint8Array))].at(-1)?.crc ?? 0
+    } catch {
+      return 0
+    }
   }
 
   async hasChains(): Promise<boolean> {
@@ -192,17 +238,46 @@ export class Archive {
     let chain = given
     while (chain.end.last < upTo) {
       const pages = (await log.read(chain.end.last, objectBytes)).filter(({ last }) => last <= upTo)
-      const last = pages.at(-1)
-      if (last === undefined) return chain
-      const end: PageEnd = { last: last.last, crc: last.crc }
-      await this.#put(
-        runKey(chain.id, chain.end.last, end.last, upToMs),
-        pages.flatMap(({ bytes }) => [lengthOf(bytes), bytes]),
-      )
-      const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
-      chain = { ...chain, end, runCount: chain.runCount + 1, logBytes }
+      if (pages.length === 0) return chain
+      const run = await this.#packRun(chain, pages, upToMs)
+      await this.place.put(run.key, run.bytes)
+      chain = run.chain
     }
     return { ...chain, upToMs }
+  }
+
+  /**
+   * Extends the head's chain with these pages. Returns `null` unless the head still had `version` once they were stored. A claimant
+   * changes that version before it lists the tail, so it finds them (B12).
+   */
+  async append(
+    given: Chain,
+    pages: readonly Page[],
+    upToMs: number,
+    version: string,
+  ): Promise<Chain | null> {
+    const { place } = this
+    let chain = { ...given, upToMs }
+    for (const some of runsOf(pages)) {
+      const run = await this.#packRun(chain, some, upToMs)
+      if (!place.putFenced) await place.put(run.key, run.bytes)
+      else if (!(await place.putFenced(run.key, run.bytes, version))) return null
+      chain = run.chain
+    }
+    return place.putFenced || (await place.getVersioned(headKey))?.version === version
+      ? chain
+      : null
+  }
+
+  /** Returns the object for these pages, and the chain that ends with it. */
+  async #packRun(chain: Chain, pages: readonly Page[], atMs: number): Promise<PackedRun> {
+    const { last, crc } = pages.at(-1) as Page
+    const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
+    return {
+      key: runKey(chain.id, chain.end.last, last, atMs),
+      bytes: await this.compression.pack(encodeRun(pages)),
+      chain: { ...chain, end: { last, crc }, runCount: chain.runCount + 1, logBytes },
+    }
   }
 
   /** Lists the objects of one chain. Returns `undefined` if it has none. */
@@ -302,8 +377,17 @@ export class Archive {
   }
 }
 
-function lengthOf({ length }: Uint8Array): Buffer {
-  const bytes = Buffer.alloc(4)
-  bytes.writeUInt32BE(length)
-  return bytes
+/** Divides pages into runs of about `objectBytes`. */
+function runsOf(pages: readonly Page[]): Page[][] {
+  const runs: Page[][] = []
+  let bytes = Infinity
+  for (const page of pages) {
+    if (bytes >= objectBytes) {
+      runs.push([])
+      bytes = 0
+    }
+    runs.at(-1)?.push(page)
+    bytes += page.bytes.length
+  }
+  return runs
 }

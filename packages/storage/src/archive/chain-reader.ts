@@ -17,6 +17,7 @@ import { batchesOf, getBatch, type Batch } from './batches.ts'
 import { isAbandoned } from './chain-history.ts'
 import { runsUpTo, type StoredChain } from './chain-objects.ts'
 import type { StoredObject } from './object-store.ts'
+import { pagesInRun } from './runs.ts'
 
 export interface LoadedChain {
   readonly chain: StoredChain
@@ -153,15 +154,9 @@ async function* downloaded(
 }
 
 function* pagesIn(key: string, bytes: Uint8Array): Generator<Page> {
-  const run = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  if (run.length === 0) throw new Damage(`${key} is empty`)
-  for (let at = 0; at < run.length;) {
-    const page = orDamage(key, () =>
-      pageCodec.parse(run.subarray(at + 4, at + 4 + run.readUInt32BE(at))),
-    )
-    at += 4 + page.bytes.length
-    yield page
-  }
+  if (bytes.length === 0) throw new Damage(`${key} is empty`)
+  const pages = pagesInRun(bytes)
+  for (let next; !(next = orDamage(key, () => pages.next())).done;) yield next.value
 }
 
 function orDamage<T>(what: string, read: () => T): T {

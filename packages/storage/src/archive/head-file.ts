@@ -32,7 +32,12 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
   } catch {
     throw new CorruptHead(version)
   }
-  const { format, ...head } = (parsed ?? {}) as Head & { readonly format?: unknown }
+  // 0.10.0 writes `finalAt`, which must not outlast the head's version.
+  const {
+    format,
+    finalAt: _,
+    ...head
+  } = (parsed ?? {}) as Head & Record<'format' | 'finalAt', unknown>
   if (typeof format === 'number' && format > headFormat) {
     throw new Error(
       `it has format ${format}, and this version of Conclave reads ${headFormat}: use the version that wrote it`,
@@ -79,9 +84,12 @@ function isPairing(pairing: unknown): boolean {
 
 function isProfile(profile: unknown): boolean {
   if (!isRecord(profile)) return false
-  const { epoch, replicaCount, fingerprints, members = [] } = profile
+  const { epoch, replicaCount, holdMs = 0, graceMs = 0, fingerprints, members = [] } = profile
   if (!Array.isArray(members) || !members.every(isRegistration)) return false
-  return [epoch, replicaCount].every(Number.isSafeInteger) && Array.isArray(fingerprints)
+  return (
+    [epoch, replicaCount, holdMs, graceMs].every(Number.isSafeInteger) &&
+    Array.isArray(fingerprints)
+  )
 }
 
 function isHead({

@@ -36,6 +36,13 @@ export interface ObjectStore {
   getAll?(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]>
   /** Writes an object atomically and durably. */
   put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>
+  /** Writes an object only if the head has this version, and keeps that version meanwhile, if the object store can. Returns false otherwise. */
+  putFenced?(
+    key: string,
+    bytes: Uint8Array,
+    version: string,
+    signal?: AbortSignal,
+  ): Promise<boolean>
   /** Writes several objects with distinct keys in one request, if the object store can. */
   putAll?(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void>
   /** Reads an object that only `swap` writes. */
@@ -62,6 +69,8 @@ export interface ObjectStore {
   checkRights?(signal?: AbortSignal): Promise<void>
   /** Lists the objects below a folder, such as `chains/`, in any order. It may stop after `maxCount`. */
   list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]>
+  /** Lists the objects of a folder from the key `from` on, if the object store can. */
+  listFrom?(folder: string, from: string, signal?: AbortSignal): Promise<StoredObject[]>
   /** Counts the keys from `from` to before `to`, if the object store can. Its `list` then takes any beginning of a key as the folder. */
   count?(from: string, to: string, signal?: AbortSignal): Promise<number>
   /** Lists the names of the folders directly below a folder, in any order. They may be empty. */

@@ -27,6 +27,7 @@ import {
   markerTxnFor,
   maxEpoch,
   messageOf,
+  noHost,
   noSession,
   Replica,
   ReplicaBuilder,
@@ -328,7 +329,10 @@ function ensembleIdOf(sha256: Buffer, members: readonly Member[], origin: string
   return Math.max(1, (hashed.readUInt32BE(0) % 2 ** 21) * 2 ** 32 + hashed.readUInt32BE(4))
 }
 
-/** Returns the pages that end all sessions, and delete their ephemerals. The first one writes the marker, if any. */
+/**
+ * Returns the pages that end all sessions, and delete their ephemerals. The first one writes the marker, if any. If that has a
+ * grace, the sessions only lose their hosts, and a leader expires them.
+ */
 export function endSessions(
   replica: Replica,
   epoch: number,
@@ -353,15 +357,11 @@ export function endSessions(
   }
   const sessions = [...replica.sessions.sessions()].sort((a, b) => a.id - b.id)
   for (const { id: closed } of sessions) {
-    const paths = [...replica.sessions.ephemeralsOf(closed)].sort()
-    txns.push({
-      ...header,
-      type: 'close-session',
-      closed,
-      reason: 'expired',
-      paths,
-    })
-    pathLength += paths.reduce((sum, path) => sum + path.length, 0)
+    if (marker?.graceMs === undefined) {
+      const paths = [...replica.sessions.ephemeralsOf(closed)].sort()
+      txns.push({ ...header, type: 'close-session', closed, reason: 'expired', paths })
+      pathLength += paths.reduce((sum, path) => sum + path.length, 0)
+    } else txns.push({ ...header, type: 'move-session', moved: closed, host: noHost })
     if (txns.length >= maxPageTxns || pathLength >= maxPagePathLength) endPage()
   }
   endPage()

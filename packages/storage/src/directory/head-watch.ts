@@ -16,7 +16,7 @@ export async function readHeadWatch({ path }: Directory): Promise<WatchRecord | 
   try {
     const record = JSON.parse(await readFile(join(path, name), 'utf8')) as WatchRecord
     const { service, version, unchangedMs, claimant, liveOwner, ownerSilentMs } = record
-    const { failedAfterMs = 0, outageMs = 0 } = record
+    const { failedAfterMs = 0 } = record
     const numbers = [
       service,
       unchangedMs,
@@ -24,7 +24,6 @@ export async function readHeadWatch({ path }: Directory): Promise<WatchRecord | 
       liveOwner,
       ownerSilentMs,
       failedAfterMs,
-      outageMs,
     ]
     return typeof version === 'string' && numbers.every(Number.isFinite) ? record : undefined
   } catch {

@@ -204,7 +204,7 @@ export async function findHead(
   archive: Archive,
 ): Promise<{ readonly head: Head | null; readonly version: string | null }> {
   try {
-    const reading = await archive.readHead()
+    const reading = await archive.withTail(await archive.readHead())
     return reading.head === null ? { head: null, version: null } : reading
   } catch (error) {
     if (error instanceof CorruptHead) return { head: null, version: error.version }

@@ -71,7 +71,7 @@ async function watchHead(
   const endMs = machineClock.nowMs() + silentMs
   let counter: number | undefined
   for (;;) {
-    const reading = await archive.readHead()
+    const reading = await archive.withTail(await archive.readHead())
     const { head } = reading
     if (head === null) return { head, state: reading.hasChains ? 'silent' : 'empty' }
     if (head.claimant !== 0) return { head, state: 'starting' }

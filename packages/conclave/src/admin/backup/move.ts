@@ -72,7 +72,7 @@ export async function moveBackup(from: string, to: string, call?: Call): Promise
 }
 
 async function read(archive: Archive): Promise<Content> {
-  const reading = await archive.readHead()
+  const reading = await archive.withTail(await archive.readHead())
   if (!reading.head?.chain)
     throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
   const { head, inherited } = reading
@@ -119,8 +119,8 @@ async function write(archive: Archive, { head, objects, contents }: Content): Pr
         head.starts ?? [],
       )
     : head.starts
-  // A casting vote belongs to one head (U13), and only the original head shows that a cancelled exit has a lease again (U15).
-  const next = { ...head, pairing: undefined, finalAt: undefined, starts }
+  // A casting vote belongs to one head (U13).
+  const next = { ...head, pairing: undefined, starts }
   if ((await archive.writeHead(next, found.head === null ? null : found.version)) === null)
     throw new CoordinationError(
       'BAD_BACKUP',

@@ -73,6 +73,16 @@ export class PostgresObjectStore implements ObjectStore {
     await this.#run('put', newRow(key, bytes), lane, signal)
   }
 
+  async putFenced(
+    key: string,
+    bytes: Uint8Array,
+    version: string,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const lane = bytes.length > this.#briefBytes ? 'bulk' : 'brief'
+    return (await this.#run('putFenced', [...newRow(key, bytes), version], lane, signal)).length > 0
+  }
+
   async putAll(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void> {
     const values = [[...objects.keys()], newId(), Array.from(objects.values(), bufferOf)]
     await this.#run('putAll', values, 'bulk', signal)
@@ -108,12 +118,11 @@ export class PostgresObjectStore implements ObjectStore {
 
   async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
     const lane = maxCount === undefined ? 'bulk' : 'brief'
-    const rows = await this.#run('list', [folder, maxCount ?? null], lane, signal)
-    return rows.map((row) => ({
-      key: row['key'] ?? '',
-      bytes: Number(row['size']),
-      ...inheritanceOf(row),
-    }))
+    return (await this.#run('list', [folder, maxCount ?? null], lane, signal)).map(objectOf)
+  }
+
+  async listFrom(folder: string, from: string, signal?: AbortSignal): Promise<StoredObject[]> {
+    return (await this.#run('listFrom', [folder, from], 'brief', signal)).map(objectOf)
   }
 
   async count(from: string, to: string, signal?: AbortSignal): Promise<number> {
@@ -198,6 +207,10 @@ function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
 
 function bytesOf(row: Row): Uint8Array {
   return Buffer.from(row['bytes'] ?? '', 'base64')
+}
+
+function objectOf(row: Row): StoredObject {
+  return { key: row['key'] ?? '', bytes: Number(row['size']), ...inheritanceOf(row) }
 }
 
 function inheritanceOf(row: Row): Pick<StoredObject, 'isInherited'> {

@@ -14,11 +14,13 @@ export type Statements = Readonly<
     | 'getAll'
     | 'put'
     | 'putAll'
+    | 'putFenced'
     | 'insert'
     | 'replace'
     | 'supplant'
     | 'checkRights'
     | 'list'
+    | 'listFrom'
     | 'count'
     | 'folders'
     | 'delete'
@@ -75,6 +77,10 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     putAll: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
       SELECT $1::text, key, $3::text, ${origin}, bytes FROM unnest($2::text[], $4::bytea[]) AS given (key, bytes)
       ON CONFLICT (prefix, key) DO UPDATE SET id = $3, origin = excluded.origin, bytes = excluded.bytes ${written}`,
+    // The lock makes a swap of the head wait for this commit. A repeated run has the same bytes.
+    putFenced: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
+      SELECT prefix, $2, $3, origin, $4 FROM ${name} WHERE prefix = $1 AND key = 'head' AND ${version} = $5 FOR SHARE
+      ON CONFLICT (prefix, key) DO UPDATE SET id = $3 RETURNING ${flush}, ${showWarnings}`,
     insert: `${insert} NOTHING ${written}`,
     replace,
     // Every part sees the rows from before the statement. A new prefix does not copy a large value.
@@ -88,6 +94,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     checkRights: `INSERT INTO ${name} (prefix, key, id, origin, bytes) SELECT $1::text, '', '', '', '' WHERE false
       ON CONFLICT (prefix, key) DO UPDATE SET id = '', origin = '', bytes = ''`,
     list: `SELECT key, octet_length(bytes) AS size, ${inherited} FROM ${name} WHERE ${inFolder} ORDER BY key LIMIT $3`,
+    listFrom: `SELECT key, octet_length(bytes) AS size FROM ${name} WHERE prefix = $1 AND key >= $3 AND ${beforeEnd}`,
     count: `SELECT count(*) FROM ${name} WHERE prefix = $1 AND key >= $2 AND key < $3`,
     // Reads one key of each folder, and skips the rest: '0' is the character after '/'.
     folders: `WITH RECURSIVE found (rest) AS (

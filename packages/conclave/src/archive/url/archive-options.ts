@@ -40,11 +40,14 @@ export interface ArchiveLocation {
   readonly place: ArchivePlace
   /** How far back an operator can go. */
   readonly keepMs: number
+  /** In a cloud's bucket, which charges for each request: how often the leader may save new writes, on average. */
+  readonly appendsPerSecond?: number
   /** In a database: the schema that the URL chooses for the application's own tables. It is no part of the place. */
   readonly applicationSchema?: string
 }
 
 const defaultKeepDays = 3
+const defaultAppendsPerSecond = 4
 /** A database has backups of its own, and its space costs more. */
 const tableKeepDays = 1 / 24
 
@@ -70,9 +73,12 @@ interface Syntax {
 /** The settings of each kind of URL, beside `keepDays`, and its parser. */
 const schemes = new Map([
   ['file:', { settings: [], placeOf: folderOf }],
-  ['s3:', { settings: ['endpoint', 'region', 'addressing'], placeOf: s3BucketOf }],
-  ['gs:', { settings: ['endpoint'], placeOf: googleBucketOf }],
-  ['az:', { settings: ['endpoint'], placeOf: azureContainerOf }],
+  [
+    's3:',
+    { settings: ['endpoint', 'region', 'addressing', 'appendsPerSecond'], placeOf: s3BucketOf },
+  ],
+  ['gs:', { settings: ['endpoint', 'appendsPerSecond'], placeOf: googleBucketOf }],
+  ['az:', { settings: ['endpoint', 'appendsPerSecond'], placeOf: azureContainerOf }],
 ])
 
 /** Returns true for the URL of a bucket, a database or a folder. */
@@ -185,7 +191,13 @@ function bucketLocationOf(
     )
   const keepMs = keepMsOf(url.searchParams.get('keepDays') ?? defaultKeepDays, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
-  return { label, place: placeOf(url, refuse), keepMs }
+  const place = placeOf(url, refuse)
+  if (place.type === 'file') return { label, place, keepMs }
+  const appendsPerSecond = Number(
+    url.searchParams.get('appendsPerSecond') ?? defaultAppendsPerSecond,
+  )
+  if (!(appendsPerSecond >= 1)) refuse('appendsPerSecond must be a number, and at least 1')
+  return { label, place, keepMs, appendsPerSecond }
 }
 
 function tableLocationOf(text: string, known: readonly string[], refuse: Refuse): ArchiveLocation {

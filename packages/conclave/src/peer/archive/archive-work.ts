@@ -108,13 +108,12 @@ export class ArchiveWork {
           effect.type === 'upload-log' ? 'log-uploaded' : 'snapshot-uploaded',
           this.#upload(effect).then((chain) => ({ chain })),
         )
+      case 'append-pages':
+        return this.#answer('log-uploaded', this.#append(effect))
       case 'check-chain':
         return this.#answer('chain-checked', this.#check(effect.chain))
       case 'prepare-restore':
-        return this.#answer(
-          'restore-prepared',
-          this.#prepareRestore(effect).then(() => ({})),
-        )
+        return this.#answer('restore-prepared', this.#prepareRestore(effect))
     }
   }
 
@@ -150,7 +149,9 @@ export class ArchiveWork {
     const { archive, clock, origin, greet, onHeadFound } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
-      const reading = await archive.readHead()
+      const stored = await archive.readHead()
+      const listsTail = effect.listsTail || stored.head?.claimant !== 0
+      const reading = listsTail ? await archive.withTail(stored) : stored
       if (reading.head !== null) onHeadFound?.()
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)
@@ -159,8 +160,21 @@ export class ArchiveWork {
       const verdict = judgeMembers(reading.head, origin, await greet(reading.head, members))
       return { reading: { ...reading, inherited: { members, ...verdict } } }
     }
-    const version = await archive.writeHead(effect.head, effect.version, effect.keptAs)
-    return version === null ? {} : { reading: { head: effect.head, version } }
+    const { head } = effect
+    const version = await archive.writeHead(head, effect.version, effect.keptAs)
+    if (version === null) return {}
+    const reading = { head, version }
+    return { reading: head.claimant === 0 ? reading : await archive.withTail(reading) }
+  }
+
+  async #append({
+    chain,
+    pages,
+    upToMs,
+    version,
+  }: Effect<'append-pages'>): Promise<{ chain?: Chain }> {
+    const extended = await this.#parts.archive.append(chain, pages, Math.floor(upToMs), version)
+    return extended === null ? {} : { chain: extended }
   }
 
   async #upload(effect: Effect<'upload-snapshot' | 'upload-log'>): Promise<Chain> {
@@ -215,7 +229,7 @@ export class ArchiveWork {
     seed,
     supersedes,
     ownLast,
-  }: Effect<'prepare-restore'>): Promise<void> {
+  }: Effect<'prepare-restore'>): Promise<{ readonly isDamaged: boolean }> {
     const { archive, location, core, newMember, prepareStore } = this.#parts
     const loaded = await loadCurrent(archive, head)
     const { replica, damage } = loaded
@@ -225,7 +239,8 @@ export class ArchiveWork {
         `${damage}, and what is left is older than this replica's data. To keep that, give the replicas another prefix. To take what is left, start this one on an empty directory`,
       )
     }
-    const loss = lossOf(head, loaded, location.label, core.inspect().status.damaged)
+    const isWhole = head.isClosed || seed.marker.graceMs !== undefined
+    const loss = lossOf({ ...head, isWhole }, loaded, location.label, core.inspect().status.damaged)
     const bytes = backupOfReplica(replica, loaded.upToMs)
     // A restore that has lost writes skips epochs, so that topics notice.
     const epoch = seed.epoch + (damage === null ? 0 : epochsSkippedAfterCrash)
@@ -241,6 +256,7 @@ export class ArchiveWork {
         loss,
         seed: { members: [newMember()], attempt: 1, chosen: { ...seed, epoch }, lineage },
       })
+      return { isDamaged: damage !== null }
     } finally {
       await backup.close()
     }
@@ -258,9 +274,9 @@ function hasRewoundChain({ chain, generation }: Head): boolean {
   return chain !== null && chain.generation !== generation
 }
 
-/** `corruption` says why the own store was quarantined, if it was. */
+/** `isWhole` is true if the owner has saved every acknowledged write. `corruption` says why the own store was quarantined, if it was. */
 function lossOf(
-  { chain, isClosed, generation }: Head,
+  { chain, isWhole, generation }: Head & { readonly isWhole: boolean },
   { replica, upToMs, damage }: LoadedChain,
   label: string,
   corruption: string | null,
@@ -273,7 +289,7 @@ function lossOf(
   if (replica.tree.get(markerPath) === undefined)
     return `${restored}, which an operator has reset. No earlier write was kept`
   const isRewound = chain?.generation !== generation
-  if (isClosed && damage === null && !isRewound && corruption === null) return null
+  if (isWhole && damage === null && !isRewound && corruption === null) return null
   const time = new Date(damage === null ? (chain?.upToMs ?? upToMs) : upToMs).toISOString()
   const since = `after ${time} (zxid ${formatZxid(replica.end.last)})`
   const what =
@@ -281,8 +297,8 @@ function lossOf(
       ? `Writes ${since} are lost, because ${damage}`
       : isRewound
         ? `An operator has discarded the writes ${since}`
-        : isClosed
-          ? `The previous ensemble has closed in order, so only writes that were made without the option backup ${since} are lost`
+        : isWhole
+          ? `The previous ensemble has saved all its writes, so only writes that were made without the option backup ${since} are lost`
           : `The previous ensemble did not close, so its writes ${since} may be lost, even acknowledged ones`
   return `${restored}. ${what}. The last write that it has is from ${new Date(upToMs).toISOString()}`
 }

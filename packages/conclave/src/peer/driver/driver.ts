@@ -93,7 +93,6 @@ export class Driver implements SessionHost {
   readonly #sessions: SessionRegistry
   readonly #callbacks: ApplicationCallbacks
   #onHandedOver: (() => void) | undefined
-  #onMayExit: ((failure?: string) => void) | undefined
   /** Called with the time of each step, for work that needs no timer of its own. */
   afterStep: ((nowMs: number) => void) | undefined
 
@@ -266,19 +265,6 @@ export class Driver implements SessionHost {
     })
   }
 
-  /** For a peer with an archive, whose process ends without `close()`. Resolves with the `failure` of `finish-exit`. */
-  prepareExit(): Promise<string | undefined> {
-    if (this.#isStopped) return Promise.resolve(undefined)
-    return new Promise((resolve) => {
-      this.#onMayExit = resolve
-      this.#enqueue({ type: 'exit-requested', hasStandby: this.clients.hasStandbys() })
-    })
-  }
-
-  cancelExit(): void {
-    this.#enqueue({ type: 'exit-cancelled' })
-  }
-
   /** Ends the loop and rejects the unanswered calls with `error`. The caller closes store and transport. */
   stop(error: CoordinationError): void {
     if (this.#isStopped) return
@@ -293,7 +279,6 @@ export class Driver implements SessionHost {
     this.saves.stop()
     this.propagation.stop()
     this.#onHandedOver?.()
-    this.#onMayExit?.()
   }
 
   /** Stops the peer permanently, leaves its data as it is, and reports the failure. */
@@ -447,6 +432,7 @@ export class Driver implements SessionHost {
       case 'write-head':
       case 'upload-snapshot':
       case 'upload-log':
+      case 'append-pages':
       case 'check-chain':
       case 'prepare-restore':
         return void archive?.perform(effect).then((event) => this.#enqueue(event))
@@ -470,9 +456,6 @@ export class Driver implements SessionHost {
         return
       case 'finish-close':
         this.#onHandedOver?.()
-        return
-      case 'finish-exit':
-        this.#onMayExit?.(effect.failure)
         return
       case 'fail':
         this.fail(new CoordinationError(effect.code, effect.detail, { outcome: 'unknown' }))

@@ -100,7 +100,10 @@ async function refuseOutdated(
   former: Configuration,
 ): Promise<void> {
   const archive = openArchive(location)
-  const reading = await archive.readHead().catch(() => null)
+  const reading = await archive
+    .readHead()
+    .then((one) => archive.withTail(one))
+    .catch(() => null)
   archive.place.close()
   if (!reading?.head || !isOutdated(replica, former, reading.head)) return
   throw notRecovered(

@@ -34,7 +34,6 @@ export type WorkerRequest =
     }
   | { readonly type: 'reconfigure'; readonly options: unknown }
   | { readonly type: 'close'; readonly withinMs: number; readonly overtimeMs: number }
-  | { readonly type: 'cancel-exit' }
   | { readonly type: 'save'; readonly upTo: Zxid; readonly waits: boolean }
   | { readonly type: 'spread' }
   | { readonly type: 'inspect'; readonly query: Query }
@@ -43,19 +42,10 @@ export type WorkerRequest =
   | { readonly type: 'end-backup'; readonly backup: number }
   | { readonly type: 'read'; readonly read: StateRead; readonly identities: readonly Identity[] }
 
-export interface ExitProgress {
-  /** True if the ensemble no longer needs the process. */
-  readonly isDone: boolean
-  /** Why writes are left unsaved, if they are. */
-  readonly failure: string | undefined
-}
-
 /** A request that blocks the application's thread until the answer is there. */
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
-  /** Begins the exit, or continues it. An `ExitProgress` comes within this time. */
-  | { readonly type: 'exit'; readonly withinMs: number }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 
 /** Asks for znodes or changes that arrive in parts. `beginning` has the first changes of a watch. */

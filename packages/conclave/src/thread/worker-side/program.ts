@@ -1,5 +1,4 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until the peer is closed. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import type { ReadResult } from '@conclave/core'
@@ -24,7 +23,6 @@ import { ApplicationSessions } from './application-sessions.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { DiagnosticsSource } from '../messages/diagnostics-relay.ts'
 import type {
-  ExitProgress,
   WorkerRequest,
   Reply,
   ToApplication,
@@ -65,8 +63,6 @@ class PeerService {
   readonly #backups: BackupTable
   readonly #sharedState: SharedPeerState
   readonly #urgentPort: MessagePort
-  /** While the process exits: the last write before that, and the end of the peer's wait. */
-  #exit: { readonly upTo: number; readonly done: Promise<string | undefined> } | undefined
   readonly #outbox: Outbox<ToApplication>
   readonly #diagnostics: DiagnosticsSource
   /** Cancels unanswered requests, by their number. */
@@ -106,8 +102,6 @@ class PeerService {
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
-        if (message.request.type === 'exit')
-          return void this.#prepareExit(message.number, message.request.withinMs)
         return this.#answerNow(message.number, this.#replyNow(message.request))
       case 'begin':
         this.#sessions.tellAllGaps()
@@ -128,24 +122,6 @@ class PeerService {
     const answer: UrgentAnswer = { number, reply }
     this.#urgentPort.postMessage(answer)
     this.#sharedState.answered()
-  }
-
-  async #prepareExit(number: number, withinMs: number): Promise<void> {
-    const { driver } = this.#started
-    const { upTo, done } = (this.#exit ??= {
-      upTo: driver.replica.lastApplied,
-      done: driver.prepareExit(),
-    })
-    const whyLate = (): string | undefined => {
-      const { archive } = driver.core.inspect()
-      if (archive === null || archive.savedUpTo >= upTo) return undefined
-      return archive.saveFailure ?? `the upload to ${archive.label} has not finished in time`
-    }
-    const value = await Promise.race<ExitProgress>([
-      done.then((failure) => ({ isDone: true, failure })),
-      sleep(withinMs).then(() => ({ isDone: false, failure: whyLate() })),
-    ])
-    this.#answerNow(number, { value })
   }
 
   #answerRead(number: number, request: WorkerRequest & { readonly type: 'read' }): void {
@@ -188,10 +164,6 @@ class PeerService {
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
         return peer.close(new CloseBudget({ ...request, signal }, machineClock))
-      case 'cancel-exit':
-        this.#exit = undefined
-        this.#started.driver.cancelExit()
-        return Promise.resolve()
       case 'save':
         return this.#started.driver.save(request)
       case 'spread':
@@ -205,7 +177,7 @@ class PeerService {
     }
   }
 
-  #replyNow(request: Exclude<UrgentRequest, { readonly type: 'exit' }>): Reply {
+  #replyNow(request: UrgentRequest): Reply {
     const { peer } = this.#started
     try {
       switch (request.type) {

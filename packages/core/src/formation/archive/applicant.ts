@@ -2,7 +2,6 @@
  * What a peer without a leader does with the archive: it watches the head, and claims it before a bootstrap or an
  * automatic recovery. tenure.ts has the leader's side.
  */
-import { countsIn } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { Replica } from '../../state/replica.ts'
 import type { ArchiveOptions, Seed } from '../../step/archive.ts'
@@ -18,7 +17,6 @@ import type { HeadWatch } from './head-watch.ts'
 import { isClosedMarker } from './marker-access.ts'
 import {
   closedMarkerOf,
-  hasSurrendered,
   isForeign,
   loggedData,
   originOf,
@@ -102,17 +100,10 @@ export class Applicant {
     return this.#parts.watch.record.unchangedMs
   }
 
-  /** True if no quorum is worth waiting for: the head is final, or the other voter of this peer's pair has continued alone, and closed it. */
+  /** True if no quorum is worth waiting for, because the last leader has closed the registry's head. */
   get hasOwnerEnded(): boolean {
-    const { state, watch } = this.#parts
-    const { head } = watch
-    if (!head) return false
-    // A claim ends the final head, but must not set back the hold that has led to it.
-    const isClaimedAsFinal = head.finalAt !== undefined && head.claimant !== 0
-    if (isClaimedAsFinal || hasSurrendered(head, state.acceptedEpoch)) return true
-    const { vote = null } = head.pairing ?? {}
-    const isOthers = vote?.directoryId !== state.options.formation?.directoryId
-    return head.isClosed && isOthers && countsIn(vote, state.configuration)
+    const { options, watch } = this.#parts
+    return options.isRegistry && watch.head?.isClosed === true
   }
 
   /** True if the peer has waited for long, and no end is in sight. */
@@ -223,6 +214,7 @@ export class Applicant {
       ensembleId,
       yields: this.#yields,
       mayRestore: true,
+      beginsEnsemble: true,
       mayStartEmpty: mayStartEmpty || data.lineage.length > 0,
     }
   }

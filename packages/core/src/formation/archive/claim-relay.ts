@@ -16,7 +16,7 @@ import type { Claim, Claimant } from './claim.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import { firstEpochAfter, isFromOperator, ownerOf, type OwnData } from './own-data.ts'
-import { claimAfterMs, usualSessionMs } from './timing.ts'
+import { claimAfterMs, sessionGraceMs, usualSessionMs } from './timing.ts'
 
 interface RelayParts {
   readonly state: ZabState
@@ -72,7 +72,9 @@ export class ClaimWish {
     // An id begins at most one ensemble.
     this.#wish = null
     const closed = { service, generation, ensembleId: wish.claim.ensembleId, closedAt: data.last }
-    return { ensembleId: closed.ensembleId, epoch: wish.epoch, marker: closed }
+    // This peer has not seen the head, which may have a grace.
+    const seeded = { ...closed, graceMs: sessionGraceMs }
+    return { ensembleId: closed.ensembleId, epoch: wish.epoch, marker: seeded }
   }
 }
 
@@ -113,8 +115,8 @@ export class ClaimRelay {
     const { head, inherited } = reading
     if (wanted.origin !== options.origin || !isHeadOf(head, survivor.ensembleId, wanted)) return
     const data = dataOf(survivor, wanted)
-    const claimant = { data, ensembleId: 0, mayRestore: false, mayStartEmpty: false }
-    if (claim.blockerOf(claimant) !== null) return
+    const terms = { mayRestore: false, mayStartEmpty: false, beginsEnsemble: true }
+    if (claim.blockerOf({ data, ensembleId: 0, ...terms }) !== null) return
     // The survivor can add no entry, so only the head leads to it after its recovery.
     const profile = head.profile && {
       ...head.profile,

@@ -5,8 +5,8 @@
  * A claim only keeps other claimants out. It changes neither the chain nor the owner, and an owner that still serves
  * removes it with its next renewal.
  *
- * Invariants: B3 a head is claimed only if it is missing or closed, is final (U15), or has not changed for the hold, and only after
- * its sessions have expired; B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
+ * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and its sessions have expired
+ * or are kept (U15); B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
  * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims; U16 a head that a database has
  * lost or inherited is claimed only after a living owner would have written it.
  */
@@ -25,10 +25,11 @@ import {
   comparableLastOf,
   firstEpochAfter,
   firstGeneration,
-  hasSurrendered,
   isChainNewer,
   isForeign,
+  isFromOperator,
   joinLineages,
+  keptGraceOf,
   originOf,
   ownerOf,
   profileOf,
@@ -42,7 +43,6 @@ import {
   afterFailureMs,
   backoffMs,
   claimAfterMs,
-  finalHoldMs,
   headHoldMs,
   overdueMs,
   renewMs,
@@ -67,6 +67,8 @@ export interface Claimant {
   readonly ensembleId: EnsembleId
   /** False if nothing may replace the store. */
   readonly mayRestore: boolean
+  /** False for a leader, whose own data gets no seed, and so cannot keep the owner's sessions. */
+  readonly beginsEnsemble: boolean
   /** False with `bootstrap=false`. */
   readonly mayStartEmpty: boolean
   /** With a registry: why the replica lets others go first. It is empty and has not reached them (U5), or they have not reached it (U10). */
@@ -83,6 +85,8 @@ interface Restore {
   nextMs: number
   /** When the store was complete. */
   preparedMs?: number
+  /** True if the store lacks the end of the chain, and so perhaps locks that are held. */
+  isDamaged?: boolean
 }
 
 export class Claim {
@@ -110,7 +114,7 @@ export class Claim {
       : { type: 'failing', failure: restore.failure }
   }
 
-  /** Gives up the own claim, because this peer follows a leader, or renews a lease. A later one needs the whole hold again. */
+  /** Gives up the own claim, because this peer follows a leader. A later one needs the whole hold again. */
   forget(): void {
     this.#claimedId = 0
     this.#restore = null
@@ -165,13 +169,14 @@ export class Claim {
   }
 
   /** Returns the blocker that only time removes, if there is one. */
-  #waitFor(head: Head, { data, ensembleId, yields }: Claimant): ArchiveBlocker | null {
+  #waitFor(head: Head, claimant: Claimant): ArchiveBlocker | null {
+    const { data, ensembleId, yields } = claimant
     const { watch, access } = this.#parts
     const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = watch.record
     if (this.#hasOwnClaim(head, ensembleId)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
       return { type: 'other-secret' }
-    const holdMs = this.#holdMsOf(head, data)
+    const holdMs = this.#holdMsOf(head, claimant)
     const overMs = unchangedMs - holdMs
     if (overMs < 0) return occupantOf(head)
     const isInherited = access.reading?.head && access.reading.inherited !== undefined
@@ -181,26 +186,31 @@ export class Claim {
   }
 
   /** Returns how long the head must stay unchanged. */
-  #holdMsOf(head: Head, { sessionMs = 0 }: OwnData): number {
-    const { state, options } = this.#parts
-    const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + sessionMarginMs
+  #holdMsOf(head: Head, claimant: Claimant): number {
+    const { state, options, access } = this.#parts
+    const { holdMs, graceMs = 0 } = profileOf(head) ?? {}
+    const keepsSessions = mayKeepSessions(head, claimant)
+    const isInherited = access.reading?.head && access.reading.inherited !== undefined
+    // In a later epoch, this peer's echo may have renewed the lease of a leader of 0.10.0.
+    const isCurrent = !isInherited && head.claimant === 0 && state.acceptedEpoch <= head.epoch
+    if (holdMs !== undefined && keepsSessions && isCurrent) return holdMs
+    const lateMs = keepsSessions ? 0 : graceMs
+    const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + lateMs + sessionMarginMs
     if (head.isClosed && head.claimant === 0) return sessionsMs
-    if (head.isClosed || !options.isRegistry) return Math.max(headHoldMs, sessionsMs)
-    if (hasSurrendered(head, state.acceptedEpoch)) return Math.max(finalHoldMs, sessionsMs)
+    if (head.isClosed || !options.replacesData) return Math.max(headHoldMs, sessionsMs)
     // The owner may still serve while its lease lasts, and its sessions expire only after that (U1).
-    const leaseHoldMs = claimAfterMs + Math.max(usualSessionMs, head.sessionMs, sessionMs)
-    return Math.max(headHoldMs, leaseHoldMs)
+    const longestMs = Math.max(usualSessionMs, head.sessionMs, claimant.data.sessionMs ?? 0)
+    return Math.max(headHoldMs, claimAfterMs + lateMs + longestMs)
   }
 
   /**
    * Returns how long a head that is missing or inherited must stay so. A database may have forgotten an owner that serves.
-   * That writes again within a renewal. But if it cannot, a member must outwait its lease (U1), as all must with `bucketOutage=stop` (U8).
+   * That writes again within a renewal. But if it cannot, a member must outwait its lease (U1).
    */
   #doubtMsOf({ isPristine, sessionMs = 0 }: OwnData): number {
-    const { isDatabase, isRegistry, stopsInOutage } = this.#parts.options
+    const { isDatabase, isRegistry } = this.#parts.options
     if (!isDatabase || !isRegistry) return 0
-    if (isPristine && !stopsInOutage) return overdueMs
-    return claimAfterMs + Math.max(usualSessionMs, sessionMs)
+    return isPristine ? overdueMs : claimAfterMs + Math.max(usualSessionMs, sessionMs)
   }
 
   /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */
@@ -220,7 +230,7 @@ export class Claim {
    * at the time of the claim. A restore never returns: it ends with the effect `reopen`.
    */
   step(claimant: Claimant): Seed | ArchiveBlocker {
-    const { state, access, watch, options } = this.#parts
+    const { access, watch, options } = this.#parts
     const blocker = this.blockerOf(claimant)
     if (blocker !== null || access.reading === undefined) {
       this.polling.step(blocker)
@@ -228,14 +238,15 @@ export class Claim {
     }
     const { data } = claimant
     const head = access.reading.head ?? this.newHead(data)
+    const keepsSessions = mayKeepSessions(head, claimant)
     if (!this.#hasOwnClaim(head, claimant.ensembleId))
-      assertMayClaim(access.reading, watch.record, { ...data, epoch: state.acceptedEpoch }, options)
+      assertMayClaim(access.reading, watch.record, { ...data, keepsSessions }, options)
     if (isChainNewer(head, data)) return this.#stepRestore(head, data)
     const ensembleId = head.claimant
     if (ensembleId !== 0 && [claimant.ensembleId, this.#claimedId].includes(ensembleId)) {
       // An id begins at most one ensemble.
       this.#claimedId = 0
-      const marker = { ...closedMarkerOf(data, head), ensembleId }
+      const marker = { ...closedMarkerOf(data, head), ensembleId, graceMs: keptGraceOf(head) }
       return { ensembleId, epoch: firstEpochAfter(head), marker }
     }
     if (!access.isBusy) this.#claimedId = claimant.ensembleId
@@ -243,12 +254,13 @@ export class Claim {
     return { type: 'opening' }
   }
 
-  onPrepared(failure: string | undefined): void {
+  onPrepared(failure: string | undefined, isDamaged = false): void {
     const restore = this.#preparing
     const { nowMs } = this.#parts.state
     this.#preparing = null
     if (restore === null) return
     restore.failure = failure
+    restore.isDamaged = isDamaged
     if (failure === undefined) restore.preparedMs = nowMs
     else restore.nextMs = nowMs + backoffMs((restore.failureCount += 1))
   }
@@ -266,18 +278,22 @@ export class Claim {
       }
     }
     const restore = this.#restore
-    const { ensembleId, preparedMs } = restore
+    const { ensembleId, preparedMs = Infinity } = restore
+    const graceMs = keptGraceOf(head)
+    const lacksLocks = restore.isDamaged === true && graceMs !== undefined
+    const readyMs = preparedMs + (lacksLocks ? graceMs + head.sessionMs + sessionMarginMs : 0)
     // The last renewal comes after the restore, so that the switch of the stores follows a valid claim at once.
-    const renewAfterMs = Math.max(nowMs - renewMs, preparedMs ?? -Infinity)
+    const renewAfterMs = Math.max(nowMs - renewMs, nowMs < readyMs ? -Infinity : readyMs)
     if (head.claimant !== ensembleId || access.writtenMs < renewAfterMs) {
       const hostname = roster.own?.hostname
       const restorer = hostname === undefined ? undefined : { ensembleId, hostname }
       access.write({ ...head, claimant: ensembleId, restorer })
-    } else if (preparedMs !== undefined) {
-      if (!this.#hasReopened) this.#reopen(head, data)
+    } else if (preparedMs < Infinity) {
+      if (!this.#hasReopened && nowMs >= readyMs) this.#reopen(head, data)
     } else if (this.#preparing === null && nowMs >= restore.nextMs) {
       const { service, generation, chain } = head
-      const marker = { service, generation, ensembleId, closedAt: chain?.end.last ?? null }
+      const closedAt = chain?.end.last ?? null
+      const marker = { service, generation, ensembleId, closedAt, graceMs }
       const seed = {
         ensembleId,
         epoch: Math.max(firstEpochAfter(head), state.epochFloor + 1),
@@ -304,6 +320,12 @@ export class Claim {
       state.outbox.add(otherSecretWarning(options.label))
     state.outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !isPristine } })
   }
+}
+
+/** Returns true if the claimant's ensemble will have every session that the owner may still confirm. */
+function mayKeepSessions(head: Head, { data, beginsEnsemble }: Claimant): boolean {
+  if (keptGraceOf(head) === undefined) return false
+  return isChainNewer(head, data) || (beginsEnsemble && !isFromOperator(data))
 }
 
 function occupantOf({ claimant, restorer }: Head): ArchiveBlocker {

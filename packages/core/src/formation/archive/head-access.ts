@@ -8,7 +8,7 @@ import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import type { HeadWatch } from './head-watch.ts'
 
-/** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. A `check` proves it too, but does not count. */
+/** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. A `check` proves it too, but does not count. Only a `read` lists the tail. */
 type ReadKind = 'read' | 'watch' | 'probe' | 'check'
 
 interface RequestOptions {
@@ -60,10 +60,14 @@ export class HeadAccess {
     return this.#request !== null
   }
 
-  /** True if `reading` is the result of a write that this peer has seen succeed. */
+  get isWriting(): boolean {
+    return this.#request?.kind === 'write'
+  }
+
+  /** True if `reading` is the result of a write that this peer has seen succeed, and no more. */
   get isAcknowledged(): boolean {
     const { reading } = this
-    return reading?.head ? reading.version === this.#writtenVersion : false
+    return reading?.head ? reading.version === this.#writtenVersion && !reading.hasTail : false
   }
 
   /** True if the asker of the request in flight waits for its answer. */
@@ -91,7 +95,8 @@ export class HeadAccess {
     this.#request = { kind, sentMs: nowMs, onAnswer }
     const proof =
       kind === 'check' ? ({ probes: true, isRoutine: true } as const) : { probes: kind === 'probe' }
-    outbox.add({ type: 'read-head', ...proof, greets: countsForHold(kind), withinMs })
+    const scope = { greets: countsForHold(kind), listsTail: kind === 'read' }
+    outbox.add({ type: 'read-head', ...proof, ...scope, withinMs })
   }
 
   /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */

@@ -5,7 +5,7 @@
  * Only the time between two successive reads of one run counts, so no wall clock is involved.
  *
  * Invariants: B3 the time of the hold is that of one version of the head, without an outage; B9 restarts cause no
- * endless wait; U9 no stored hold outlasts a ping that renews the lease.
+ * endless wait; U9 no stored hold outlasts an echo, by which a leader of 0.10.0 renews its lease.
  */
 import type { EnsembleId } from '../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'
@@ -159,7 +159,7 @@ export class HeadWatch {
   #note(record: WatchRecord): void {
     const matters = isWorthKeeping(record) || isWorthKeeping(this.#record)
     this.#record = record
-    if (matters) this.#file.write()
+    if (matters) this.#file.write(record)
   }
 }
 

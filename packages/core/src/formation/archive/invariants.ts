@@ -3,7 +3,7 @@
  * owners apart. Each states what must hold when the peer acts, apart from the code that decides when.
  *
  * Invariants: B3 a claim follows the hold; B12 a saved write is in the ensemble's own head; U1 a leader serves only under a
- * lease, which every claimant outwaits; U8 with `bucketOutage=stop`, that lease is from the head; U9 an echo follows no hold;
+ * lease, which every claimant outwaits; U9 an echo follows no hold;
  * U12 a version has one holder of the casting vote; U13 that vote is from the pair's own head.
  */
 import { assert } from '../../assert.ts'
@@ -11,41 +11,40 @@ import type { Configurations } from '../../ensemble/configurations.ts'
 import { countsIn, type CastingVote } from '../../ensemble/pair.ts'
 import type { EnsembleId } from '../../ids.ts'
 import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../step/archive.ts'
-import { headHoldMs, leaseMs, usualSessionMs } from './timing.ts'
+import { headHoldMs, leaseMs, paceOf, usualSessionMs } from './timing.ts'
 
-/** For a claim of a head that has no claim of this peer yet. `own` has the peer's epoch, and the longest timeout in its log. */
+/** For a claim of a head that has no claim of this peer yet. `own.sessionMs` is the longest timeout in the peer's log. */
 export function assertMayClaim(
   reading: HeadReading,
   watched: WatchRecord,
-  own: { readonly epoch: number; readonly sessionMs?: number },
-  { isRegistry }: ArchiveOptions,
+  own: { readonly keepsSessions: boolean; readonly sessionMs?: number },
+  options: ArchiveOptions,
 ): void {
   if (reading.head === null) return
-  const { isClosed, finalAt, counter, epoch, claimant, sessionMs } = reading.head
+  const { isClosed, claimant, sessionMs } = reading.head
   const unchangedMs = watched.version === reading.version ? watched.unchangedMs : 0
-  const isFinal = finalAt === counter && own.epoch <= epoch
-  const isFree = isFinal || (isClosed && claimant === 0)
+  if (own.keepsSessions)
+    return assert(unchangedMs > paceOf(options).leaseMs, 'U1: a claimant outwaits the lease')
+  const isFree = isClosed && claimant === 0
   assert(isFree || unchangedMs >= headHoldMs, 'B3: a head in use is claimed only after the hold')
   assert(unchangedMs >= sessionMs, "B3: a head is claimed only after its owner's sessions")
   const mayServeMs = leaseMs + Math.max(usualSessionMs, sessionMs, own.sessionMs ?? 0)
   assert(
-    !isRegistry || isClosed || isFinal || unchangedMs > mayServeMs,
-    'U1: a claimant outwaits the lease and then the longest session',
+    !options.replacesData || isClosed || unchangedMs > mayServeMs,
+    'U1: a claimant that ends the sessions outwaits the lease and then the longest of them',
   )
 }
 
-/** For a leader with a registry that is not paused. `sessionMs` is the longest timeout of its sessions. */
+/** For a leader that needs a lease, and is not paused. `sessionMs` is the longest timeout of its sessions. */
 export function assertMayServe(
-  lease: { readonly leftMs: number; readonly sessionMs: number; readonly isByHead: boolean },
+  lease: { readonly leftMs: number; readonly sessionMs: number },
   sessionMs: number,
-  options: ArchiveOptions,
 ): void {
   assert(lease.leftMs > 0, 'U1: a leader serves only under a lease')
   assert(sessionMs <= lease.sessionMs, 'U1: the lease covers every session')
-  assert(lease.isByHead || !options.stopsInOutage, 'U8: only the head has renewed the lease')
 }
 
-/** For a peer that echoes a round of pings, or renews the lease by one. */
+/** For a peer that echoes a round of pings. */
 export function assertMayEcho({ unchangedMs }: WatchRecord): void {
   assert(unchangedMs === 0, 'U9: a peer echoes a ping only without a hold')
 }
@@ -62,7 +61,7 @@ export function assertNamesHead(vote: CastingVote, { before, inForce }: Configur
   assert(countsIn(vote, before) || countsIn(vote, inForce), 'U13: the pair names this head')
 }
 
-/** For a write that begins to count as saved. `reading` is the last one of the head. */
+/** For a write that begins to count as saved, because the head names it. `reading` is the last one of the head. */
 export function assertSaved(
   upTo: number,
   reading: HeadReading | undefined,

@@ -52,7 +52,7 @@ export class MarkerAccess {
   propose(marker: ArchiveMarker): void {
     if (this.proposed !== null) return
     this.#proposal = { marker, after: this.zxid }
-    this.#parts.mark(marker)
+    this.#parts.mark({ graceMs: this.applied?.graceMs, ...marker })
   }
 
   /** Forgets the proposal of an earlier epoch. */

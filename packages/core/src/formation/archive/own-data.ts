@@ -80,19 +80,15 @@ export function savedUpToIn(head: Head): Zxid {
   return isOwners ? chain.end.last : (0 as Zxid)
 }
 
-/** Returns true if the owner has exited with its whole log saved, and nobody has written the head since (U15). */
-export function isFinalHead({ finalAt, counter }: Head): boolean {
-  return finalAt === counter
-}
-
-/** Returns true if that ends every lease for a peer in this epoch. In a later one, the peer's echo may have renewed the lease. */
-export function hasSurrendered(head: Head, acceptedEpoch: number): boolean {
-  return isFinalHead(head) && acceptedEpoch <= head.epoch
-}
-
 /** Returns what the owner says about itself, unless an older version has led since. */
 export function profileOf({ profile, epoch }: Head): OwnerProfile | undefined {
   return profile?.epoch === epoch ? profile : undefined
+}
+
+/** Returns the grace of the owner's sessions, if the chain has all of them, so that a successor can keep them (U15). */
+export function keptGraceOf(head: Head): number | undefined {
+  const { holdMs, graceMs = 0 } = profileOf(head) ?? {}
+  return holdMs === undefined || head.isClosed ? undefined : graceMs
 }
 
 /** Returns true if the head is that of another service. Without data, only the `name` can tell. */

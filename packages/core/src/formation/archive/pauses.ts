@@ -3,7 +3,7 @@
  * Followers know only of the pauses that the marker shows.
  *
  * Invariants: B1 nothing is written after a closed marker; B4 fencing tokens rise; B5 a new ensemble first owns the head;
- * B6 a replaced ensemble does not serve; U1 a leader with a registry needs the lease.
+ * B6 a replaced ensemble does not serve; U1 a leader needs the lease.
  */
 import type { Replica } from '../../state/replica.ts'
 import type { ZabState } from '../../zab/state.ts'
@@ -19,7 +19,7 @@ interface PauseParts {
   readonly zab: Zab
   readonly marker: MarkerAccess
   readonly replica: () => Replica
-  /** Only with a registry. */
+  /** Only if a chain may replace the data. */
   readonly lease: Lease | null
 }
 
@@ -39,13 +39,12 @@ export type Pause =
   | 'closing'
   /** The ensemble may have been replaced while it was down. */
   | 'first-look'
+  /** No marker ties the data to a head yet, so nothing can be saved. */
   | 'new-ensemble'
   /** An operator's ensemble has skipped more epochs than a restore does, so the head must learn its epoch first. */
   | 'from-operator'
   | 'closed-marker'
   | 'no-lease'
-  /** The processes of all replicas are exiting, so a further write would miss the last upload. Sessions stay confirmed (B13). */
-  | 'exiting'
 
 /** Returns the first reason why this peer does not serve, or `null` if it serves. */
 export function pauseOf(parts: PauseParts, tenure: Tenure | null, contact: Contact): Pause | null {
@@ -56,17 +55,18 @@ export function pauseOf(parts: PauseParts, tenure: Tenure | null, contact: Conta
   if (tenure !== null && isClosedMarker(marker.proposed)) return 'closing'
   if (leads && contact === 'none' && state.nowMs < (tenure?.sinceMs ?? Infinity) + firstLookMs)
     return 'first-look'
-  if (applied === null && isPristine(replica())) return 'new-ensemble'
+  if (applied === null && (isPristine(replica()) || (leads && lease !== null)))
+    return 'new-ensemble'
   const isOwnMarker = applied?.ensembleId === state.ensembleId
-  if (leads && applied !== null && !isOwnMarker && contact !== 'failed') return 'from-operator'
+  const needsHead = lease !== null || contact !== 'failed'
+  if (leads && applied !== null && !isOwnMarker && needsHead) return 'from-operator'
   if (isOwnMarker && isClosedMarker(applied) && (leads || !marker.hasLaterSession))
     return 'closed-marker'
   if (leads && lease?.isHeld === false) return 'no-lease'
-  if (tenure?.requests.holdsWrites === true) return 'exiting'
   return null
 }
 
-/** Returns true if the ensemble must first own an open head. In the other pauses, it still counts as the owner. */
+/** Returns true if the ensemble must first own an open head. Without a lease, it still counts as the owner. */
 export function awaitsHead(pause: Pause | null): boolean {
-  return pause !== null && pause !== 'no-lease' && pause !== 'exiting'
+  return pause !== null && pause !== 'no-lease'
 }

@@ -1,17 +1,18 @@
 /**
  * Reads the head for a peer that waits. A bucket charges for each request, most for writes and listings. So after a minute
- * the peer spares those, until the head shows that its wait may end. It reads the head as often as before, so a hold
- * begins no later.
+ * the peer spares those, until the head shows that its wait may end. It still reads the head every `pollMs`.
  */
+import type { ArchiveOptions } from '../../step/archive.ts'
 import type { ZabState } from '../../zab/state.ts'
 import { longWaitMs } from '../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
 import type { ArchiveBlocker } from './reasons.ts'
-import { maxPollGapMs, overdueMs, pollMs } from './timing.ts'
+import { maxPollGapMs, overdueMs, paceOf, pollMs } from './timing.ts'
 
 interface PollingParts {
   readonly state: ZabState
+  readonly options: ArchiveOptions
   readonly access: HeadAccess
   readonly watch: HeadWatch
 }
@@ -50,14 +51,16 @@ export class Polling {
   }
 
   step(blocker: ArchiveBlocker | null): void {
-    const { state, access, watch } = this.#parts
+    const { state, options, access, watch } = this.#parts
     const { nowMs } = state
     const [type, epoch, before] = [blocker?.type, watch.head?.epoch, this.#wait]
     const isSame = before !== null && before.type === type && before.epoch === epoch
     if (!isSame || nowMs - this.#polledMs >= maxPollGapMs)
       this.#wait = { type, epoch, sinceMs: nowMs }
     this.#polledMs = nowMs
+    const { isSparing } = this
     // Only a probe shows that writes work again.
-    access.read(this.isSparing && access.failure === undefined ? 'watch' : 'probe', pollMs)
+    const kind = isSparing && access.failure === undefined ? 'watch' : 'probe'
+    access.read(kind, isSparing ? pollMs : paceOf(options).pollMs)
   }
 }

@@ -8,8 +8,7 @@ export type ArchiveBlocker =
   | { readonly type: 'claimed'; readonly hostname: string | null }
   | { readonly type: 'empty' | 'inherited' | 'copied' }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
-  | { readonly type: 'isolated'; readonly failure: string; readonly missed: readonly string[] }
-  | { readonly type: 'leader-isolated' | 'leader-stopped' | 'stray' | 'unreached' }
+  | { readonly type: 'leader-stopped' | 'stray' | 'unreached' }
   | { readonly type: 'foreign'; readonly name: string | null; readonly hasData: boolean }
 
 const routineSteps: Partial<Record<ArchiveBlocker['type'], RoutineStep>> = {
@@ -40,14 +39,10 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `accepts no writes until the leader has taken ownership of ${label}; the leader's log and status say what it waits for`
     case 'failing':
       return `cannot use ${label}: ${blocker.failure}`
-    case 'isolated':
-      return `accepts no writes, because it reaches neither ${label} nor ${blocker.missed.join(', ')}, so other replicas may continue the service. It resumes when either is back. The request to the shared storage has failed: ${blocker.failure}`
-    case 'leader-isolated':
-      return `accepts no writes until the leader reaches either ${label} or all replicas; the leader's status says which are missing`
     case 'stopped':
-      return `accepts no writes, because it cannot write to ${label}, and bucketOutage is stop. It resumes when the shared storage is back. The request has failed: ${blocker.failure}`
+      return `accepts no writes, and answers only local reads, because it cannot write to ${label}. It resumes when the shared storage is back. The request has failed: ${blocker.failure}`
     case 'leader-stopped':
-      return `accepts no writes until the leader can write to ${label}, because bucketOutage is stop; the leader's status has the failure`
+      return `accepts no writes, and answers only local reads, until the leader can write to ${label}; the leader's status has the failure`
     case 'unreached':
       return `could not be reached by the service at ${label}, so it lets other replicas go first for a minute. Allow connections to its port`
     case 'stray':
@@ -55,7 +50,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'head-missing':
       return `${label} has data, but its head was deleted: choose a time with \`conclave backups rewind\`. If that finds no data, empty the table or the prefix, and a replica that has the data continues with it. To begin without data, run \`conclave backups reset\``
     case 'in-use':
-      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or about 40 s after a crash`
+      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or 15 to 40 s after a crash`
     case 'empty':
       return `${label} has no data, so this replica is waiting, in case a running service rewrites it. That is normal for a first deploy, and takes 12 s, or at most 30`
     case 'inherited':

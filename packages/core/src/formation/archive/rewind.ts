@@ -18,7 +18,8 @@ export function rewoundHead(head: Head, chain: Chain, operatorId: EnsembleId): H
     counter: head.counter + 1,
     lineage: joinLineages(head.lineage, [operatorId]),
     epoch,
-    profile: profile && { ...profile, epoch, savedUpToMs: 0 },
+    // The chain may lack locks that are held, so a claimant outwaits them.
+    profile: profile && { ...profile, epoch, savedUpToMs: 0, holdMs: undefined },
     claimant: 0,
     isClosed: head.isClosed && head.claimant === 0,
     chain,

@@ -13,7 +13,7 @@
 export interface TenureFacts {
   /** `unused` is an archive with neither a head nor a chain, and `foreign` the head of another service. */
   readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner'
-  /** The archive is the registry, so nothing else keeps a second ensemble out. */
+  /** Commits wait for the archive, so the leader cannot serve without the head. */
   readonly needsHead?: boolean
   /** A dump of another service was restored while this leader served. */
   readonly isDump?: boolean

@@ -1,9 +1,11 @@
 /**
  * Decides what a leader uploads to the archive, and when: the pages since the end of the chain, or a snapshot that
- * begins a new chain. Uploads read from the disk, so no write waits for them, and nothing piles up in memory. A chain
- * that has lost an object is replaced.
+ * begins a new chain. A chain that has lost an object is replaced.
  *
- * One upload runs at a time, unless a peer waits for a save. Then the old chain grows while the snapshot is uploaded,
+ * Pages that wait for their commit are *appended*: they go from memory, and count as saved if the head still has its version
+ * afterwards (B12). Other uploads read from the disk, and count once a head names them.
+ *
+ * One upload runs at a time, unless somebody waits for a save. Then the old chain grows while the snapshot is uploaded,
  * and the new chain catches up before a head names it.
  */
 import type { Replica } from '../../state/replica.ts'
@@ -15,11 +17,11 @@ import {
   backoffMs,
   checkChainMs,
   lastCheckMs,
+  maxAppendBurst,
   maxBytesPerMs,
   maxRunCountOf,
   minLogBytes,
   paceOf,
-  pollMs,
   renewMs,
 } from './timing.ts'
 
@@ -34,14 +36,16 @@ interface UploadParts {
 export interface Demand {
   /** A peer is about to stop: no limit of the rate applies, and a long chain is not compacted. */
   readonly isUrgent: boolean
-  /** A peer waits for a save: the pages are uploaded now, even beside a snapshot. */
+  /** Somebody waits for a save: the pages are uploaded now, even beside a snapshot. */
   readonly isAwaited: boolean
+  /** For appends: how far a quorum has the log, and the version of the head that this leader has written. */
+  readonly append?: { readonly upTo: Zxid; readonly version: string } | undefined
 }
 
 interface Transfer {
+  readonly sentMs: number
+  readonly isAppend?: true
   isStale?: true
-  /** For a snapshot: the old chain has grown meanwhile. */
-  isOvertaken?: true
   /** For a snapshot that has not begun: it waits for the checkpoint of this zxid. */
   awaits?: { readonly zxid: Zxid; readonly upToMs: number } | undefined
 }
@@ -52,11 +56,17 @@ const recordBytes = 64
 export class Uploads {
   /** Why the last upload has failed. */
   failure: string | undefined
+  /** When that was sent. */
+  failedSentMs = -Infinity
   readonly #parts: UploadParts
   /** The result of the last upload, which the head may not name yet. */
   #uploaded: Chain | null = null
-  /** A new chain that ends before the old one. */
+  /** A new chain that may end before the old one. */
   #lagging: Chain | null = null
+  /** The end of the chain in the last head. */
+  #namedLast = 0
+  /** The appends that the limit of their rate allows, as of that time. */
+  #credit = { count: maxAppendBurst, atMs: 0 }
   #log: Transfer | null = null
   #snapshot: Transfer | null = null
   #nextMs = -Infinity
@@ -81,6 +91,10 @@ export class Uploads {
     const replaces = uploaded.id !== chain.id && !this.isIncomplete(uploaded)
     const gain = uploaded.end.last - chain.end.last
     return gain > 0 || (gain === 0 && replaces) ? uploaded : chain
+  }
+
+  get isExtending(): boolean {
+    return this.#log !== null
   }
 
   isIncomplete(chain: Chain | null): boolean {
@@ -113,32 +127,38 @@ export class Uploads {
 
   /** Begins the uploads that are due. */
   step(head: Head, demand: Demand): void {
-    const { nowMs } = this.#parts.state
+    const { state, options } = this.#parts
+    const { nowMs } = state
+    this.#namedLast = head.chain?.end.last ?? 0
     if (head.chain !== null) this.#maybeCheck(head.chain)
     const isHurried = demand.isUrgent || demand.isAwaited
-    if (nowMs < this.#failedMs + (isHurried ? pollMs : backoffMs(this.#failureCount))) return
+    const delayMs = isHurried ? paceOf(options).pollMs : backoffMs(this.#failureCount)
+    if (nowMs < this.#failedMs + delayMs) return
     const isFree = this.#log === null && (this.#snapshot === null || demand.isAwaited)
     if (isFree && (isHurried || nowMs >= this.#nextMs)) this.#begin(head, demand)
     this.#maybeUploadSnapshot(head)
   }
 
+  /** Returns what an append has found, if the event answers one of this leader. */
   onUploaded({
     type,
     chain,
     failure,
-  }: Extract<ArchiveEvent, { type: `${string}-uploaded` }>): void {
+  }: Extract<ArchiveEvent, { type: `${string}-uploaded` }>): Chain | 'conflict' | undefined {
     const transfer = type === 'log-uploaded' ? this.#log : this.#snapshot
     if (type === 'log-uploaded') this.#log = null
     else this.#snapshot = null
-    if (transfer === null || transfer.isStale) return
+    if (transfer === null || transfer.isStale) return undefined
     this.failure = failure
-    this.#failureCount = chain === undefined ? this.#failureCount + 1 : 0
-    if (chain === undefined) this.#failedMs = this.#nextMs = this.#parts.state.nowMs
-    else if (transfer.isOvertaken) this.#lagging = chain
-    else {
-      this.#uploaded = chain
-      if (chain.id === this.#lagging?.id) this.#lagging = null
-    }
+    this.#failureCount = failure === undefined ? 0 : this.#failureCount + 1
+    if (failure !== undefined) {
+      this.failedSentMs = transfer.sentMs
+      this.#failedMs = this.#nextMs = this.#parts.state.nowMs
+    } else if (chain === undefined) return 'conflict'
+    else if (type === 'snapshot-uploaded' || chain.id === this.#lagging?.id) this.#lagging = chain
+    else this.#uploaded = chain
+    this.#maybeSwitch()
+    return transfer.isAppend && chain
   }
 
   onChecked(incompleteId: string | undefined): void {
@@ -150,39 +170,78 @@ export class Uploads {
     state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
-  #begin(head: Head, { isUrgent, isAwaited }: Demand): void {
-    const { state, options, checkpoints, replica, wallMs } = this.#parts
+  /** A new chain replaces the old one only once it has all that is saved there. */
+  #maybeSwitch(): void {
+    const last = Math.max(this.#namedLast, this.#uploaded?.end.last ?? 0)
+    if (this.#lagging === null || this.#log !== null || this.#lagging.end.last < last) return
+    this.#uploaded = this.#lagging
+    this.#lagging = null
+  }
+
+  #begin(head: Head, demand: Demand): void {
+    const { state, options, replica, wallMs } = this.#parts
     const { nowMs, history, outbox } = state
-    const pace = paceOf(options)
+    const { isUrgent, isAwaited, append } = demand
     const chain = this.#lagging ?? this.chainFor(head)
-    const { lastApplied, tree } = replica()
-    const upTo = Math.min(lastApplied, history.durable.last) as Zxid
-    const hasAll = upTo <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)
-    if (hasAll && this.#lagging === null) return
-    const dataBytes = tree.bytes + tree.size * recordBytes
-    const maxLogBytes = Math.max(dataBytes, minLogBytes)
+    const logged = Math.min(append?.upTo ?? replica().lastApplied, history.durable.last) as Zxid
+    if ((append?.upTo ?? logged) <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)) return
     const backlogBytes = this.#backlogOf(chain, head)
-    const needsSnapshot = chain === null || backlogBytes > maxLogBytes
-    const isOutgrown =
-      needsSnapshot ||
-      (!isUrgent &&
-        (chain.runCount >= maxRunCountOf(dataBytes, pace) || chain.logBytes > maxLogBytes))
-    const isAllowed = isUrgent || (isAwaited && needsSnapshot) || nowMs >= this.#nextSnapshotMs
-    if (isOutgrown && isAllowed && this.#snapshot === null) {
-      this.#nextMs = nowMs + pace.uploadMs
-      this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
-      this.#snapshot = { awaits: { zxid: lastApplied, upToMs: wallMs() } }
-      this.#lagging = null
-      if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
-    }
+    const needsSnapshot = this.#planSnapshot(chain, backlogBytes, demand)
     const extendsChain = isAwaited
       ? !needsSnapshot
       : this.#snapshot === null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)
     if (chain === null || !extendsChain) return
-    this.#nextMs = nowMs + Math.min(Math.max(pace.uploadMs, backlogBytes / maxBytesPerMs), renewMs)
-    this.#log = {}
-    if (this.#snapshot !== null) this.#snapshot.isOvertaken = true
-    outbox.add({ type: 'upload-log', chain, upTo, upToMs: wallMs() })
+    if (append !== undefined && chain.id === head.chain?.id && this.#append(chain, append)) return
+    if (logged <= chain.end.last) return
+    const { uploadMs } = paceOf(options)
+    this.#nextMs = nowMs + Math.min(Math.max(uploadMs, backlogBytes / maxBytesPerMs), renewMs)
+    this.#log = { sentMs: nowMs }
+    outbox.add({ type: 'upload-log', chain, upTo: logged, upToMs: wallMs() })
+  }
+
+  /** Returns false if the pages are no longer in memory. */
+  #append(chain: Chain, { upTo, version }: NonNullable<Demand['append']>): boolean {
+    const { state, options, wallMs } = this.#parts
+    const { nowMs, history, outbox } = state
+    const pages = history.pagesAfter(chain.end.last)?.filter(({ last }) => last <= upTo)
+    if (pages === undefined) return false
+    if (options.appendsPerSecond < Infinity) {
+      const earned = ((nowMs - this.#credit.atMs) / 1_000) * options.appendsPerSecond
+      const count = Math.min(maxAppendBurst, this.#credit.count + earned)
+      if (count < 1) return true
+      this.#credit = { count: count - 1, atMs: nowMs }
+    }
+    this.#log = { sentMs: nowMs, isAppend: true }
+    outbox.add({ type: 'append-pages', chain, pages, version, upToMs: wallMs() })
+    return true
+  }
+
+  /** Begins a new chain if this one is too long, or cannot be continued. Returns true in the second case. */
+  #planSnapshot(
+    chain: Chain | null,
+    backlogBytes: number,
+    { isUrgent, isAwaited }: Demand,
+  ): boolean {
+    const { state, options, checkpoints, replica, wallMs } = this.#parts
+    const { nowMs } = state
+    const pace = paceOf(options)
+    const { lastApplied, tree } = replica()
+    const dataBytes = tree.bytes + tree.size * recordBytes
+    const maxLogBytes = Math.max(dataBytes, minLogBytes)
+    const isNeeded = chain === null || backlogBytes > maxLogBytes
+    const isOutgrown =
+      isNeeded ||
+      (!isUrgent &&
+        (chain.runCount >= maxRunCountOf(dataBytes, pace) || chain.logBytes > maxLogBytes))
+    const isAllowed = isUrgent || (isAwaited && isNeeded) || nowMs >= this.#nextSnapshotMs
+    if (isOutgrown && isAllowed && this.#snapshot === null) {
+      this.#nextMs = nowMs + pace.uploadMs
+      this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
+      this.#snapshot = { sentMs: nowMs, awaits: { zxid: lastApplied, upToMs: wallMs() } }
+      this.#lagging = null
+      if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
+    }
+    return isNeeded
   }
 
   #maybeCheck(chain: Chain): void {
@@ -194,14 +253,15 @@ export class Uploads {
     outbox.add({ type: 'check-chain', chain })
   }
 
-  /** Returns the size of the pages after the chain; `Infinity` if the log cannot continue it. */
+  /** Returns the size of the applied pages after the chain, which a snapshot would spare; `Infinity` if the log cannot continue it. */
   #backlogOf(chain: Chain | null, { generation }: Head): number {
-    const { history } = this.#parts.state
+    const { state, replica } = this.#parts
+    const { history } = state
     // A chain of an earlier generation may have runs beyond the end that the operator has chosen.
     if (chain?.generation !== generation || this.isIncomplete(chain)) return Infinity
     const found = history.find(chain.end.last)
     return found !== undefined && samePageEnd(found, chain.end)
-      ? history.bytesAfter(found.last)
+      ? Math.max(0, history.bytesAfter(found.last) - history.bytesAfter(replica().lastApplied))
       : Infinity
   }
 

@@ -1,8 +1,8 @@
 /**
- * The file `head-watch`, which carries a hold (head-watch.ts) and an outage (lease.ts) across restarts. This class knows
+ * The file `head-watch`, which carries a hold (head-watch.ts) across restarts. This class knows
  * only what the disk may have.
  *
- * Invariant U9: no stored hold outlasts a ping that renews the lease.
+ * Invariant U9: no stored hold outlasts an echo, by which a leader of 0.10.0 renews its lease.
  */
 import type { ArchiveOptions, WatchRecord } from '../../step/archive.ts'
 import type { Outbox } from '../../step/outbox.ts'
@@ -10,15 +10,13 @@ import type { Outbox } from '../../step/outbox.ts'
 export class WatchFile {
   readonly #outbox: Outbox
   readonly #isRegistry: boolean
-  readonly #content: () => WatchRecord
   /** Records are not synced, so a later one without a hold proves nothing. */
   #hasWrittenHold: boolean
   #pendingDeleteCount = 0
 
-  constructor(outbox: Outbox, options: ArchiveOptions, content: () => WatchRecord) {
+  constructor(outbox: Outbox, options: ArchiveOptions) {
     this.#outbox = outbox
     this.#isRegistry = options.isRegistry
-    this.#content = content
     this.#hasWrittenHold = options.watched !== undefined
   }
 
@@ -27,8 +25,7 @@ export class WatchFile {
     return this.#hasWrittenHold || this.#pendingDeleteCount > 0
   }
 
-  write(): void {
-    const record = this.#content()
+  write(record: WatchRecord): void {
     this.#outbox.add({ type: 'persist-watch', record })
     this.#hasWrittenHold ||= record.unchangedMs > 0
   }

@@ -128,7 +128,7 @@ export class AutoRecovery {
     if (!needsHold) this.#hold.end()
     this.#holdResult = needsHold ? this.#hold.step(own) : null
     this.#decideVote(own)
-    // With a registry, the lease records its renewals instead.
+    // With a registry, a member votes at once after any stop.
     if (!hasRegistry) this.#maybePersistLeaderTime(own)
     if (own.isLeaving) return this.#maybeStartEnsemble(own)
     if (awaitsSuccessorData) return this.#maybeTakeBack(introduced)

@@ -231,9 +231,10 @@ export class Hold {
 
   #setHoldMs(isUrgent: boolean): void {
     const usualMs = isUrgent ? closingHoldMs : recoveryHoldMs
-    const leftMs = this.#parts.applicant?.hasOwnerEnded === true ? 0 : usualMs - this.#earlierMs
     const waitedMs = this.#parts.discovered.hasRegistry ? this.#earlierMs : 0
-    this.holdMs = Math.max(leftMs, agreementMs, this.#sessionExpiryMs - waitedMs)
+    const leftMs = Math.max(usualMs - this.#earlierMs, this.#sessionExpiryMs - waitedMs)
+    // The claim of a closed head waits for the sessions that were left.
+    this.holdMs = Math.max(agreementMs, this.#parts.applicant?.hasOwnerEnded === true ? 0 : leftMs)
   }
 
   /**
