@@ -152,7 +152,7 @@ byte i, count                   /* 0 between two steps. */
 #define has(set, subset) ((set & subset) == subset)
 #define MEMBER_SET ((1 << MEMBERS) - 1)
 
-/* archive/pauses.ts. LEASE: a leader serves only under a lease.
+/* archive/ownership/pauses.ts. LEASE: a leader serves only under a lease.
    LEASE_COVERS_SESSION: a long session suspends it, until every claimant is known to wait for that session.
    Under a final marker, an inherited lease does not count. */
 #define serves(e) (                                                                 \
@@ -161,7 +161,7 @@ byte i, count                   /* 0 between two steps. */
     (title == INHERITED -> !isMarkerFinal : title == OWN || !KEEPS(FINAL_ENDS_LEASE)) && \
     (!hasLongSession || isLongSessionCovered || !KEEPS(LEASE_COVERS_SESSION)))))
 
-/* archive/claim.ts. SESSION_IN_HEAD, SESSION_IN_LOG: a claimant waits for the longest session that it can know of.
+/* archive/ownership/claim.ts. SESSION_IN_HEAD, SESSION_IN_LOG: a claimant waits for the longest session that it can know of.
    HOLD: before that, the lease must be over. WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions.
    WAIT_AFTER_FINAL: so has a final one. FINAL_FOR_ITS_EPOCH: a later leader may have renewed the lease by this member's echo. */
 #define awaitsLongSession(r) ((head.hasLongSession && KEEPS(SESSION_IN_HEAD)) || \
@@ -227,7 +227,7 @@ inline stepDown(r) {
   fi
 }
 
-/* archive/tenure.ts: a renewal, a takeover and the last write all name the sender as the owner, and remove any claim. */
+/* archive/ownership/tenure.ts: a renewal, a takeover and the last write all name the sender as the owner, and remove any claim. */
 inline sendAsOwner(r, closes) {
   swap[r].stage = IN_FLIGHT
   swap[r].next.owner = ensemble[r]; swap[r].next.claimant = NOBODY; swap[r].next.chain = data[ensemble[r]]
@@ -236,7 +236,7 @@ inline sendAsOwner(r, closes) {
   swap[r].next.finalIn = (KEEPS(WRITE_ENDS_FINAL) -> 0 : head.finalIn)
 }
 
-/* archive/lease.ts */
+/* archive/ownership/lease.ts */
 inline renewLease(e, since, coversLongSession) {
   if
   :: since <= leaseAge[e] && since < EXPIRED ->
@@ -273,7 +273,7 @@ proctype replica(byte r) {
       (has(data[own], head.chain) || !KEEPS(NEWEST_DATA)) ->
       printf("replica %d sends an open head of ensemble %d\n", r, own)
       sendAsOwner(r, false) }
-  /* archive/overwrite.ts. DUMP_NEEDS_LEASE: a leader that was not serving may have a successor. The wait for the dump's own
+  /* archive/ownership/overwrite.ts. DUMP_NEEDS_LEASE: a leader that was not serving may have a successor. The wait for the dump's own
      owner is left out, because two services share no lock. */
   :: d_step { leads(r) && head.owner == FOREIGN && !replacesDump[r] && (serves(own) || !KEEPS(DUMP_NEEDS_LEASE)) ->
       printf("replica %d finds the dump of another service\n", r)
@@ -355,7 +355,7 @@ proctype replica(byte r) {
       printf("replica %d logs the long session\n", r)
       logsLongSession[r] = true }
 
-  /* Saves: archive/saves.ts. The code compares zxids, and those of a successor are higher, as the sets are as numbers.
+  /* Saves: archive/saving/saves.ts. The code compares zxids, and those of a successor are higher, as the sets are as numbers.
      SAVED_BY_HEAD: an upload is not enough. SAVED_BY_OWNER: nor is the head of another ensemble.
      SAVED_BY_ANSWER: nor is a head that a database merely shows. */
   :: d_step { !HAS_CLOCKS && leads(r) && serves(own) && !has(data[own], (1 << own)) ->

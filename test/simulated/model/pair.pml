@@ -1,6 +1,6 @@
 /*
  * Two voters that survive the loss of either: a model for Spin of Zab with reconfigurations and the casting vote.
- * packages/core/src/formation/archive/casting-vote.ts is the code, docs/internals/PROTOCOL.md has the invariants, and checks.ts the checks.
+ * packages/core/src/formation/archive/pair/casting-vote.ts is the code, docs/internals/PROTOCOL.md has the invariants, and checks.ts the checks.
  *
  * A pair names the ids of one head. An id is the head's nonce and an origin, the URL at which it is read. Origins 0 and 1 lead
  * to the same head, and origin 2 to a copy. There are no clocks, and no step has to happen.
@@ -214,7 +214,7 @@ inline propose(voters) {
   i = voters | (size(voters) == 2 -> me.content & 120 : 0); append(i); i = 0
 }
 
-/* archive/head-identity.ts. ALIAS_BY_WRITE: a pair names a second origin only once a write through it has shown up at the first.
+/* archive/pair/head-identity.ts. ALIAS_BY_WRITE: a pair names a second origin only once a write through it has shown up at the first.
    ALIAS_IN_OWN_HEAD: that is not so for a write that was copied with the head, so the pair must have named the first before. */
 #define ownId(origin) idOf(headAt(origin).nonce, origin)
 #define trusts(origin, other) (other != origin && (!KEEPS(ALIAS_BY_WRITE) || (headAt(origin).alias == other && \
@@ -242,7 +242,7 @@ inline writeAlias(origin) {
   headAt(origin).alias = origin; headAt(origin).aliasVersion = me.known
 }
 
-/* archive/casting-vote.ts. ONE_HOLDER: a version that another peer has got is not free. RECORD_RISES: nor is one before the record,
+/* archive/pair/casting-vote.ts. ONE_HOLDER: a version that another peer has got is not free. RECORD_RISES: nor is one before the record,
    because the record of that version is gone. BOTH_VERSIONS: the record has every version in which the vote counts. */
 #define firstWanted (KEEPS(BOTH_VERSIONS) -> me.before : me.inForce)
 #define isFree(given) (given.holder == NOBODY || given.last < firstWanted || !KEEPS(ONE_HOLDER) || \
@@ -257,7 +257,7 @@ inline ask(origin) {
   fi
 }
 
-/* archive/vote-relay.ts. A peer announces what it wants without reading the head, and a relay acts on that at any later time.
+/* archive/pair/vote-relay.ts. A peer announces what it wants without reading the head, and a relay acts on that at any later time.
    RELAY_SAME_HEAD: it uses only the head with the wanted id. RELAY_IF_FREE: it keeps the rules of the record. */
 inline want() {
   RELAYS && (names(me.beforeContent, (idOf(0, 0))) || names(me.content, (idOf(0, 0)))) ->
@@ -274,7 +274,7 @@ inline relay(origin) {
   copyVote(headAt(origin).vote, me.wanted); copyVote(me.held, me.wanted); clearVote(me.wanted)
 }
 
-/* archive/tenure.ts. RECORD_STAYS: a renewal passes the record on. NEW_NONCE: a new head is not the one that a pair names.
+/* archive/ownership/tenure.ts. RECORD_STAYS: a renewal passes the record on. NEW_NONCE: a new head is not the one that a pair names.
    ONE_LEADER: the head names the leader of its epoch, so two leaders do not take turns for ever (U14). */
 inline renew() {
   me.role == ESTABLISHED && (EVENT == SET_BACK || heads[0].isMissing || !KEEPS(RECORD_STAYS)) &&

@@ -1,6 +1,6 @@
 /**
  * A *pair* is a configuration with exactly two voters. The one that holds its *casting vote* counts twice, and so is a quorum
- * alone. formation/archive/casting-vote.ts gets the vote.
+ * alone. formation/archive/pair/casting-vote.ts gets the vote.
  *
  * Invariant U12: a pair's quorums are both voters, or the holder. So they intersect as long as a version has one holder.
  */

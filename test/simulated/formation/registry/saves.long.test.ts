@@ -1,7 +1,7 @@
 /** B12 and B13: writes that wait for the bucket, and processes that end without `close()`. */
 import type { Session } from 'conclave'
 import { describe, expect, test } from 'vitest'
-import { savedUpToIn } from '../../../../packages/core/src/formation/archive/own-data.ts'
+import { savedUpToIn } from '../../../../packages/core/src/formation/archive/head/own-data.ts'
 import { headKey } from '../../../../packages/storage/src/archive/head-file.ts'
 import { DurableWork } from '../archive/durable-work.ts'
 import { factsOf } from '../recovery/referee.ts'

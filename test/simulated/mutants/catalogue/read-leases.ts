@@ -169,7 +169,7 @@ export const readLeaseMutants: readonly Mutant[] = [
   mutant(
     'X2219',
     'the head is closed while a lease lasts',
-    ['core/src/formation/archive/tenure.ts', ' || !state.notedLeases.isEmpty', ''],
+    ['core/src/formation/archive/ownership/tenure.ts', ' || !state.notedLeases.isEmpty', ''],
     failing('test/simulated/formation/registry/read-leases.long.test.ts', 'closes the head'),
   ),
   mutant(

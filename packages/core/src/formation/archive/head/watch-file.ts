@@ -4,8 +4,8 @@
  *
  * Invariant U9: no stored hold outlasts an echo, by which a leader of 0.10.0 renews its lease.
  */
-import type { ArchiveOptions, WatchRecord } from '../../step/archive.ts'
-import type { Outbox } from '../../step/outbox.ts'
+import type { ArchiveOptions, WatchRecord } from '../../../step/archive.ts'
+import type { Outbox } from '../../../step/outbox.ts'
 
 export class WatchFile {
   readonly #outbox: Outbox

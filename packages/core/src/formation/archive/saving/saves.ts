@@ -2,12 +2,12 @@
  * A peer's wait until the archive has its writes, for durable calls. The peer asks each leader until one answers.
  * save-requests.ts has the leader's side.
  */
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { Zxid } from '../../zxid.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { Zxid } from '../../../zxid.ts'
 import type { SaveReply } from './save-requests.ts'
-import { rewarnMs } from './timing.ts'
+import { rewarnMs } from '../timing.ts'
 
 interface SaveParts {
   readonly state: ZabState

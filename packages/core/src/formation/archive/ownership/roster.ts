@@ -4,14 +4,14 @@
  * Invariant U2: a silent member stays in the configuration until a written head omits it. So every later leader misses
  * it too, even after a restart. U10: the head marks the members that nobody reaches.
  */
-import { memberWith, type Member } from '../../ensemble/configuration.ts'
-import type { DirectoryId } from '../../ids.ts'
-import { leaseProtocolVersion } from '../../step/messages.ts'
-import type { Registration } from '../../step/registry.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { RollCall } from '../membership/reconciler.ts'
-import { unreachedMs } from '../support/timing.ts'
-import type { HeadAccess } from './head-access.ts'
+import { memberWith, type Member } from '../../../ensemble/configuration.ts'
+import type { DirectoryId } from '../../../ids.ts'
+import { leaseProtocolVersion } from '../../../step/messages.ts'
+import type { Registration } from '../../../step/registry.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { RollCall } from '../../membership/reconciler.ts'
+import { unreachedMs } from '../../support/timing.ts'
+import type { HeadAccess } from '../head/head-access.ts'
 
 /** Returns true if a member may run 0.10.0, whose claim would ignore the tail and the grace. */
 export function hasOlderMember(state: ZabState): boolean {

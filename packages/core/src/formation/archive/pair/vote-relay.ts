@@ -5,15 +5,15 @@
  *
  * Invariant U19: the relay swaps a vote only into the head that the voter has named, and only if it is free there (U12).
  */
-import type { CastingVote } from '../../ensemble/pair.ts'
-import type { Announcement, RelayedVote } from '../../step/announcement.ts'
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { freshRequestMs } from '../support/timing.ts'
+import type { CastingVote } from '../../../ensemble/pair.ts'
+import type { Announcement, RelayedVote } from '../../../step/announcement.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { freshRequestMs } from '../../support/timing.ts'
 import { isAhead, isFree, reachOf } from './casting-vote.ts'
-import type { HeadAccess } from './head-access.ts'
+import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { assertOneHolder } from './invariants.ts'
+import { assertOneHolder } from '../invariants.ts'
 
 interface RelayParts {
   readonly state: ZabState

@@ -2,13 +2,13 @@
  * Reads the head for a peer that waits. A bucket charges for each request, most for writes and listings. So after a minute
  * the peer spares those, until the head shows that its wait may end. It still reads the head every `pollMs`.
  */
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { longWaitMs } from '../support/timing.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { longWaitMs } from '../../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
-import type { ArchiveBlocker } from './reasons.ts'
-import { maxPollGapMs, overdueMs, paceOf, pollMs } from './timing.ts'
+import type { ArchiveBlocker } from '../reasons.ts'
+import { maxPollGapMs, overdueMs, paceOf, pollMs } from '../timing.ts'
 
 interface PollingParts {
   readonly state: ZabState

@@ -2,19 +2,19 @@
  * What a peer without a leader does with the archive: it watches the head, and claims it before a bootstrap or an
  * automatic recovery. tenure.ts has the leader's side.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Replica } from '../../state/replica.ts'
-import type { ArchiveOptions, Seed } from '../../step/archive.ts'
-import type { Reason } from '../../step/reason.ts'
-import type { Registration } from '../../step/registry.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { noRestore, type RestoreTerms } from '../support/restore-terms.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { ArchiveOptions, Seed } from '../../../step/archive.ts'
+import type { Reason } from '../../../step/reason.ts'
+import type { Registration } from '../../../step/registry.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import { noRestore, type RestoreTerms } from '../../support/restore-terms.ts'
 import type { Claim, Claimant } from './claim.ts'
 import type { ClaimWish } from './claim-relay.ts'
-import type { HeadAccess } from './head-access.ts'
-import type { HeadWatch } from './head-watch.ts'
-import { isClosedMarker } from './marker-access.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import type { HeadWatch } from '../head/head-watch.ts'
+import { isClosedMarker } from '../head/marker-access.ts'
 import {
   closedMarkerOf,
   isForeign,
@@ -23,9 +23,9 @@ import {
   profileOf,
   replacesCorrupt,
   type OwnData,
-} from './own-data.ts'
-import { reasonOfBlocker, type ArchiveBlocker } from './reasons.ts'
-import { headHoldMs } from './timing.ts'
+} from '../head/own-data.ts'
+import { reasonOfBlocker, type ArchiveBlocker } from '../reasons.ts'
+import { headHoldMs } from '../timing.ts'
 
 interface ApplicantParts {
   readonly state: ZabState

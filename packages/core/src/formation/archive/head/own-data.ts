@@ -4,15 +4,15 @@
  * Invariant B2: the newest data wins, by generation and then by zxid. The uploads of a successor beat its predecessors,
  * and data that an operator has put in place counts as the newest.
  */
-import type { Configuration } from '../../ensemble/configuration.ts'
-import type { EnsembleId } from '../../ids.ts'
-import { decodeMarker, markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
-import type { Replica } from '../../state/replica.ts'
-import type { Head, OwnerProfile } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { epochOf, type Zxid } from '../../zxid.ts'
-import { maxSuperseded } from '../recovery/manual.ts'
-import { epochsSkippedAfterCrash } from './timing.ts'
+import type { Configuration } from '../../../ensemble/configuration.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import { decodeMarker, markerPath, type ArchiveMarker } from '../../../state/archive-marker.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { Head, OwnerProfile } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { epochOf, type Zxid } from '../../../zxid.ts'
+import { maxSuperseded } from '../../recovery/manual.ts'
+import { epochsSkippedAfterCrash } from '../timing.ts'
 
 export const firstGeneration = 1
 /** In the marker of an older copy of the owner's data, such as a restored volume. Every chain is newer. */

@@ -7,15 +7,15 @@
  * Invariants: U1 a leader serves only under a lease, which every claimant outwaits; U15 beyond that it confirms sessions only for
  * the grace in its head, for which a successor keeps them.
  */
-import type { Replica } from '../../state/replica.ts'
-import type { Announcement } from '../../step/announcement.ts'
-import type { ArchiveOptions, Head } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { HeadAccess } from './head-access.ts'
-import { ownerOf, profileOf } from './own-data.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { Announcement } from '../../../step/announcement.ts'
+import type { ArchiveOptions, Head } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import { ownerOf, profileOf } from '../head/own-data.ts'
 import { hasOlderMember } from './roster.ts'
-import { maxClockJumpMs, paceOf, usualSessionMs } from './timing.ts'
+import { maxClockJumpMs, paceOf, usualSessionMs } from '../timing.ts'
 
 interface LeaseParts {
   readonly state: ZabState

@@ -4,13 +4,13 @@
  * Invariant B14: a leader whose requests keep failing hands over only to a voter that has just written a probe, and not
  * without end. Each hand-over uses up one of the epochs that a takeover skips (B4).
  */
-import type { PeerId } from '../../ids.ts'
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { HeadAccess } from './head-access.ts'
-import { firstEpochAfter, ownerOf } from './own-data.ts'
-import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from './timing.ts'
+import type { PeerId } from '../../../ids.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import { firstEpochAfter, ownerOf } from '../head/own-data.ts'
+import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from '../timing.ts'
 
 interface ReliefParts {
   readonly state: ZabState

@@ -4,15 +4,15 @@
  * Invariant U11: a prefix that another service has taken, a replica on a copy of the prefix, and the use of half of the
  * epochs each cause a warning, and change nothing.
  */
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { maxEpoch } from '../../zxid.ts'
-import type { HeadAccess } from './head-access.ts'
-import type { MarkerAccess } from './marker-access.ts'
-import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from './notices.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import { maxEpoch } from '../../../zxid.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import type { MarkerAccess } from '../head/marker-access.ts'
+import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from '../notices.ts'
 import type { Tenure } from './tenure.ts'
-import { copyCheckDelaysMs } from './timing.ts'
+import { copyCheckDelaysMs } from '../timing.ts'
 
 interface CautionParts {
   readonly state: ZabState

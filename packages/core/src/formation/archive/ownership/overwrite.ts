@@ -4,14 +4,14 @@
  *
  * Invariant U16: only a leader that was serving replaces another service's head, and only if that is inherited, and has missed a renewal.
  */
-import type { Random } from '../../random.ts'
-import type { ArchiveOptions, Head } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { HeadAccess } from './head-access.ts'
+import type { Random } from '../../../random.ts'
+import type { ArchiveOptions, Head } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { HeadAccess } from '../head/head-access.ts'
 import type { Lease } from './lease.ts'
-import { emptiedTableWarning, foreignDumpWarning } from './notices.ts'
+import { emptiedTableWarning, foreignDumpWarning } from '../notices.ts'
 import type { TenureState } from './tenure-states.ts'
-import { overdueMs } from './timing.ts'
+import { overdueMs } from '../timing.ts'
 
 interface OverwriteParts {
   readonly state: ZabState

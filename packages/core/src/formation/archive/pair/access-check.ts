@@ -4,17 +4,17 @@
  *
  * Invariant U17: a voter that could not continue after the loss of another says so.
  */
-import { causeOf } from '../../ensemble/cause.ts'
-import { isPair } from '../../ensemble/pair.ts'
-import type { PeerId } from '../../ids.ts'
-import type { Announcement } from '../../step/announcement.ts'
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { rememberMs } from '../support/timing.ts'
-import type { HeadAccess } from './head-access.ts'
+import { causeOf } from '../../../ensemble/cause.ts'
+import { isPair } from '../../../ensemble/pair.ts'
+import type { PeerId } from '../../../ids.ts'
+import type { Announcement } from '../../../step/announcement.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import { rememberMs } from '../../support/timing.ts'
+import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { paceOf } from './timing.ts'
+import { paceOf } from '../timing.ts'
 
 interface CheckParts {
   readonly state: ZabState

@@ -1,10 +1,10 @@
 /** The requests for a save that a leader has got, its own among them, and their answers. saves.ts has the asking side. */
-import type { PeerId } from '../../ids.ts'
-import { maxFailureLength, type SaveMessage } from '../../step/messages.ts'
-import type { Learner } from '../../zab/learner.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { Zxid } from '../../zxid.ts'
+import type { PeerId } from '../../../ids.ts'
+import { maxFailureLength, type SaveMessage } from '../../../step/messages.ts'
+import type { Learner } from '../../../zab/learner.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { Zxid } from '../../../zxid.ts'
 
 export type SaveReply = Omit<Extract<SaveMessage, { type: 'save-reply' }>, 'type'>
 

@@ -4,10 +4,10 @@
  * Invariant U16: a replica joins them only if they have written the head at its own origin, and cannot reach it now. After a
  * restart, members that can reach it name themselves again within seconds.
  */
-import type { Announcement } from '../../step/announcement.ts'
-import type { Head, Inheritance } from '../../step/archive.ts'
-import { isAhead, reachOf } from './casting-vote.ts'
-import { ownerOf } from './own-data.ts'
+import type { Announcement } from '../../../step/announcement.ts'
+import type { Head, Inheritance } from '../../../step/archive.ts'
+import { isAhead, reachOf } from '../pair/casting-vote.ts'
+import { ownerOf } from '../head/own-data.ts'
 
 export function judgeMembers(
   head: Head,

@@ -7,12 +7,12 @@
  * Invariants: B3 the time of the hold is that of one version of the head, without an outage; B9 restarts cause no
  * endless wait; U9 no stored hold outlasts an echo, by which a leader of 0.10.0 renews its lease.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Head, HeadReading, WatchRecord } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { assertMayEcho } from './invariants.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { Head, HeadReading, WatchRecord } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { assertMayEcho } from '../invariants.ts'
 import { ownerOf } from './own-data.ts'
-import { maxPollGapMs, outageMs } from './timing.ts'
+import { maxPollGapMs, outageMs } from '../timing.ts'
 import type { WatchFile } from './watch-file.ts'
 
 const blank: WatchRecord = {

@@ -1,6 +1,6 @@
 /** Reads the marker, the znode that ties the data to the head, and proposes one change of it at a time. */
-import { decodeMarker, markerPath, type ArchiveMarker } from '../../state/archive-marker.ts'
-import type { Replica } from '../../state/replica.ts'
+import { decodeMarker, markerPath, type ArchiveMarker } from '../../../state/archive-marker.ts'
+import type { Replica } from '../../../state/replica.ts'
 
 export interface MarkerParts {
   readonly replica: () => Replica

@@ -12,23 +12,23 @@
  * rise; B6 an ensemble that has read the head of its successor does not serve; U14 an epoch has one writer of the head;
  * B12 a write is saved only by an acknowledged request of the owner, at its own version of the head; U16 an owner that a database has forgotten takes the head back.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Random } from '../../random.ts'
-import { graceIn, noHost } from '../../state/archive-marker.ts'
-import type { Replica } from '../../state/replica.ts'
-import type { ArchiveOptions, Chain, Head, HeadPairing } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { UnsavedPages } from '../../zab/unsaved-pages.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { epochOf, type Zxid } from '../../zxid.ts'
-import { sessionMarginMs } from '../support/timing.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { Random } from '../../../random.ts'
+import { graceIn, noHost } from '../../../state/archive-marker.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { ArchiveOptions, Chain, Head, HeadPairing } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { UnsavedPages } from '../../../zab/unsaved-pages.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import { epochOf, type Zxid } from '../../../zxid.ts'
+import { sessionMarginMs } from '../../support/timing.ts'
 import type { Claim } from './claim.ts'
-import type { HeadAccess } from './head-access.ts'
-import type { HeadGap } from './head-gap.ts'
-import { assertSaved } from './invariants.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import type { HeadGap } from '../head/head-gap.ts'
+import { assertSaved } from '../invariants.ts'
 import type { Lease } from './lease.ts'
-import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
-import { emptyStartWarning, replacedChainWarning } from './notices.ts'
+import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
+import { emptyStartWarning, replacedChainWarning } from '../notices.ts'
 import { Overwrite } from './overwrite.ts'
 import {
   appliedData,
@@ -47,10 +47,10 @@ import {
   profileOf,
   savedUpToIn,
   type OwnData,
-} from './own-data.ts'
-import type { ArchiveBlocker } from './reasons.ts'
+} from '../head/own-data.ts'
+import type { ArchiveBlocker } from '../reasons.ts'
 import { hasOlderMember, type Roster } from './roster.ts'
-import { SaveRequests } from './save-requests.ts'
+import { SaveRequests } from '../saving/save-requests.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
 import {
   foreignPollMs,
@@ -61,8 +61,8 @@ import {
   renewMs,
   retryMs,
   sessionGraceMs,
-} from './timing.ts'
-import type { Uploads } from './uploads.ts'
+} from '../timing.ts'
+import type { Uploads } from '../saving/uploads.ts'
 
 export interface TenureParts {
   readonly state: ZabState

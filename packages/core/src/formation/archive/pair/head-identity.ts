@@ -7,14 +7,14 @@
  *
  * Invariant U13: only a head whose id a pair names gives its casting vote, and all ids of a pair lead to the same head.
  */
-import { causeOf } from '../../ensemble/cause.ts'
-import type { EnsembleId } from '../../ids.ts'
-import type { ArchiveOptions, Head, HeadPairing } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { HeadAccess } from './head-access.ts'
-import { ownerOf } from './own-data.ts'
-import { backoffMs, pollMs } from './timing.ts'
+import { causeOf } from '../../../ensemble/cause.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { ArchiveOptions, Head, HeadPairing } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import { ownerOf } from '../head/own-data.ts'
+import { backoffMs, pollMs } from '../timing.ts'
 
 interface IdentityParts {
   readonly state: ZabState

@@ -8,11 +8,11 @@
  * One upload runs at a time, unless somebody waits for a save. Then the old chain grows while the snapshot is uploaded,
  * and the new chain catches up before a head names it.
  */
-import type { Replica } from '../../state/replica.ts'
-import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../step/archive.ts'
-import type { Checkpoints } from '../../zab/checkpoints.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { samePageEnd, type Zxid } from '../../zxid.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../../step/archive.ts'
+import type { Checkpoints } from '../../../zab/checkpoints.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { samePageEnd, type Zxid } from '../../../zxid.ts'
 import {
   backoffMs,
   checkChainMs,
@@ -23,7 +23,7 @@ import {
   minLogBytes,
   paceOf,
   renewMs,
-} from './timing.ts'
+} from '../timing.ts'
 
 interface UploadParts {
   readonly state: ZabState

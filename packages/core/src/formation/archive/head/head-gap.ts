@@ -2,10 +2,10 @@
  * The least time between two writes of the head for saves, which only limits their rate. It is the one time of the archive that
  * includes the jumps of the test kit's clock, so no rule of ownership may use it.
  */
-import type { ArchiveOptions } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
+import type { ArchiveOptions } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
 import type { HeadAccess } from './head-access.ts'
-import { paceOf } from './timing.ts'
+import { paceOf } from '../timing.ts'
 
 interface GapParts {
   readonly state: ZabState

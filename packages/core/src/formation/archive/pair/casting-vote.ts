@@ -5,18 +5,18 @@
  * Invariant U12: a version of the configuration has at most one holder. The times below only decide who asks first, so a false
  * suspicion costs time, and never data. U18: one that has stalled lets the other ask first.
  */
-import { causeOf } from '../../ensemble/cause.ts'
-import { votersOf } from '../../ensemble/configuration.ts'
-import { countsIn, isPair, type CastingVote } from '../../ensemble/pair.ts'
-import type { Announcement, LogPosition } from '../../step/announcement.ts'
-import type { ArchiveOptions, Head } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { Zxid } from '../../zxid.ts'
-import type { HeadAccess } from './head-access.ts'
+import { causeOf } from '../../../ensemble/cause.ts'
+import { votersOf } from '../../../ensemble/configuration.ts'
+import { countsIn, isPair, type CastingVote } from '../../../ensemble/pair.ts'
+import type { Announcement, LogPosition } from '../../../step/announcement.ts'
+import type { ArchiveOptions, Head } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { Zxid } from '../../../zxid.ts'
+import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { assertNamesHead, assertOneHolder } from './invariants.ts'
-import { afterStallMs, askAfterMs, busyMs, firstAskMs, headGapMs } from './timing.ts'
+import { assertNamesHead, assertOneHolder } from '../invariants.ts'
+import { afterStallMs, askAfterMs, busyMs, firstAskMs, headGapMs } from '../timing.ts'
 
 interface VoteParts {
   readonly state: ZabState

@@ -5,11 +5,11 @@
  * Invariant U14: a leader does not replace the head of another leader of its epoch (tenure.ts). If it keeps its quorum while
  * that other leader renews the head, it sets its files aside, and joins with a new directory.
  */
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import type { HeadAccess } from './head-access.ts'
-import { ownerOf, profileOf } from './own-data.ts'
-import type { Tenure } from './tenure.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import { ownerOf, profileOf } from '../head/own-data.ts'
+import type { Tenure } from '../ownership/tenure.ts'
 
 interface ForkParts {
   readonly state: ZabState

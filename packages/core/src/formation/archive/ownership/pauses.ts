@@ -5,14 +5,14 @@
  * Invariants: B1 nothing is written after a closed marker; B4 fencing tokens rise; B5 a new ensemble first owns the head;
  * B6 a replaced ensemble does not serve; U1 a leader needs the lease.
  */
-import type { Replica } from '../../state/replica.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
+import type { Replica } from '../../../state/replica.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
 import type { Lease } from './lease.ts'
-import { isClosedMarker, type MarkerAccess } from './marker-access.ts'
-import { isPristine } from './own-data.ts'
+import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
+import { isPristine } from '../head/own-data.ts'
 import type { Tenure } from './tenure.ts'
-import { firstLookMs } from './timing.ts'
+import { firstLookMs } from '../timing.ts'
 
 interface PauseParts {
   readonly state: ZabState

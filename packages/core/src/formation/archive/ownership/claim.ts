@@ -10,16 +10,16 @@
  * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims; U16 a head that a database has
  * lost or inherited is claimed only after a living owner would have written it.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Random } from '../../random.ts'
-import type { ArchiveOptions, Head, Seed } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { recoveredIdOf } from '../recovery/epochs.ts'
-import { sessionMarginMs } from '../support/timing.ts'
-import type { HeadAccess } from './head-access.ts'
-import type { HeadWatch } from './head-watch.ts'
-import { assertMayClaim } from './invariants.ts'
-import { otherSecretWarning } from './notices.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { Random } from '../../../random.ts'
+import type { ArchiveOptions, Head, Seed } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { recoveredIdOf } from '../../recovery/epochs.ts'
+import { sessionMarginMs } from '../../support/timing.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import type { HeadWatch } from '../head/head-watch.ts'
+import { assertMayClaim } from '../invariants.ts'
+import { otherSecretWarning } from '../notices.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -35,9 +35,9 @@ import {
   profileOf,
   replacesCorrupt,
   type OwnData,
-} from './own-data.ts'
-import { Polling } from './polling.ts'
-import type { ArchiveBlocker } from './reasons.ts'
+} from '../head/own-data.ts'
+import { Polling } from '../head/polling.ts'
+import type { ArchiveBlocker } from '../reasons.ts'
 import type { Roster } from './roster.ts'
 import {
   afterFailureMs,
@@ -49,7 +49,7 @@ import {
   strangerHoldMs,
   strayHoldMs,
   usualSessionMs,
-} from './timing.ts'
+} from '../timing.ts'
 
 interface ClaimParts {
   readonly state: ZabState

@@ -6,17 +6,17 @@
  * Invariant U20: the two share the survivor's hold. The relay has seen the head unchanged for that long, and the survivor has echoed
  * no ping for that long.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Announcement, RelayedClaim, WantedClaim } from '../../step/announcement.ts'
-import type { ArchiveOptions, Head, Seed } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { freshRequestMs } from '../support/timing.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { Announcement, RelayedClaim, WantedClaim } from '../../../step/announcement.ts'
+import type { ArchiveOptions, Head, Seed } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import type { Zab } from '../../../zab/zab.ts'
+import { freshRequestMs } from '../../support/timing.ts'
 import type { Claim, Claimant } from './claim.ts'
-import type { HeadAccess } from './head-access.ts'
-import type { HeadWatch } from './head-watch.ts'
-import { firstEpochAfter, isFromOperator, ownerOf, type OwnData } from './own-data.ts'
-import { claimAfterMs, sessionGraceMs, usualSessionMs } from './timing.ts'
+import type { HeadAccess } from '../head/head-access.ts'
+import type { HeadWatch } from '../head/head-watch.ts'
+import { firstEpochAfter, isFromOperator, ownerOf, type OwnData } from '../head/own-data.ts'
+import { claimAfterMs, sessionGraceMs, usualSessionMs } from '../timing.ts'
 
 interface RelayParts {
   readonly state: ZabState

@@ -4,8 +4,8 @@
  * After a write that has failed, the head is read again, and only its content counts. So a lost answer needs no case
  * of its own, except on a database: that shows a commit which its standby may lack.
  */
-import type { ArchiveEvent, Head, HeadReading } from '../../step/archive.ts'
-import type { ZabState } from '../../zab/state.ts'
+import type { ArchiveEvent, Head, HeadReading } from '../../../step/archive.ts'
+import type { ZabState } from '../../../zab/state.ts'
 import type { HeadWatch } from './head-watch.ts'
 
 /** A `probe` first proves that the peer can write. Its time counts for a hold, and so does that of a `watch`, which proves nothing. A `check` proves it too, but does not count. Only a `read` lists the tail. */
