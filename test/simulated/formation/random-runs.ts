@@ -30,7 +30,7 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
  * `healing`: disasters of a service with `volumes=false`. `interruptions`: probes, stops and operators interfere with its recovery.
  * `setbacks`: its disks hang or are corrupt, its replicas are stopped in turn, or restarted after all data is lost.
  * `backup`: it has a bucket, which fails too, and loses all replicas. Every fourth seed compares it with a service without one.
- * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas. Even seeds have `bucketOutage=stop`.
+ * `registry`: that bucket is also its discovery, and half of the seeds begin with two replicas.
  * `database`: the registry is a database, which goes back in time.
  * `life`: ordinary events of a service on a bucket (odd seeds) or a database, and kills at any moment.
  */
@@ -60,8 +60,8 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
     interruptions,
     setbacks,
     backup: seed % 4 === 0 ? upheavals : losses,
-    registry: () => mishaps(world, seed % 2 === 0 ? 'stop' : 'continue', seed % 4 < 2),
-    database: () => databaseMishaps(world, seed % 2 === 0 ? 'stop' : 'continue'),
+    registry: () => mishaps(world, seed % 4 < 2),
+    database: () => databaseMishaps(world),
     life: () => ordinaryLife(world, seed % 2 === 0 ? 'database' : 'bucket'),
   }
   try {

@@ -20,10 +20,7 @@ const expected: Record<RunKind, readonly string[]> = {
   registry: [
     ...ofBucket,
     ...ofSaves,
-    'a claim of a member',
-    'a claim of a final head',
-    'a claim of a new replica',
-    'a second owner',
+    'a live session that the successor keeps',
     'a partition under a long session',
     'a casting vote',
     'a casting vote for two versions',

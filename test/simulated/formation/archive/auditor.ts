@@ -1,8 +1,8 @@
-/** Checks B1 to B6 of docs/internals/PROTOCOL.md, from the bucket's heads and the acknowledged writes. */
+/** Checks B1 to B6, B12 and B15 of docs/internals/PROTOCOL.md, from the bucket's objects and the acknowledged writes. */
 import { epochOf, type Head, type Zxid } from '@conclave/core/internal'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod, Service } from '../recovery/service.ts'
-import type { Write } from '../oracle.ts'
+import { viewOf, type Write } from '../oracle.ts'
 import type { Bucket } from './bucket.ts'
 
 const holdMs = 30_000
@@ -13,10 +13,8 @@ const ownerOf = (head: Head | null): number => head?.lineage.at(-1) ?? 0
 const endOf = (head: Head | null): number => head?.chain?.end.last ?? 0
 
 export class Auditor {
-  /** The acknowledged writes that a head has named, and that no ensemble may lose any more. */
+  /** The acknowledged writes that no ensemble may lose any more. Beside volumes, those that a head has named. Otherwise all. */
   readonly saved: Write[] = []
-  /** Further writes that the failure at hand must not lose. */
-  required: readonly Write[] = []
   readonly #service: Service
   readonly #bucket: Bucket
   #unsaved: Write[] = []
@@ -26,8 +24,13 @@ export class Auditor {
   readonly #fromOperator = new Map<number, number>()
   /** When a leader has read the head of another owner, by its ensemble and epoch. */
   readonly #displacedMs = new Map<string, number>()
+  /** The end of what each ensemble has stored. */
+  readonly #storedUpTo = new Map<number, number>()
+  /** The sessions that have written, and their replicas. */
+  readonly #writers = new Map<Write['session'], Write['replica']>()
   #highestToken = 0
   #changedMs = 0
+  #goneBackMs = -Infinity
   /** The service of the last head that a pod has written. */
   #serviceId = 0
 
@@ -36,7 +39,17 @@ export class Auditor {
     this.#bucket = bucket
     bucket.onHead = (head, before, pod) => this.#onHead(head, before, pod)
     bucket.onRead = (head, pod) => this.#onRead(head, pod)
-    service.world.oracle.onWritten = (write) => this.#onWritten(write)
+    bucket.onStored = (last, pod) => {
+      const { ensembleId } = viewOf(pod.replica)
+      this.#storedUpTo.set(ensembleId, Math.max(last, this.#storedUpTo.get(ensembleId) ?? 0))
+    }
+    const { oracle } = service.world
+    const { also } = oracle
+    oracle.onWritten = (write) => this.#onWritten(write)
+    oracle.also = () => {
+      this.#checkVisible()
+      also()
+    }
   }
 
   /** An operator has decided which data counts, and perhaps has begun an ensemble with it. */
@@ -50,23 +63,31 @@ export class Auditor {
   /** A database has gone back. Its saved writes count again once a head names them, and a running owner is not displaced. */
   onGoneBack(): void {
     this.#unsaved = [...this.saved.splice(0), ...this.#unsaved]
-    this.#changedMs = this.#service.world.nowMs
-  }
-
-  /** Makes the owner's writes so far the `required` ones. */
-  require(isKept: (write: Write) => boolean = () => true): void {
-    const owner = ownerOf(this.#bucket.head)
-    this.required = this.#unsaved.filter((one) => one.ensembleId === owner && isKept(one))
+    this.#changedMs = this.#goneBackMs = this.#service.world.nowMs
   }
 
   /** Throws unless the pod has all saved writes. */
   check({ replica }: Pick<Pod, 'replica'>): void {
     const { tree } = replica.inside.started.core.replica
-    const lost = [...this.saved, ...this.required].find(({ path }) => tree.get(path) === undefined)
+    const lost = this.saved.find(({ path }) => tree.get(path) === undefined)
     if (lost === undefined) return
     this.#fail(
       `B2: ${this.#service.world.nameOf(replica)} serves without ${lost.path}, which was safe`,
     )
+  }
+
+  /** Whatever a session can read or be notified of is in its replica's tree. */
+  #checkVisible(): void {
+    for (const [session, replica] of this.#writers) {
+      if (!replica.isRunning || !['connected', 'suspended'].includes(session.state)) {
+        this.#writers.delete(session)
+        continue
+      }
+      const { ensembleId } = viewOf(replica)
+      const seen = replica.inside.started.core.replica.tree.get('/')!.pzxid
+      if (seen > (this.#storedUpTo.get(ensembleId) ?? 0))
+        this.#fail(`B15: a session of ${this.#service.world.nameOf(replica)} sees an unsaved write`)
+    }
   }
 
   #onHead(head: Head, before: Head | null, pod: Pod): void {
@@ -95,11 +116,10 @@ export class Auditor {
       this.#fail('B4: the head goes back')
     if (head.claimant === 0 || head.claimant === before.claimant || before.claimant !== 0) return
     const quietMs = this.#service.world.nowMs - this.#changedMs
-    const isFinal = before.finalAt === before.counter
-    if (isFinal) this.#service.world.covered.push('a claim of a final head')
-    if (!before.isClosed && quietMs < (isFinal ? 12_000 : holdMs))
-      this.#fail('B3: a claim within the hold')
-    if (quietMs < before.sessionMs) this.#fail('B3: a claim before the sessions have expired')
+    const briefMs = before.profile?.epoch === before.epoch ? before.profile.holdMs : undefined
+    if (!before.isClosed && quietMs < (briefMs ?? holdMs)) this.#fail('B3: a claim within the hold')
+    if ((briefMs === undefined || before.isClosed) && quietMs < before.sessionMs)
+      this.#fail('B3: a claim before the sessions have expired')
   }
 
   #onRead(head: Head, pod: Pod): void {
@@ -135,8 +155,27 @@ export class Auditor {
     const hasMetFault = this.#bucket.faultCount > (this.#fromOperator.get(ensembleId) ?? Infinity)
     const isUnknown = hasMetFault && !head?.lineage.includes(ensembleId)
     if (!isUnknown) this.#highestToken = Math.max(this.#highestToken, zxid)
-    this.#unsaved.push(write)
-    if (head !== null) this.#save(head)
+    const pod = this.#service.pods.find(({ replica }) => replica === write.replica)
+    if (pod === undefined || !this.#commitsWait) {
+      this.#unsaved.push(write)
+      if (head !== null) this.#save(head)
+      return
+    }
+    this.#writers.set(write.session, write.replica)
+    if (zxid > (this.#storedUpTo.get(ensembleId) ?? 0))
+      this.#fail(`B12: ${write.path} is acknowledged, but not stored`)
+    // A copy, or a database that has gone back meanwhile, confirms writes that the place lacks.
+    const isInPlace =
+      !this.#service.running.some(this.#bucket.usesCopy) && write.sentMs > this.#goneBackMs
+    ;(isInPlace ? this.saved : this.#unsaved).push(write)
+  }
+
+  /** False while any replica runs with volumes, or without the archive. */
+  get #commitsWait(): boolean {
+    return this.#service.running.every(({ replica }) => {
+      const { archive, discovery } = replica.inside.options
+      return archive !== null && discovery?.volumes === false
+    })
   }
 
   #save(head: Head): void {

@@ -47,6 +47,8 @@ export class Bucket {
   /** Is called when a write of the head takes effect, and when a pod receives a head. */
   onHead: (head: Head, before: Head | null, pod: Pod) => void = () => undefined
   onRead: (head: Head, pod: Pod) => void = () => undefined
+  /** Is called when a run, or the last part of a snapshot, is stored in either place. */
+  onStored: (last: number, pod: Pod) => void = () => undefined
   /** Set this before the first pod starts. */
   database: ObjectStore['database']
   /** What a database's synchronous standby has, while it is cut off. Writes are then visible, but never acknowledged. */
@@ -141,6 +143,19 @@ export class Bucket {
       this.#world.covered.push('a supplanted dump')
       return swap(key, bytes, version, null)
     }
+    const put = async (key: string, bytes: Uint8Array): Promise<void> => {
+      const [, last] = /log-\w+-(\w+)-/.exec(key) ?? /snapshot-(\w+)-\d+-last/.exec(key) ?? []
+      if (last !== undefined) this.onStored(Number.parseInt(last, 16), pod)
+      await place.put(key, bytes)
+    }
+    const putFenced: ObjectStore['putFenced'] = async (key, bytes, version) => {
+      await this.#world.sleep(this.uploadMs)
+      return this.#request(pod, key, 'write', async () => {
+        if (place.objects.get(headKey)?.version !== version) return false
+        await put(key, bytes)
+        return true
+      })
+    }
     return {
       database,
       get: (key) => this.#request(pod, key, 'read', () => place.get(key)),
@@ -148,7 +163,7 @@ export class Bucket {
       folders: (folder) => this.#request(pod, folder, 'read', () => place.folders(folder)),
       put: async (key, bytes) => {
         if (key.startsWith('chains/')) await this.#world.sleep(this.uploadMs)
-        await this.#request(pod, key, 'write', () => place.put(key, bytes))
+        await this.#request(pod, key, 'write', () => put(key, bytes))
       },
       delete: async (key) => {
         // A crash in this world still runs the peer's cleanup.
@@ -165,6 +180,7 @@ export class Bucket {
       supplant: (key, bytes, version) =>
         this.#request(pod, key, 'write', () => supplant(key, bytes, version)),
       ...(database && {
+        putFenced,
         checkRights: () => this.#request(pod, 'probes/', 'write', () => Promise.resolve()),
       }),
       close: () => undefined,

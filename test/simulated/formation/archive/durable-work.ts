@@ -1,9 +1,8 @@
-/** Runs durable work on every pod, and checks B12: no confirmed write is lost, and no durable run starts twice. */
+/** Runs durable work on every pod, and checks B12: no durable run starts twice, or loses its result. */
 import { Random } from '@conclave/sim'
 import type { Session } from 'conclave'
 import { Once, type OnceOptions } from 'conclave/recipes'
 import type { Pod, Service } from '../recovery/service.ts'
-import type { Auditor } from './auditor.ts'
 
 /** All pods ask for the same key within this time, and now and then for an earlier one. */
 const keyMs = 8_000
@@ -13,18 +12,16 @@ export class DurableWork {
   /** Set this once an operator has chosen other data, which voids the promise. */
   isOver = false
   readonly #service: Service
-  readonly #auditor: Auditor
   readonly #random: Random
   readonly #options: OnceOptions
   readonly #started = new Set<string>()
   readonly #finished = new Set<string>()
 
-  constructor(service: Service, auditor: Auditor) {
+  constructor(service: Service) {
     const { world } = service
     const random = new Random(world.random.integer(0, 2 ** 30), 'faults')
     let idCount = 0
     this.#service = service
-    this.#auditor = auditor
     this.#random = random
     this.#options = {
       clock: {
@@ -55,12 +52,9 @@ export class DurableWork {
     while (!this.isOver) {
       const age = this.#random.integer(0, 1) * this.#random.integer(0, 8)
       await this.#runOnce(session, `/once-${Math.floor(world.nowMs / keyMs) - age}`)
-      const path = await world.oracle.record(replica, session)
+      await world.oracle.record(replica, session)
       await session.saved()
       world.covered.push('a confirmed write')
-      // The auditor looks for its saved writes in every later ensemble.
-      if (!this.#auditor.saved.some((one) => one.path === path))
-        this.#fail(`no head names the confirmed ${path}`)
       await world.sleep(this.#random.integer(0, 2 * pauseMs))
     }
   }

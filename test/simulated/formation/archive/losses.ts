@@ -1,6 +1,6 @@
 /**
  * Random runs of a service with the option `backup`: the disasters of `../recovery`, the loss of all replicas, and faults
- * of the bucket. In the end, one ensemble must serve, with every write that the backup ever had.
+ * of the bucket. In the end, one ensemble must serve, with every acknowledged write.
  */
 import { Run } from '../recovery/disasters.ts'
 import { factsOf } from '../recovery/referee.ts'
@@ -20,7 +20,7 @@ export async function losses(world: World): Promise<'restored'> {
   const service = new Service(world, {}, bucket)
   const auditor = new Auditor(service, bucket)
   const run = new Run(world, service)
-  const durable = world.pick([true, false]) && new DurableWork(service, auditor)
+  const durable = world.pick([true, false]) && new DurableWork(service)
   service.onOperator = (ensembleId) => {
     auditor.forgive(ensembleId)
     if (durable) durable.isOver = true
@@ -89,9 +89,7 @@ async function stopAll(service: Service, run: Run): Promise<void> {
 async function crashAll(service: Service, run: Run): Promise<void> {
   const { world } = service
   await world.advance(world.random.integer(0, 10_000))
-  const pods = service.running
-  if (world.pick([true, false, false])) await run.watch(pods.map((pod) => service.exit(pod)))
-  for (const pod of pods) service.lose(pod)
+  for (const pod of service.running) service.lose(pod)
   await run.replace()
 }
 

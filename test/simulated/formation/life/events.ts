@@ -102,15 +102,13 @@ async function* scale(life: Life): Steps {
     yield* retire(life, pod)
 }
 
-/** It joins as a replica, and ends in order, by an exception, or by Ctrl-C. */
+/** It joins as a replica, and ends in order, or by Ctrl-C. */
 async function* runScript(life: Life): Steps {
   const { world } = life
   const pod = yield* addReady(life)
   yield world.random.integer(200, 15_000)
-  const ending = world.pick(['close', 'exit', 'kill'])
-  if (ending === 'close') yield* retire(life, pod)
-  else if (ending === 'kill') life.crash(pod)
-  else life.exit(pod)
+  if (world.pick([true, false, false])) yield* retire(life, pod)
+  else life.crash(pod)
 }
 
 /** The old password stops working before the rollout that brings the new one. */

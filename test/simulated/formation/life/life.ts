@@ -57,16 +57,6 @@ export class Life {
     )
   }
 
-  /** Ends the process by an exception, and does not wait. */
-  exit(pod: Pod): void {
-    this.#leaving.add(pod)
-    this.judge.onCrashed()
-    this.deployment.exit([pod]).then(
-      () => this.judge.onCrashed(),
-      () => undefined,
-    )
-  }
-
   /** Kills the process, or loses its machine. */
   crash(pod: Pod): void {
     if (this.world.pick([true, false, false])) this.world.vanish(pod.replica)

@@ -122,15 +122,6 @@ export class Service {
     disk.crash()
   }
 
-  /** Ends the process by an exception. Its sessions keep writing meanwhile, as the clients of a port would. */
-  async exit(pod: Pod): Promise<void> {
-    const { world } = this
-    world.note(`${world.nameOf(pod.replica)} exits`)
-    await Promise.race([pod.replica.inside.started.driver.prepareExit(), world.sleep(3_000)])
-    await world.sleep(world.random.integer(5, 50))
-    this.crash(pod)
-  }
-
   /** Suspends the pod's machine, and with it the monotonic clock. Returns the function that wakes it. */
   suspend(pod: Pod): () => void {
     const { world } = this

@@ -1,6 +1,6 @@
 /**
  * Random runs of a service whose place is a database that goes back in time (U16). The replicas always reach each other,
- * so nothing excuses a second owner. In the end all are killed, and the database must have every write that a head has named.
+ * so nothing excuses a second owner. In the end all are killed, and the database must have every write that it has not lost itself.
  * In some runs they are lost with the primary, and its synchronous standby must have every confirmed write (B12).
  */
 import { has } from '../recovery/steps.ts'
@@ -8,11 +8,8 @@ import type { World } from '../world.ts'
 import { Deployment } from './deployment.ts'
 import { waitOf } from './steps.ts'
 
-export async function databaseMishaps(
-  world: World,
-  bucketOutage: 'continue' | 'stop',
-): Promise<'restored'> {
-  const deployment = new Deployment(world, { bucketOutage }).onDatabase()
+export async function databaseMishaps(world: World): Promise<'restored'> {
+  const deployment = new Deployment(world).onDatabase()
   const { bucket, service } = deployment
   const dumps = [bucket.dump()]
   const { onHead } = bucket
@@ -25,7 +22,7 @@ export async function databaseMishaps(
   await service.addMany(world.pick([1, 2, 2, 3]))
   await deployment.settle()
   for (let count = world.pick([1, 2]); count > 0; count -= 1) {
-    await world.pick([deploy, stopAndStart, exitAndStart, cutOffBriefly, returnLate])(deployment)
+    await world.pick([deploy, stopAndStart, killAndStart, cutOffBriefly, returnLate])(deployment)
     await world.advance(world.random.integer(0, 4_000))
     const dump = world.pick([
       bucket.dump(),
@@ -53,12 +50,11 @@ export async function databaseMishaps(
 
 /** The restore locks the table for a while. Meanwhile an empty replica may start, which waits longer than the leader. */
 async function restoreForeignDump(deployment: Deployment): Promise<void> {
-  const { world, service, bucket, pods, stops } = deployment
+  const { world, service, bucket, pods } = deployment
   const dump = bucket.foreignDump()
   deployment.denyBucket(pods, 'hangs')
-  // If pings cannot renew the lease, a longer restore ends it, and the service stays stopped.
-  const longMs = deployment.deadIds.length > 0 ? 3_000 : 20_000
-  await world.advance(stops ? 0 : world.pick([0, 3_000, longMs]))
+  // A longer restore ends the lease, and the service stays stopped.
+  await world.advance(world.pick([0, 1_500]))
   deployment.goBack(dump)
   deployment.denyBucket([])
   if (world.random.integer(0, 1) === 0) await service.add()
@@ -103,9 +99,9 @@ async function stopAndStart(deployment: Deployment): Promise<void> {
   await deployment.settle()
 }
 
-async function exitAndStart(deployment: Deployment): Promise<void> {
+async function killAndStart(deployment: Deployment): Promise<void> {
   const { pods } = deployment
-  await deployment.exit(pods)
+  for (const pod of pods) deployment.service.lose(pod)
   await deployment.service.addMany(pods.length)
   await deployment.settle()
 }

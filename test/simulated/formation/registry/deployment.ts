@@ -16,9 +16,6 @@ export class Deployment {
   readonly bucket: Bucket
   readonly service: Service
   readonly auditor: Auditor
-  readonly warden: Warden
-  /** True with `bucketOutage=stop`. */
-  readonly stops: boolean
   readonly #voterCount: number
   readonly #pairWarden: PairWarden
   #durableWork: DurableWork | undefined
@@ -30,9 +27,8 @@ export class Deployment {
     this.bucket = new Bucket(world)
     this.service = new Service(world, { discover: memoryBackup, ...policy }, this.bucket)
     this.auditor = new Auditor(this.service, this.bucket)
-    this.warden = new Warden(this.service, this.bucket)
+    new Warden(this.service, this.bucket)
     this.#pairWarden = new PairWarden(this.service, this.bucket)
-    this.stops = this.warden.isStrict = policy.bucketOutage === 'stop'
   }
 
   /** The running pods, the leader first. */
@@ -63,7 +59,6 @@ export class Deployment {
   /** Makes the place a database. Call this before the first pod starts. */
   onDatabase(): this {
     this.bucket.database = { isMoveTarget: false }
-    this.warden.isStrict = true
     return this
   }
 
@@ -74,7 +69,7 @@ export class Deployment {
   }
 
   beginDurableWork(): void {
-    this.#durableWork = new DurableWork(this.service, this.auditor)
+    this.#durableWork = new DurableWork(this.service)
   }
 
   /** For an operator's action that voids its promise. */
@@ -152,29 +147,6 @@ export class Deployment {
       )
     }
     await this.world.until('the pods have stopped', () => count === pods.length)
-  }
-
-  /** Ends the processes by exceptions, at most `gapMs` apart, and deletes their directories. */
-  async exit(pods: readonly Pod[], gapMs = 0): Promise<void> {
-    const { world, service } = this
-    await Promise.all(
-      pods.map(async (pod) => {
-        await world.sleep(world.random.integer(0, gapMs))
-        await service.exit(pod)
-        service.lose(pod)
-      }),
-    )
-  }
-
-  /** Begins the exits of all processes. Then each one lives on, or restarts on its directory. */
-  async exitAndReturn(): Promise<void> {
-    const { world, pods } = this
-    world.note('all replicas begin to exit')
-    const drivers = pods.map(({ replica }) => replica.inside.started.driver)
-    for (const driver of drivers) void driver.prepareExit()
-    await world.sleep(world.pick([20, 300, 1_500]))
-    for (const driver of drivers) driver.cancelExit()
-    await Promise.all(this.some().map((pod) => this.restart(pod)))
   }
 
   /** Starts a pod that reaches the others, while nothing reaches it. */
@@ -265,7 +237,7 @@ export class Deployment {
   }
 
   /**
-   * Waits until all pods serve as the owner of the head, with every write that the bucket ever had. The members in
+   * Waits until all pods serve as the owner of the head, with every acknowledged write. The members in
    * `deadIds` may be removed later than `withinMs`, because U2 keeps them for a while.
    */
   async settle(withinMs = 130_000, deadIds: readonly number[] = []): Promise<void> {

@@ -1,12 +1,12 @@
 /** The random runs judge by what the manual promises, so they must quote it. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { sentences } from './excuses.ts'
 import { promises, stated } from './promises.ts'
 
-const read = (name: string): string =>
-  readFileSync(new URL(`../../../../docs/production/${name}.md`, import.meta.url), 'utf8')
-const page = read('deploying') + read('shared-storage')
+const page = readFileSync(
+  new URL('../../../../docs/production/deploying.md', import.meta.url),
+  'utf8',
+)
 
 const [, table = ''] = /^## What survives what$.*?^\|-.*?\n(.*?)\n\n/ms.exec(page) ?? []
 /** The rows by their events. */
@@ -17,23 +17,15 @@ test('every row of the table in deploying.md has a check, and every check has a 
 })
 
 test.each<[keyof typeof promises, string]>([
-  ['an uncaught exception or `process.exit()`', `about ${stated.afterExit} s after`],
   ['one of two replicas is killed', `up to ${stated.killedOfTwo} s longer`],
   ['one of two replicas freezes, or is cut off', `up to ${stated.silentOfTwo} s longer`],
   ['two of three voters are lost at once', `about ${stated.takeover} s`],
   [
     'all replicas, or the only one, are killed and lose their disks',
-    `to ${stated.takeover} s after`,
+    `about ${stated.afterLoss} s on a bucket`,
   ],
-  ['only the leader loses the shared storage', 'up to a minute'],
+  ['only the leader loses the shared storage', `up to ${stated.relief} s`],
+  ['the shared storage is down', `at least ${stated.keepsLocks} s`],
 ])('the row "%s" says "%s"', (row, time) => {
   expect(rows.get(row)).toContain(time)
-})
-
-test.each([
-  `within about ${stated.lastWrites} s`,
-  `writes stop within ${stated.writesStop} s`,
-  ...Object.values(sentences),
-])('the manual says: %s', (sentence) => {
-  expect(page).toContain(sentence)
 })

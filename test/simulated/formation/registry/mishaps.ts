@@ -13,13 +13,8 @@ import { keepPromise } from './promises.ts'
 const outages: readonly Outage[] = ['refuses', 'hangs', 'hangs', 'read-only']
 const clockErrorsMs = [0, 0, 0, 45_000, -45_000, -200 * 86_400_000, 3_000 * 86_400_000]
 
-export async function mishaps(
-  world: World,
-  bucketOutage: 'continue' | 'stop',
-  isPair: boolean,
-): Promise<'restored'> {
+export async function mishaps(world: World, isPair: boolean): Promise<'restored'> {
   const deployment = new Deployment(world, {
-    bucketOutage,
     replaceAfterMs: world.pick([3_000, 15_000]),
   })
   const { bucket, service } = deployment
@@ -44,7 +39,7 @@ export async function mishaps(
       loseMachines,
       freeze,
       stopAll,
-      exitAll,
+      crashAll,
       keepPromise,
       keepPromise,
       keepPromise,
@@ -104,13 +99,8 @@ async function partition(deployment: Deployment): Promise<void> {
     () => Promise.all(denied.map((pod) => deployment.restart(pod))),
     async () => deployment.cutOff([await add(deployment)], world.pick([some, others])),
     () => (world.pick(pods).clockErrorMs += world.pick([60_000, -60_000])),
-    async () => {
-      const pod = world.pick(pods)
-      await deployment.service.exit(pod)
-      await world.sleep(200)
-      if (deployment.service.stopped.includes(pod)) await deployment.service.start(pod)
-    },
-    () => deployment.exitAndReturn(),
+    () => deployment.restart(world.pick(pods)),
+    () => Promise.all(deployment.some().map((pod) => deployment.restart(pod))),
     () => undefined,
   ]
   const steps = [
@@ -124,7 +114,7 @@ async function partition(deployment: Deployment): Promise<void> {
   }
   const isClaimed = (): boolean => bucket.head?.claimant !== 0
   if (await world.reaches(isClaimed, world.pick([20_000, 40_000, 40_000, 40_000])))
-    await world.advance(world.pick([0, 4_000, 4_000]))
+    await world.advance(world.pick([0, 4_000, 4_000, 30_000]))
   for (const mend of world.shuffled([() => world.heal(), () => deployment.denyBucket([])])) {
     mend()
     await world.advance(world.pick([0, 4_000]))
@@ -194,16 +184,16 @@ async function freeze(deployment: Deployment): Promise<void> {
   deployment.calmDown()
 }
 
-/** Some restart on their directories, perhaps without the bucket, while a new pod or one of them claims the final head (U15). */
-async function exitAll(deployment: Deployment): Promise<void> {
+/** Some restart on their directories, perhaps without the bucket, while a new pod or one of them claims the head. */
+async function crashAll(deployment: Deployment): Promise<void> {
   const { world, service, pods } = deployment
   const kept = world.pick([[], deployment.some(), pods])
-  const exit = async (pod: Pod): Promise<void> => {
+  const crash = async (pod: Pod): Promise<void> => {
     await world.sleep(world.pick([0, 20, 1_000]))
-    if (pod.replica.isRunning) await service.exit(pod)
+    service.crash(pod)
     if (!kept.includes(pod)) service.lose(pod)
   }
-  await Promise.all(pods.map(exit))
+  await Promise.all(pods.map(crash))
   const added = kept.length === 0 || world.pick([true, false]) ? [await add(deployment)] : []
   await world.advance(world.pick([0, 8_000, 14_000]))
   deployment.denyBucket(kept.slice(0, world.pick([0, 1, 3])), world.pick(outages))

@@ -36,10 +36,8 @@ function fail(deployment: Deployment, pod: Pod): () => unknown {
 /** The next failure may come while the pair forms again, or while a third replica joins or leaves. */
 async function failInTurn(deployment: Deployment): Promise<void> {
   const { world, service } = deployment
-  // An earlier mishap may still be losing writes.
   deployment.calmDown()
   await deployment.settle()
-  const owners = deployment.bucket.head?.lineage.length
   for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
     const versionOf = (): number | undefined => world.leader?.peer.status().configurationVersion
     if (world.pick([true, false, false])) await service.add()
@@ -56,10 +54,8 @@ async function failInTurn(deployment: Deployment): Promise<void> {
       await world.advance(world.pick([0, 0, 2_000]))
     }
   }
-  deployment.auditor.require(() => deployment.bucket.head?.lineage.length === owners)
   deployment.calmDown()
   await deployment.settle()
-  deployment.auditor.required = []
 }
 
 /** One replica restarts with the URL of a copy, which may be old. Then either fails. */

@@ -12,7 +12,6 @@ type Pair = Deployment & { readonly leader: Pod; readonly other: Pod }
 
 async function paired(originOf?: (pod: Pod) => string): Promise<Pair> {
   const deployment = new Deployment(newWorld())
-  deployment.warden.isStrict = true
   if (originOf !== undefined) deployment.bucket.originOf = originOf
   await deployment.service.addMany(2)
   await deployment.world.until('a chain', () => deployment.auditor.saved.length > 0)

@@ -28,7 +28,7 @@ test.each(
     ),
   ),
 )(
-  '$count replicas without the shared storage and their $lost pause until the $returning is back, and lose nothing',
+  '$count replicas without the shared storage and their $lost pause, and lose nothing; the $returning returns first',
   async ({ count, lost, returning }) => {
     const deployment = await deployed(count)
     const victim = deployment.pods[lost === 'leader' ? 0 : 1]

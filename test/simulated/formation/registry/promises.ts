@@ -1,33 +1,30 @@
 /**
  * The rows of the table of failures in docs/production/deploying.md. Each causes its event in a healthy service, and throws if writes
- * stop for longer than the row says. It tells the auditor what must not be lost. They check B13, B14, U4, U9, U10, U12 and U15.
+ * stop for longer than the row says. They check B14, U4, U9, U10, U12 and U15.
  */
 import type { Outage } from '../archive/bucket.ts'
 import type { Pod } from '../recovery/service.ts'
-import { viewOf } from '../oracle.ts'
 import type { Deployment } from './deployment.ts'
 
 /** The pods write once a second, and may need a new session. */
 const brieflyMs = 5_000
 /** The times that the page states, in seconds. manual.test.ts finds each of them there. */
 export const stated = {
-  afterExit: 15,
   killedOfTwo: 2,
   silentOfTwo: 3,
   takeover: 40,
-  lastWrites: 10,
-  writesStop: 18,
+  afterLoss: 25,
+  relief: 10,
+  keepsLocks: 60,
 }
-/** The page says "about" before these three. */
+/** The page says "about" before these two. */
 const takeoverMs = stated.takeover * 1_000 + 5_000
-const afterExitMs = stated.afterExit * 1_000 + 2_000
-const lastWritesMs = stated.lastWrites * 1_000 + 2_000
+const afterLossMs = stated.afterLoss * 1_000 + 2_000
 
 /** The rows that random runs draw from. */
 const drawn = {
   'a rollout, blue/green, scaling, an eviction': rollOut,
   'all replicas shut down gracefully, as in scaling to zero': stopInOrder,
-  'an uncaught exception or `process.exit()`': exit,
   'one of three or more replicas is killed': killOne,
   'one of two replicas is killed': killOneOfTwo,
   'one of two replicas freezes, or is cut off': silenceOneOfTwo,
@@ -66,7 +63,6 @@ export async function keepPromise(deployment: Deployment): Promise<void> {
     await test(deployment)
     deployment.calmDown()
     await deployment.settle()
-    deployment.auditor.required = []
   } catch (cause) {
     throw new Error(`"${row}": ${(cause as Error).message}`, { cause })
   }
@@ -87,19 +83,14 @@ async function scaleTo(deployment: Deployment, count: number): Promise<void> {
   await deployment.settle(30_000, deployment.deadIds)
 }
 
-/** The old pods' key may be revoked. Or it can only read, even after one more rollout. */
+/** The old pods' key may be revoked. */
 async function rollOut(deployment: Deployment): Promise<void> {
-  const { world, bucket, auditor, stops, deadIds } = deployment
+  const { world, bucket, deadIds } = deployment
   const owner = bucket.head?.lineage.at(-1)
-  const outage = stops ? undefined : world.pick([undefined, 'refuses', 'read-only'] as const)
-  if (outage === 'read-only') {
-    bucket.outageOf = () => outage
-    // The head names none of the new pods, and they cannot register. So this rollout may stall.
-    await deployment.rollOut()
-  }
+  const outage = world.pick([undefined, undefined, 'refuses', 'read-only'] as const)
   if (outage !== undefined) deployment.denyBucket(deployment.pods, outage)
-  auditor.require()
-  if (!(await deployment.rollOut({}, outage === 'read-only' ? 28_000 : 15_000)))
+  // A new member waits behind the writes that cannot be saved, until the lease has ended.
+  if (!(await deployment.rollOut({}, outage === undefined ? 15_000 : 35_000)))
     throw new Error('U4: the rollout is stuck')
   await deployment.settle(20_000, deadIds)
   if (bucket.head?.lineage.at(-1) !== owner) throw new Error('U4: the ensemble was replaced')
@@ -107,11 +98,10 @@ async function rollOut(deployment: Deployment): Promise<void> {
 
 /** A worker behind a firewall may run on. */
 async function stopInOrder(deployment: Deployment): Promise<void> {
-  const { world, service, auditor, pods } = deployment
+  const { world, service, pods } = deployment
   const workers = world.pick([true, false]) ? [await deployment.addBehindFirewall()] : []
   await world.advance(workers.length * 8_000)
   await deployment.retire(pods)
-  auditor.require()
   await world.advance(world.pick([0, 0, workers.length * 35_000]))
   const { replica } = await service.add()
   await world.until(
@@ -122,25 +112,9 @@ async function stopInOrder(deployment: Deployment): Promise<void> {
   await deployment.retire(workers)
 }
 
-/** Some or all replicas crash on a bad request, or short scripts end. */
-async function exit(deployment: Deployment): Promise<void> {
-  const { world, service, auditor, pods } = deployment
-  const scripts = await service.addMany(world.pick([0, 0, 2]))
-  await deployment.settle(30_000, deployment.deadIds)
-  const victims = scripts.length > 0 ? scripts : world.pick([pods, deployment.some(1)])
-  await deployment.exit(victims, world.pick([0, 100, 500, 3_000]))
-  auditor.require()
-  const isAnyLeft = service.running.length > 0
-  if (!isAnyLeft) await service.add()
-  // A replica that has only just joined leaves its entry behind, and counts as alive until that expires.
-  const waitMs = deployment.entryKeys.length > 0 ? takeoverMs : afterExitMs
-  await service.timeToWrite(isAnyLeft ? brieflyMs : waitMs + sessionMsIn(deployment))
-}
-
 async function killOne(deployment: Deployment): Promise<void> {
   await scaleTo(deployment, 3)
   deployment.service.lose(deployment.world.pick(deployment.pods))
-  deployment.auditor.require()
   await expectWrites(deployment, 5_000)
 }
 
@@ -151,11 +125,10 @@ async function expectToContinue(
   withinMs: number,
   fail: () => void,
 ): Promise<void> {
-  const { world, auditor } = deployment
+  const { world } = deployment
   const session = await world.during(replica.inside.started.peer.session())
   let hasWritten = false
   fail()
-  auditor.require()
   world.oracle.record(replica, session).then(
     () => (hasWritten = true),
     () => undefined,
@@ -194,25 +167,22 @@ async function silenceOneOfTwo(deployment: Deployment): Promise<void> {
 
 async function loseVoters(deployment: Deployment): Promise<void> {
   await scaleTo(deployment, 3)
-  const { world, service, auditor, pods } = deployment
+  const { world, service, pods } = deployment
   const { voters } = world
   const victims = world.shuffled(pods.filter(({ replica }) => voters.includes(replica)))
   for (const pod of victims.slice(0, 2)) service.lose(pod)
-  const keptUpTo = Math.max(...service.running.map(({ replica }) => viewOf(replica).lastDurable))
-  auditor.require(({ zxid }) => zxid <= keptUpTo)
   await expectTakeover(deployment)
 }
 
 async function loseAll(deployment: Deployment): Promise<void> {
-  const { world, service, auditor, pods } = deployment
+  const { world, service, pods } = deployment
   for (const pod of pods) service.lose(pod)
-  auditor.require(({ acknowledgedMs }) => acknowledgedMs < world.nowMs - lastWritesMs)
   await service.addMany(world.pick([1, 1, 3]))
-  await expectTakeover(deployment)
+  await expectTakeover(deployment, deployment.entryKeys.length > 0 ? takeoverMs : afterLossMs)
 }
 
 /** Watchdogs and a few slow requests may delay it, but not for good. */
-async function expectTakeover(deployment: Deployment): Promise<void> {
+async function expectTakeover(deployment: Deployment, usualMs = takeoverMs): Promise<void> {
   const { world, service } = deployment
   const hindrance = world.pick(['none', 'watchdog', 'slow requests'])
   // "A new replica then waits a minute longer."
@@ -223,7 +193,10 @@ async function expectTakeover(deployment: Deployment): Promise<void> {
     deployment.watchOver(service.running, world.random.integer(18_000, 28_000))
   if (hindrance === 'slow requests')
     deployment.slowDownOneRequest(world.random.integer(22_000, 28_000))
-  const withinMs = (takeoverMs + yieldMs + sessionMsIn(deployment)) * (hindrance === 'none' ? 1 : 2)
+  const withinMs =
+    hindrance === 'none'
+      ? usualMs + yieldMs + sessionMsIn(deployment)
+      : 2 * (takeoverMs + yieldMs + sessionMsIn(deployment))
   const count = world.oracle.writeCount
   await world.until(
     `a write; hindrance: ${hindrance}`,
@@ -234,25 +207,26 @@ async function expectTakeover(deployment: Deployment): Promise<void> {
 
 async function denyLeader(deployment: Deployment): Promise<void> {
   await scaleTo(deployment, 3)
-  const { world, bucket, auditor, pods } = deployment
-  deployment.denyBucket([pods[0]!], world.pick(['refuses', 'hangs', 'read-only'] as const))
-  await world.advance(1_000)
-  auditor.require()
-  const before = bucket.head?.chain?.end.last
-  await world.until('an upload', () => bucket.head?.chain?.end.last !== before, 60_000)
+  const { world, pods } = deployment
+  await expectToContinue(deployment, pods[1]!, stated.relief * 1_000, () =>
+    deployment.denyBucket([pods[0]!], world.pick(['refuses', 'hangs', 'read-only'] as const)),
+  )
 }
 
 async function denyAll(deployment: Deployment): Promise<void> {
-  const { world, service, auditor, pods, stops } = deployment
-  const { members } = world.leader!.peer.status()
-  // "If a member is missing too, and has not left in order, writes stop within 18 s."
-  const isWhole = members.filter(({ hasLeft }) => !hasLeft).length === pods.length
+  const { world, service, pods } = deployment
+  const hasGrace = pods.length > 1 && deployment.deadIds.length === 0
+  const session = await world.during(world.pick(pods).replica.inside.started.peer.session())
   deployment.denyBucket(pods, world.pick(['refuses', 'hangs', 'read-only'] as const))
-  if (isWhole && !stops) await expectWrites(deployment, 25_000)
-  else await world.advance(25_000)
-  auditor.require()
+  await world.advance(1_000)
+  const count = world.oracle.writeCount
+  const outageMs = world.pick([25_000, stated.keepsLocks * 1_000 - 1_000])
+  if (await world.reaches(() => hasGrace && session.state !== 'connected', outageMs))
+    throw new Error('U15: a session has not outlasted the outage')
+  if (world.oracle.writeCount > count) throw new Error('B12: writes continue during the outage')
   deployment.denyBucket([])
   await service.timeToWrite(2 * brieflyMs)
+  session.close().catch(() => undefined)
 }
 
 /** The service must have an observer. The warden fails the run if the voters serve beside it. */
@@ -266,7 +240,6 @@ async function isolateVoters(deployment: Deployment, outage: Outage = 'hangs'): 
     bucket.head?.lineage.at(-1) !== owner &&
     pods.some((pod) => !voters.includes(pod) && pod.replica.isReady)
   await world.until('the observer takes over', hasTakenOver, takeoverMs + sessionMsIn(deployment))
-  if (voters.some(({ replica }) => replica.isReady)) throw new Error('U1: a voter still serves')
   await expectWrites(deployment, 5_000)
 }
 
@@ -276,16 +249,15 @@ async function denyAllAndLoseOne(
   victim: Pod = deployment.pods[0]!,
   returning: 'storage' | 'replica' = 'storage',
 ): Promise<void> {
-  const { world, service, auditor, pods } = deployment
+  const { world, service, pods } = deployment
   deployment.denyBucket(pods)
   if (returning === 'storage') service.lose(victim)
   else service.crash(victim)
-  await world.advance(stated.writesStop * 1_000)
+  await world.advance(1_000)
   const count = world.oracle.writeCount
-  await world.advance(8_000)
-  if (world.oracle.writeCount > count) throw new Error('U1: writes continue during the outage')
-  auditor.require()
-  if (returning === 'storage') deployment.denyBucket([])
-  else await service.start(victim)
+  await world.advance(25_000)
+  if (world.oracle.writeCount > count) throw new Error('B12: writes continue during the outage')
+  if (returning === 'replica') await service.start(victim).then(() => world.advance(15_000))
+  deployment.denyBucket([])
   await service.timeToWrite(2 * brieflyMs)
 }

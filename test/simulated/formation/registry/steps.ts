@@ -6,7 +6,6 @@ import { Deployment } from './deployment.ts'
 
 export async function deployed(count: number, policy?: Policy): Promise<Deployment> {
   const deployment = new Deployment(newWorld(), policy)
-  deployment.warden.isStrict = true
   await deployment.service.addMany(count)
   await deployment.settle()
   await deployment.world.advance(6_000)

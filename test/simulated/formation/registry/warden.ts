@@ -1,91 +1,77 @@
-/** Checks U1 of docs/internals/PROTOCOL.md: once an ensemble has written, no other one writes, or has a session that could hold a lock. */
-import type { Head } from '@conclave/core/internal'
+/**
+ * Checks U1 and U15 of docs/internals/PROTOCOL.md: once an ensemble has written, no earlier one writes, or has a live session that the
+ * later one lacks. Such a session could hold a lock beside another owner.
+ */
+import type { SessionId } from '@conclave/core/internal'
 import type { Session } from 'conclave'
 import type { Bucket } from '../archive/bucket.ts'
-import type { Pod, Service } from '../recovery/service.ts'
-import type { Write } from '../oracle.ts'
-import { Excuses } from './excuses.ts'
+import type { Service } from '../recovery/service.ts'
+import { viewOf, type Write } from '../oracle.ts'
 
 export class Warden {
-  /** Excuses no overlap (U8). */
-  isStrict = false
   readonly #service: Service
   readonly #bucket: Bucket
   /** The last write of each session. */
   readonly #holders = new Map<Session, Write>()
   /** When each ensemble has first written. */
   readonly #firstMs = new Map<number, number>()
-  readonly #excuses: Excuses
-  /** The ensembles whose overlap was excused. */
-  readonly #excused = new Set<number>()
 
   /** Extends the hooks that the auditor has set. */
   constructor(service: Service, bucket: Bucket) {
     this.#service = service
     this.#bucket = bucket
-    this.#excuses = new Excuses(service, bucket)
     const { world } = service
-    const [{ onHead }, { onWritten, also }] = [bucket, world.oracle]
-    bucket.onHead = (head, before, pod) => {
-      onHead(head, before, pod)
-      if (before !== null) this.#onHead(head, before, pod)
-    }
+    const { onWritten, also } = world.oracle
     world.oracle.onWritten = (write) => {
       if (world.serviceOf(write.replica) !== 'shop') return
       onWritten(write)
       this.#onWritten(write)
     }
     world.oracle.also = () => {
-      if (!this.isStrict) this.#excuses.look()
       this.#checkSessions()
       also()
     }
-  }
-
-  #onHead({ claimant, lineage, finalAt, counter }: Head, before: Head, pod: Pod): void {
-    const [owner = 0, former = 0] = [lineage.at(-1), before.lineage.at(-1)]
-    if (this.isStrict) return
-    if (owner !== former) this.#excuses.onTakeover(owner, former)
-    if (claimant === 0) this.#excuses.onRenewal(owner, finalAt === counter)
-    else if (claimant !== before.claimant && !before.isClosed && former !== 0)
-      this.#excuses.onClaim(pod, claimant, former)
   }
 
   #onWritten(write: Write): void {
     const { ensembleId, session, sentMs } = write
     this.#holders.set(session, write)
     if (!this.#firstMs.has(ensembleId)) this.#firstMs.set(ensembleId, this.#service.world.nowMs)
-    if (this.#replacedMs(ensembleId) < sentMs) this.#onOverlap(write, 'writes')
+    if (this.#successorsOf(ensembleId).some((id) => this.#firstMs.get(id)! < sentMs))
+      this.#fail('U1', write, 'writes beside the next owner')
     this.#checkSessions()
   }
 
   #checkSessions(): void {
+    if (this.#firstMs.size === 1) return
     for (const [session, write] of this.#holders) {
-      if (write.replica.isPaused || this.#replacedMs(write.ensembleId) === Infinity) continue
-      if (session.state === 'connected') this.#onOverlap(write, 'has a live session')
+      if (write.replica.isPaused || session.state !== 'connected') continue
+      const successors = this.#successorsOf(write.ensembleId)
+      for (const { replica } of this.#service.running) {
+        if (!replica.isReady || !successors.includes(viewOf(replica).ensembleId)) continue
+        if (
+          replica.inside.started.core.replica.sessions.has(
+            Number.parseInt(session.id, 16) as SessionId,
+          )
+        )
+          this.#service.world.covered.push('a live session that the successor keeps')
+        else this.#fail('U15', write, 'has a live session that the next owner lacks')
+      }
     }
   }
 
-  /** Returns when a later owner has first written. */
-  #replacedMs(ensembleId: number): number {
-    if (this.#firstMs.size === 1) return Infinity
+  /** Returns the later owners that have written. */
+  #successorsOf(ensembleId: number): number[] {
     const { database, head } = this.#bucket
     // A database forgets owners.
     const lineage = database ? [...this.#firstMs.keys()] : (head?.lineage ?? [])
-    const later = lineage.slice(lineage.indexOf(ensembleId) + 1)
-    return Math.min(...later.map((id) => this.#firstMs.get(id) ?? Infinity))
+    return lineage
+      .slice(lineage.indexOf(ensembleId) + 1)
+      .filter((id) => id !== ensembleId && this.#firstMs.has(id))
   }
 
-  #onOverlap({ replica, ensembleId }: Write, what: string): void {
+  #fail(invariant: string, { replica }: Write, what: string): void {
     const { world, referee } = this.#service
-    const objection = this.isStrict
-      ? 'Nothing excuses that.'
-      : this.#excuses.objectionTo(ensembleId)
-    if (objection !== null)
-      return referee.fail(
-        `U1: ${world.nameOf(replica)} ${what} beside the next owner. ${objection}`,
-      )
-    if (!this.#excused.has(ensembleId)) world.covered.push('a second owner')
-    this.#excused.add(ensembleId)
+    referee.fail(`${invariant}: ${world.nameOf(replica)} ${what}`)
   }
 }
