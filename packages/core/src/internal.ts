@@ -252,6 +252,7 @@ export { TransientMap, TransientSet } from './transient.ts'
 export {
   decodeMarker,
   markerPath,
+  noHost,
   markerTxnFor,
   type ArchiveMarker,
 } from './state/archive-marker.ts'
@@ -268,8 +269,8 @@ export type {
 } from './step/archive.ts'
 export type { Listing, Registration, RegistryUse } from './step/registry.ts'
 export { restoreCause } from './formation/recovery/manual.ts'
-export { isOutdated, profileOf } from './formation/archive/own-data.ts'
-export { rewoundHead } from './formation/archive/rewind.ts'
+export { isOutdated, profileOf } from './formation/archive/head/own-data.ts'
+export { rewoundHead } from './formation/archive/head/rewind.ts'
 export { renewMs } from './formation/archive/timing.ts'
-export { judgeMembers } from './formation/archive/inheritance.ts'
+export { judgeMembers } from './formation/archive/ownership/inheritance.ts'
 export { epochsSkippedAfterCrash } from './formation/archive/timing.ts'

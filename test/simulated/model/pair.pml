@@ -1,6 +1,6 @@
 /*
  * Two voters that survive the loss of either: a model for Spin of Zab with reconfigurations and the casting vote.
- * packages/core/src/formation/archive/casting-vote.ts is the code, docs/internals/PROTOCOL.md has the invariants, and checks.ts the checks.
+ * packages/core/src/formation/archive/pair/casting-vote.ts is the code, docs/internals/PROTOCOL.md has the invariants, and checks.ts the checks.
  *
  * A pair names the ids of one head. An id is the head's nonce and an origin, the URL at which it is read. Origins 0 and 1 lead
  * to the same head, and origin 2 to a copy. There are no clocks, and no step has to happen.
@@ -41,6 +41,9 @@
 #ifndef SWAPS_LAG       /* Otherwise a swap lands in the step that sends it. */
 #define SWAPS_LAG 0
 #endif
+#ifndef RELAYS          /* Another replica may fetch the vote for a peer. */
+#define RELAYS 0
+#endif
 #ifndef CHECKS_LOGS     /* Otherwise only U14 must hold. */
 #define CHECKS_LOGS 1
 #endif
@@ -51,7 +54,8 @@
 /* The rules. Each is explained where KEEPS asks for it. */
 mtype = {
   VOTE_BY_SWAP, ONE_HOLDER, RECORD_RISES, RECORD_STAYS, BOTH_VERSIONS, ONLY_ITS_VERSIONS, ONLY_PAIRS,
-  NEW_NONCE, ID_HAS_ORIGIN, ALIAS_BY_WRITE, ALIAS_IN_OWN_HEAD, ONE_LEADER
+  NEW_NONCE, ID_HAS_ORIGIN, ALIAS_BY_WRITE, ALIAS_IN_OWN_HEAD,
+  ONE_LEADER, RELAY_SAME_HEAD, RELAY_IF_FREE
 }
 #define KEEPS(rule) (WITHOUT != rule)
 
@@ -90,7 +94,7 @@ typedef Peer {
   byte known, knownContent              /* The last version that it knows to be committed. */
   byte before, beforeContent, inForce, content  /* Z18: the two versions that decide. They are equal unless one is uncommitted. */
   byte acked[PEERS]                     /* On a leader: 1 + the length of each follower's log, or 0. */
-  Vote held, asked
+  Vote held, asked, wanted
   bool wasOverwritten                   /* Only U14 knows this: another leader has written the head since this one did. */
 }
 Peer peers[PEERS]
@@ -210,7 +214,7 @@ inline propose(voters) {
   i = voters | (size(voters) == 2 -> me.content & 120 : 0); append(i); i = 0
 }
 
-/* archive/head-identity.ts. ALIAS_BY_WRITE: a pair names a second origin only once a write through it has shown up at the first.
+/* archive/pair/head-identity.ts. ALIAS_BY_WRITE: a pair names a second origin only once a write through it has shown up at the first.
    ALIAS_IN_OWN_HEAD: that is not so for a write that was copied with the head, so the pair must have named the first before. */
 #define ownId(origin) idOf(headAt(origin).nonce, origin)
 #define trusts(origin, other) (other != origin && (!KEEPS(ALIAS_BY_WRITE) || (headAt(origin).alias == other && \
@@ -238,7 +242,7 @@ inline writeAlias(origin) {
   headAt(origin).alias = origin; headAt(origin).aliasVersion = me.known
 }
 
-/* archive/casting-vote.ts. ONE_HOLDER: a version that another peer has got is not free. RECORD_RISES: nor is one before the record,
+/* archive/pair/casting-vote.ts. ONE_HOLDER: a version that another peer has got is not free. RECORD_RISES: nor is one before the record,
    because the record of that version is gone. BOTH_VERSIONS: the record has every version in which the vote counts. */
 #define firstWanted (KEEPS(BOTH_VERSIONS) -> me.before : me.inForce)
 #define isFree(given) (given.holder == NOBODY || given.last < firstWanted || !KEEPS(ONE_HOLDER) || \
@@ -253,7 +257,24 @@ inline ask(origin) {
   fi
 }
 
-/* archive/tenure.ts. RECORD_STAYS: a renewal passes the record on. NEW_NONCE: a new head is not the one that a pair names.
+/* archive/pair/vote-relay.ts. A peer announces what it wants without reading the head, and a relay acts on that at any later time.
+   RELAY_SAME_HEAD: it uses only the head with the wanted id. RELAY_IF_FREE: it keeps the rules of the record. */
+inline want() {
+  RELAYS && (names(me.beforeContent, (idOf(0, 0))) || names(me.content, (idOf(0, 0)))) ->
+  printf("peer %d wants the versions %d to %d\n", p, me.before, me.inForce)
+  me.wanted.holder = p; me.wanted.first = me.before; me.wanted.last = me.inForce; me.wanted.id = idOf(0, 0)
+}
+
+#define isFreeToRelay(given) (given.holder == NOBODY || given.last < me.wanted.first || !KEEPS(RELAY_IF_FREE) || \
+  (given.holder == p && given.first <= me.wanted.first && given.last < me.wanted.last))
+inline relay(origin) {
+  me.wanted.holder == p && exists(origin) && isFreeToRelay(headAt(origin).vote) &&
+    (me.wanted.id == (ownId(origin)) || !KEEPS(RELAY_SAME_HEAD)) ->
+  printf("a relay fetches the vote of peer %d from origin %d\n", p, origin)
+  copyVote(headAt(origin).vote, me.wanted); copyVote(me.held, me.wanted); clearVote(me.wanted)
+}
+
+/* archive/ownership/tenure.ts. RECORD_STAYS: a renewal passes the record on. NEW_NONCE: a new head is not the one that a pair names.
    ONE_LEADER: the head names the leader of its epoch, so two leaders do not take turns for ever (U14). */
 inline renew() {
   me.role == ESTABLISHED && (EVENT == SET_BACK || heads[0].isMissing || !KEEPS(RECORD_STAYS)) &&
@@ -304,6 +325,8 @@ proctype peer(byte p) {
   forEachOfThree(learnFrom)
   forEachOfThree(ask)
   forEachOfThree(writeAlias)
+  forEachOfThree(relay)
+  :: d_step { want() }
   :: d_step { bind(0, 0) } :: d_step { bind(2, 2) } :: d_step { bind(0, 1) } :: d_step { bind(0, 2) } :: d_step { bind(2, 1) }
   :: d_step { mayPropose -> printf("peer %d proposes a write\n", p); append(0) }
   :: d_step { renew() }

@@ -1,0 +1,275 @@
+/**
+ * Decides what a leader uploads to the archive, and when: the pages since the end of the chain, or a snapshot that
+ * begins a new chain. A chain that has lost an object is replaced.
+ *
+ * Pages that wait for their commit are *appended*: they go from memory, and count as saved if the head still has its version
+ * afterwards (B12). Other uploads read from the disk, and count once a head names them.
+ *
+ * One upload runs at a time, unless somebody waits for a save. Then the old chain grows while the snapshot is uploaded,
+ * and the new chain catches up before a head names it.
+ */
+import type { Replica } from '../../../state/replica.ts'
+import type { ArchiveEvent, ArchiveOptions, Chain, Head } from '../../../step/archive.ts'
+import type { Checkpoints } from '../../../zab/checkpoints.ts'
+import type { ZabState } from '../../../zab/state.ts'
+import { samePageEnd, type Zxid } from '../../../zxid.ts'
+import {
+  backoffMs,
+  checkChainMs,
+  lastCheckMs,
+  maxAppendBurst,
+  maxBytesPerMs,
+  maxRunCountOf,
+  minLogBytes,
+  paceOf,
+  renewMs,
+} from '../timing.ts'
+
+interface UploadParts {
+  readonly state: ZabState
+  readonly options: ArchiveOptions
+  readonly checkpoints: Checkpoints
+  readonly replica: () => Replica
+  readonly wallMs: () => number
+}
+
+export interface Demand {
+  /** A peer is about to stop: no limit of the rate applies, and a long chain is not compacted. */
+  readonly isUrgent: boolean
+  /** Somebody waits for a save: the pages are uploaded now, even beside a snapshot. */
+  readonly isAwaited: boolean
+  /** For appends: how far a quorum has the log, and the version of the head that this leader has written. */
+  readonly append?: { readonly upTo: Zxid; readonly version: string } | undefined
+}
+
+interface Transfer {
+  readonly sentMs: number
+  readonly isAppend?: true
+  isStale?: true
+  /** For a snapshot that has not begun: it waits for the checkpoint of this zxid. */
+  awaits?: { readonly zxid: Zxid; readonly upToMs: number } | undefined
+}
+
+/** What a znode needs in a snapshot besides its path and data. */
+const recordBytes = 64
+
+export class Uploads {
+  /** Why the last upload has failed. */
+  failure: string | undefined
+  /** When that was sent. */
+  failedSentMs = -Infinity
+  readonly #parts: UploadParts
+  /** The result of the last upload, which the head may not name yet. */
+  #uploaded: Chain | null = null
+  /** A new chain that may end before the old one. */
+  #lagging: Chain | null = null
+  /** The end of the chain in the last head. */
+  #namedLast = 0
+  /** The appends that the limit of their rate allows, as of that time. */
+  #credit = { count: maxAppendBurst, atMs: 0 }
+  #log: Transfer | null = null
+  #snapshot: Transfer | null = null
+  #nextMs = -Infinity
+  #nextSnapshotMs = -Infinity
+  #failedMs = -Infinity
+  #failureCount = 0
+  #nextCheckMs: number | undefined
+  /** How long a leader that stops waits for a check of the chain. */
+  #checkWaitMs = lastCheckMs
+  #awaitsCheckUntilMs = -Infinity
+  /** The last chain that has lacked an object. */
+  #incompleteId: string | undefined
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts
+  }
+
+  /** Returns the chain that the next head should name. */
+  chainFor({ chain }: Head): Chain | null {
+    const uploaded = this.#uploaded
+    if (uploaded === null || chain === null) return uploaded ?? chain
+    const replaces = uploaded.id !== chain.id && !this.isIncomplete(uploaded)
+    const gain = uploaded.end.last - chain.end.last
+    return gain > 0 || (gain === 0 && replaces) ? uploaded : chain
+  }
+
+  get isExtending(): boolean {
+    return this.#log !== null
+  }
+
+  isIncomplete(chain: Chain | null): boolean {
+    return chain !== null && chain.id === this.#incompleteId
+  }
+
+  /** True while a check is requested, or is in flight and still worth the wait of a leader that stops. */
+  get isChecking(): boolean {
+    return this.#nextCheckMs === -Infinity || this.#parts.state.nowMs < this.#awaitsCheckUntilMs
+  }
+
+  /** Makes the next step check that the chain has all its objects. */
+  requestCheck(): void {
+    this.#nextCheckMs = -Infinity
+  }
+
+  /** Keeps a slow listing from using up a short `close()`, which would leave the head open. */
+  onClosing(withinMs: number): void {
+    this.#checkWaitMs = Math.min(lastCheckMs, withinMs / 4)
+  }
+
+  /** Forgets all uploads, because another leader may have changed the chain. */
+  forget(): void {
+    if (this.#snapshot?.awaits !== undefined) this.#snapshot = null
+    for (const running of [this.#log, this.#snapshot]) if (running !== null) running.isStale = true
+    this.#uploaded = this.#lagging = null
+    this.#nextMs = -Infinity
+    this.failure = undefined
+  }
+
+  /** Begins the uploads that are due. */
+  step(head: Head, demand: Demand): void {
+    const { state, options } = this.#parts
+    const { nowMs } = state
+    this.#namedLast = head.chain?.end.last ?? 0
+    if (head.chain !== null) this.#maybeCheck(head.chain)
+    const isHurried = demand.isUrgent || demand.isAwaited
+    const delayMs = isHurried ? paceOf(options).pollMs : backoffMs(this.#failureCount)
+    if (nowMs < this.#failedMs + delayMs) return
+    const isFree = this.#log === null && (this.#snapshot === null || demand.isAwaited)
+    if (isFree && (isHurried || nowMs >= this.#nextMs)) this.#begin(head, demand)
+    this.#maybeUploadSnapshot(head)
+  }
+
+  /** Returns what an append has found, if the event answers one of this leader. */
+  onUploaded({
+    type,
+    chain,
+    failure,
+  }: Extract<ArchiveEvent, { type: `${string}-uploaded` }>): Chain | 'conflict' | undefined {
+    const transfer = type === 'log-uploaded' ? this.#log : this.#snapshot
+    if (type === 'log-uploaded') this.#log = null
+    else this.#snapshot = null
+    if (transfer === null || transfer.isStale) return undefined
+    this.failure = failure
+    this.#failureCount = failure === undefined ? 0 : this.#failureCount + 1
+    if (failure !== undefined) {
+      this.failedSentMs = transfer.sentMs
+      this.#failedMs = this.#nextMs = this.#parts.state.nowMs
+    } else if (chain === undefined) return 'conflict'
+    else if (type === 'snapshot-uploaded' || chain.id === this.#lagging?.id) this.#lagging = chain
+    else this.#uploaded = chain
+    this.#maybeSwitch()
+    return transfer.isAppend && chain
+  }
+
+  onChecked(incompleteId: string | undefined): void {
+    this.#awaitsCheckUntilMs = -Infinity
+    if (incompleteId === undefined || incompleteId === this.#incompleteId) return
+    this.#incompleteId = incompleteId
+    const { state, options } = this.#parts
+    const message = `objects at ${options.label} were deleted, so the leader uploads all data again: remove any rule or job that deletes them, or moves them to offline storage`
+    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
+  }
+
+  /** A new chain replaces the old one only once it has all that is saved there. */
+  #maybeSwitch(): void {
+    const last = Math.max(this.#namedLast, this.#uploaded?.end.last ?? 0)
+    if (this.#lagging === null || this.#log !== null || this.#lagging.end.last < last) return
+    this.#uploaded = this.#lagging
+    this.#lagging = null
+  }
+
+  #begin(head: Head, demand: Demand): void {
+    const { state, options, replica, wallMs } = this.#parts
+    const { nowMs, history, outbox } = state
+    const { isUrgent, isAwaited, append } = demand
+    const chain = this.#lagging ?? this.chainFor(head)
+    const logged = Math.min(append?.upTo ?? replica().lastApplied, history.durable.last) as Zxid
+    if ((append?.upTo ?? logged) <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)) return
+    const backlogBytes = this.#backlogOf(chain, head)
+    const needsSnapshot = this.#planSnapshot(chain, backlogBytes, demand)
+    const extendsChain = isAwaited
+      ? !needsSnapshot
+      : this.#snapshot === null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)
+    if (chain === null || !extendsChain) return
+    if (append !== undefined && chain.id === head.chain?.id && this.#append(chain, append)) return
+    if (logged <= chain.end.last) return
+    const { uploadMs } = paceOf(options)
+    this.#nextMs = nowMs + Math.min(Math.max(uploadMs, backlogBytes / maxBytesPerMs), renewMs)
+    this.#log = { sentMs: nowMs }
+    outbox.add({ type: 'upload-log', chain, upTo: logged, upToMs: wallMs() })
+  }
+
+  /** Returns false if the pages are no longer in memory. */
+  #append(chain: Chain, { upTo, version }: NonNullable<Demand['append']>): boolean {
+    const { state, options, wallMs } = this.#parts
+    const { nowMs, history, outbox } = state
+    const pages = history.pagesAfter(chain.end.last)?.filter(({ last }) => last <= upTo)
+    if (pages === undefined) return false
+    if (options.appendsPerSecond < Infinity) {
+      const earned = ((nowMs - this.#credit.atMs) / 1_000) * options.appendsPerSecond
+      const count = Math.min(maxAppendBurst, this.#credit.count + earned)
+      if (count < 1) return true
+      this.#credit = { count: count - 1, atMs: nowMs }
+    }
+    this.#log = { sentMs: nowMs, isAppend: true }
+    outbox.add({ type: 'append-pages', chain, pages, version, upToMs: wallMs() })
+    return true
+  }
+
+  /** Begins a new chain if this one is too long, or cannot be continued. Returns true in the second case. */
+  #planSnapshot(
+    chain: Chain | null,
+    backlogBytes: number,
+    { isUrgent, isAwaited }: Demand,
+  ): boolean {
+    const { state, options, checkpoints, replica, wallMs } = this.#parts
+    const { nowMs } = state
+    const pace = paceOf(options)
+    const { lastApplied, tree } = replica()
+    const dataBytes = tree.bytes + tree.size * recordBytes
+    const maxLogBytes = Math.max(dataBytes, minLogBytes)
+    const isNeeded = chain === null || backlogBytes > maxLogBytes
+    const isOutgrown =
+      isNeeded ||
+      (!isUrgent &&
+        (chain.runCount >= maxRunCountOf(dataBytes, pace) || chain.logBytes > maxLogBytes))
+    const isAllowed = isUrgent || (isAwaited && isNeeded) || nowMs >= this.#nextSnapshotMs
+    if (isOutgrown && isAllowed && this.#snapshot === null) {
+      this.#nextMs = nowMs + pace.uploadMs
+      this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
+      this.#snapshot = { sentMs: nowMs, awaits: { zxid: lastApplied, upToMs: wallMs() } }
+      this.#lagging = null
+      if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
+    }
+    return isNeeded
+  }
+
+  #maybeCheck(chain: Chain): void {
+    const { nowMs, outbox } = this.#parts.state
+    this.#nextCheckMs ??= nowMs + checkChainMs
+    if (nowMs < this.#nextCheckMs) return
+    this.#nextCheckMs = nowMs + checkChainMs
+    this.#awaitsCheckUntilMs = nowMs + this.#checkWaitMs
+    outbox.add({ type: 'check-chain', chain })
+  }
+
+  /** Returns the size of the applied pages after the chain, which a snapshot would spare; `Infinity` if the log cannot continue it. */
+  #backlogOf(chain: Chain | null, { generation }: Head): number {
+    const { state, replica } = this.#parts
+    const { history } = state
+    // A chain of an earlier generation may have runs beyond the end that the operator has chosen.
+    if (chain?.generation !== generation || this.isIncomplete(chain)) return Infinity
+    const found = history.find(chain.end.last)
+    return found !== undefined && samePageEnd(found, chain.end)
+      ? Math.max(0, history.bytesAfter(found.last) - history.bytesAfter(replica().lastApplied))
+      : Infinity
+  }
+
+  #maybeUploadSnapshot({ generation }: Head): void {
+    const { state, checkpoints } = this.#parts
+    const snapshot = this.#snapshot
+    if (snapshot?.awaits === undefined || checkpoints.writtenUpTo < snapshot.awaits.zxid) return
+    state.outbox.add({ type: 'upload-snapshot', generation, upToMs: snapshot.awaits.upToMs })
+    snapshot.awaits = undefined
+  }
+}
