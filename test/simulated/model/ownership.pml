@@ -52,11 +52,11 @@
 /* The rules. Each is explained where KEEPS asks for it. */
 mtype = {
   ONLY_OWN_HEAD, OWN_BEFORE_SERVING, HOLD, ONE_VERSION, LEASE, LEASE_FROM_SENDING, LEASE_NEEDS_ANSWER,
-  KEEPS_SESSIONS, EXPIRY_FROM_TAKEOVER,
+  KEEPS_SESSIONS,
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN, WAIT_AFTER_CLOSE, OUTWAIT_AGAIN, SESSION_IN_HEAD, LEASE_COVERS_SESSION,
   GRACE_ONLY_SESSIONS, GRACE_NEEDS_ANSWER, GRACE_ENDS_AT_SENDING, EXPIRY_AFTER_GRACE,
   DUTY_IN_HEAD, DUTY_OUTLASTS_LEADER, DUTY_IN_CLOSED_HEAD, WAIT_ADDS_GRACE,
-  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_ADDS_GRACE, INHERITED_STAYS,
+  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_STAYS,
   HOLD_NEEDS_DATA, NO_HOLD_OUTWAITS, ONLY_ANCESTORS, DUMP_NEEDS_LEASE
 }
 #define KEEPS(rule) (WITHOUT != rule)
@@ -135,16 +135,15 @@ byte i, count                   /* 0 between two steps. */
 #define serves(e) (isOpen(e) && (hasLease(e) || (isInGrace(e) && !KEEPS(GRACE_ONLY_SESSIONS))))
 #define confirms(e) (isOpen(e) && (hasLease(e) || isInGrace(e)))
 
-/* A claimant of an ordinary head waits only for the lease (HOLD), and keeps the sessions. Any other outwaits them, and ends them:
+/* A claimant of an ordinary head waits only for the lease (HOLD), and keeps the sessions. Any other outwaits them:
    - WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions. INHERITED_IS_OPEN: it may have been opened since.
    - INHERITED_OUTWAITS, NO_HOLD_OUTWAITS: the chain may lack a lock.
-   - OUTWAIT_AGAIN: the data of an ensemble that has ended the sessions, and then lost its claim, lacks that lock too.
-   It waits for the longest session (SESSION_IN_HEAD), and for the head's grace (WAIT_ADDS_GRACE).
-   INHERITED_ADDS_GRACE: a head that the database has forgotten may have had one. */
+   - OUTWAIT_AGAIN: an ensemble that has lost its claim may have ended or expired sessions that the owner still confirms.
+   It waits for the longest session (SESSION_IN_HEAD). Unless it keeps the sessions, it adds the head's grace (WAIT_ADDS_GRACE). */
 #define isClosedNow (head.isClosed && head.claimant == NOBODY && (!isInherited || !KEEPS(INHERITED_IS_OPEN)))
-#define outwaits (isClosedNow || (isInherited && KEEPS(INHERITED_OUTWAITS)) || (!head.hasHold && KEEPS(NO_HOLD_OUTWAITS)) || \
-  (me.isFounded && me.endsSessions && KEEPS(OUTWAIT_AGAIN)))
-#define awaitsGrace ((head.hasGrace && KEEPS(WAIT_ADDS_GRACE)) || (isInherited && KEEPS(INHERITED_ADDS_GRACE)))
+#define mayKeepSessions (!head.isClosed && (head.hasHold || !KEEPS(NO_HOLD_OUTWAITS)) && (!me.isFounded || !KEEPS(OUTWAIT_AGAIN)))
+#define outwaits (!mayKeepSessions || (isInherited && KEEPS(INHERITED_OUTWAITS)))
+#define awaitsGrace (!mayKeepSessions && head.hasGrace && KEEPS(WAIT_ADDS_GRACE))
 #define sessionWait (sessionTime(head.namesLongSession && KEEPS(SESSION_IN_HEAD)) + (awaitsGrace -> GRACE : 0))
 #define waitTime (isClosedNow -> (KEEPS(WAIT_AFTER_CLOSE) -> MARGIN + sessionWait : 0) \
   : (KEEPS(HOLD) -> HOLD_TIME : 0) + (outwaits -> sessionWait : 0))
@@ -208,12 +207,6 @@ inline failSwaps() {
   (forgotten == e && (head.owner == FIRST || !KEEPS(ONLY_ANCESTORS))) || (head.owner == FOREIGN && me.replacesDump)))
 
 inline sendAsOwner(closes, offersGrace) {
-  /* EXPIRY_FROM_TAKEOVER: the owner may have removed an earlier claim of this ensemble, and confirmed the sessions since. */
-  if
-  :: head.claimant == e && inherits(e) ->
-    me.owesGrace = head.hasGrace; me.inheritedFor = (KEEPS(EXPIRY_FROM_TAKEOVER) -> 0 : me.inheritedFor)
-  :: else
-  fi
   swap[e].stage = IN_FLIGHT; swap[e].next.owner = e; swap[e].next.claimant = NOBODY; swap[e].next.isClosed = closes
   swap[e].next.namesLongSession = hasLongSession(me.data)
   /* HOLD_NEEDS_DATA: this head is not inherited, but the chain may still lack what the database has lost, or 0.10.0 has not saved. */
@@ -237,10 +230,10 @@ proctype ensemble(byte e) {
   /* A claimant judges only the content of the head, so it needs no answer. */
   :: d_step { isFree && head.owner != e && head.owner != FOREIGN && head.claimant != e && watched >= waitTime ->
       printf("ensemble %d sends a claim\n", e)
-      me.endsSessions = (me.isFounded -> me.endsSessions : outwaits)
       swap[e].stage = IN_FLIGHT; copy(swap[e].next, head); swap[e].next.claimant = e }
   /* OWN_BEFORE_SERVING: a claim gives no lease, because the owner can still remove it. */
   :: d_step { !me.isFounded && head.claimant == e ->
+      me.endsSessions = !mayKeepSessions; me.owesGrace = mayKeepSessions && head.hasGrace && chain != 0
       printf("ensemble %d is founded, and ends the old sessions: %d\n", e, me.endsSessions)
       me.isFounded = true; me.data = chain; me.leaseAge = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); check() }
 
@@ -257,7 +250,7 @@ proctype ensemble(byte e) {
       printf("ensemble %d gives up its request\n", e)
       if :: !KEEPS(LEASE_NEEDS_ANSWER) && swap[e].next.claimant == NOBODY -> renewLease() :: else fi
       giveUp(); check() }
-  /* A new leader has no lease. DUTY_OUTLASTS_LEADER: it must know of the duty from the write on that has made its ensemble the owner. */
+  /* A new leader has no lease. DUTY_OUTLASTS_LEADER: it finds the duty in the marker. */
   :: d_step { me.isFounded ->
       printf("ensemble %d elects another leader\n", e)
       giveUp(); me.leaseAge = EXPIRED; me.hasGrace = false; me.coversLongSession = false; me.replacesDump = false
