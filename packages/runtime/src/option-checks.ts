@@ -43,11 +43,17 @@ export function isOwner(options: object): boolean {
 
 /**
  * Throws `BAD_OPTION` for unknown keys, so that no option is ignored. Whatever takes a `signal` also takes an owner, whose
- * fields are no options. A key that was added to an owner, as in `{ ...run, durable: true }`, must be known.
+ * fields are no options. A key that was added to an owner, as in `{ ...run, durable: true }`, must be known. A key whose
+ * value is `undefined` counts only with `isStrict`.
  */
-export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = ''): void {
+export function refuseUnknownKeys(
+  bag: Bag,
+  known: readonly string[],
+  prefix = '',
+  options?: { readonly isStrict: boolean },
+): void {
   for (const key in bag) {
-    if (known.includes(key) || bag[key] === undefined) continue
+    if (known.includes(key) || (bag[key] === undefined && options?.isStrict !== true)) continue
     if (ownerKeys.includes(key) && known.includes('signal') && isOwner(bag)) continue
     const advice = `there is no such option, ${remedyFor(key, known, prefix)}`
     throw badSecretOption(`${prefix}${key}`, bag[key], advice)

@@ -506,10 +506,16 @@ export class LocalBackend implements PeerBackend, DriverListener {
 }
 
 function backupStatusOf(
-  { label, ageMs, failure }: NonNullable<CoreView['archive']>,
+  { label, commitsWait, ageMs, failure }: NonNullable<CoreView['archive']>,
   formation: CoreView['formation'],
 ): BackupStatus {
-  return { url: label, ageMs, failure, votersWithout: formation?.votersWithoutArchive ?? [] }
+  return {
+    url: label,
+    commitsWait,
+    ageMs,
+    failure,
+    votersWithout: formation?.votersWithoutArchive ?? [],
+  }
 }
 
 function isReady(status: CoreStatus | undefined): boolean {

@@ -77,6 +77,15 @@ export function cancellationError(
   })
 }
 
+/** Adds to a timeout why the peer waits for the shared storage, if it does. */
+export function withStorageFailure(
+  cancellation: Cancellation,
+  { storageFailure }: { readonly storageFailure: string | undefined },
+): Cancellation {
+  if (storageFailure === undefined || cancellation.code !== 'TIMEOUT') return cancellation
+  return { ...cancellation, why: `${cancellation.why} (the service ${storageFailure})` }
+}
+
 function wasAborted(signal: AbortSignal): Cancellation {
   return { code: 'ABORTED', cause: signal.reason, why: 'was aborted' }
 }

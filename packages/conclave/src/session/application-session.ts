@@ -83,6 +83,10 @@ export class ApplicationSession implements Session {
     return this.#backend.life.state
   }
 
+  get storageFailure(): string | undefined {
+    return this.#backend.storageFailure
+  }
+
   get alive(): AbortSignal {
     return this.#backend.life.alive
   }

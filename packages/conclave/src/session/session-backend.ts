@@ -76,6 +76,8 @@ export interface SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly propagation: Propagation
+  /** See `Session.storageFailure`. Only a session in the peer's process knows it. */
+  readonly storageFailure?: string | undefined
   readonly unordered: UnorderedReads
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with

@@ -57,6 +57,10 @@ export class RecordedSession implements SessionBackend {
     this.#recorder = recorder
   }
 
+  get storageFailure(): string | undefined {
+    return this.local.storageFailure
+  }
+
   /** Returns true if the session belongs to the ensemble with this recorder. */
   isIn(recorder: Recorder): boolean {
     return this.#recorder === recorder

@@ -38,8 +38,8 @@ test.each([
   [{ ensemble: 's3://bucket/shop?colour=red' }, 'only these exist: keepDays, endpoint, region'],
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],
-  [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, "expected 'stop' or 'continue'"],
-  [{ ensemble: 'dns://shop:7000?bucketOutage=stop' }, 'needs shared storage as the ensemble'],
+  [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, 'leave it out'],
+  [{ ensemble: 's3://bucket/shop?appendsPerSecond=0' }, 'must be a number, and at least 1'],
   [{ secret: undefined }, 'option secret is missing'],
 ])('refuses %j', (options, advice) => {
   expect(() => resolve(options)).toThrow(advice)
@@ -47,7 +47,11 @@ test.each([
 
 test('bucketOutage=stop changes nothing, and no setting lets writes continue without the storage', () => {
   const ensemble = 's3://bucket/shop'
-  expect(resolve({ ensemble: `${ensemble}?bucketOutage=stop` })).toEqual(resolve({ ensemble }))
+  const [given, usual] = [`${ensemble}?bucketOutage=stop`, ensemble].map((url) =>
+    resolve({ ensemble: url }),
+  )
+
+  expect([given?.archive, given?.discovery]).toEqual([usual?.archive, usual?.discovery])
   expect(() => resolve({ ensemble: `${ensemble}?bucketOutage=continue` })).toThrow(
     'a write always waits for the shared storage',
   )

@@ -27,6 +27,7 @@ export const sessionId = makeZxid(1, 1) as number as SessionId
 export const timeoutMs = 10_000
 
 export class ScriptedHost implements SessionHost {
+  storageFailure: string | undefined
   readonly clock = new ManualClock()
   limits = defaultLimits
   replica = Replica.empty()

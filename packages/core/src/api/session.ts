@@ -289,6 +289,8 @@ export interface Session extends AsyncDisposable {
   peek(path: string): ReadResult | undefined
   /** @internal */
   readonly unordered?: UnorderedReads | undefined
+  /** @internal Why the session's peer waits for the shared storage, for the text of a `TIMEOUT`. It continues after the session has ended. */
+  readonly storageFailure?: string | undefined
   /**
    * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
    * peer's `close()` aborts `certain()`, but does not end the session.

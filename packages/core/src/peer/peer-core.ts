@@ -371,6 +371,11 @@ export class PeerCore {
     else this.#zab.close()
   }
 
+  /** Why commits wait for the shared storage, if they do. */
+  get storageFailure(): string | undefined {
+    return this.#archiver?.outage?.failure
+  }
+
   get #currentStatus(): CoreStatus {
     const status = this.#formation?.amend(this.#zab.status) ?? this.#zab.status
     return this.#archiver?.amend(status) ?? status

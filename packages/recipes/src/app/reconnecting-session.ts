@@ -86,6 +86,8 @@ export class ReconnectingSession {
   /** The current session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #currentSession: Session | undefined
+  /** The current session, or the one that has ended last. */
+  #latestSession: Session | undefined
   #openingError: unknown
   /** Everything that `close` waits for, with its name. */
   readonly #running = new TransientMap<Promise<unknown>, string>()
@@ -126,6 +128,10 @@ export class ReconnectingSession {
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
   get openingError(): unknown {
     return this.#openingError
+  }
+
+  get storageFailure(): string | undefined {
+    return this.#latestSession?.storageFailure
   }
 
   get isClosing(): boolean {
@@ -256,6 +262,7 @@ export class ReconnectingSession {
     return silenceError(
       wait,
       { outcome: 'not-applied', cause: this.#openingError },
+      this,
       this.#outageReason(),
     )
   }
@@ -309,7 +316,8 @@ export class ReconnectingSession {
   }
 
   #outageReason(): string {
-    const error = this.#openingError
+    const [error, { storageFailure }] = [this.#openingError, this]
+    if (storageFailure !== undefined) return `the service ${storageFailure}`
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#currentSession === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
   }
@@ -363,7 +371,7 @@ export class ReconnectingSession {
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending.signal)
-    return new Deadline(call, this.clock, name).during((limits) => {
+    return new Deadline(call, this.clock, name).explainedBy(this).during((limits) => {
       const either = link(ending, limits)
       return task(either.signal).finally(() => either.release())
     })
@@ -392,7 +400,7 @@ export class ReconnectingSession {
       this.#session = this.#reopen()
       this.#session.catch(() => undefined)
     }
-    this.#currentSession = session
+    this.#currentSession = this.#latestSession = session
     // A custom session source can return a session that has already ended.
     if (session.alive.aborted) replace()
     else onAbort(session.alive, replace)

@@ -11,7 +11,7 @@ export class Routers {
   readonly #open = new Map<string, Router>()
 
   constructor(sessions: RouterDependencies['sessions']) {
-    const timeouts = new CallTimeouts(sessions.clock, sessions.closing, { limitMs: Infinity })
+    const timeouts = new CallTimeouts(sessions, { limitMs: Infinity })
     // Report even if there is an `onGap`: a listener that hangs never reaches its gap.
     const budget = new BacklogBudget((name) => {
       const message = `a slow listener of ${name} has lost messages: more than ${maxWaitingBytes} bytes waited for the listeners of this app; make it faster, or use app.topic, whose subscribers catch up from the ensemble`

@@ -140,7 +140,11 @@ export class Exchange {
       .catch((cause: unknown) => {
         if (codeOf(cause) !== 'TIMEOUT') throw cause
         const path = this.#location.topic().path
-        throw silenceError({ what, timeoutMs, path, clock }, { outcome: 'not-applied', cause })
+        throw silenceError(
+          { what, timeoutMs, path, clock },
+          { outcome: 'not-applied', cause },
+          this.#sessions,
+        )
       })
   }
 

@@ -121,6 +121,7 @@ export async function contend(
       ? silenceError(
           { ...acquisition, path: queue.path, clock: queue.clock },
           { outcome: 'not-applied' },
+          queue.session,
         )
       : error
   }

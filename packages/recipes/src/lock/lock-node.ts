@@ -248,7 +248,7 @@ export class LockNode {
       const outcome = hasLeft === undefined ? 'unknown' : 'not-applied'
       const isAnswering = hasLeft !== undefined || !session.certain().aborted
       if (holder !== undefined && isAnswering) return heldError(wait, holder.id, outcome)
-      return silenceError(wait, { outcome })
+      return silenceError(wait, { outcome }, session)
     }
     if (hasLeft !== undefined || code === undefined) return error
     const message = `${messageOf(error)}; its znode could not be deleted yet, so it may still block others until the session ends`

@@ -11,6 +11,8 @@ import {
   badSecretOption,
   callKeys,
   checkCallOptions,
+  refuseUnknownKeys,
+  type Bag,
   checkOptions,
   flagOption,
   durationOption,
@@ -246,6 +248,7 @@ export class SharedMap<T = unknown> {
     if (prefix === '' && call !== undefined && 'prefix' in call) {
       throw badOption('prefix', call.prefix, `expected text; to empty ${this.#name}, leave it out`)
     }
+    refuseUnknownKeys((call ?? {}) as Bag, ['prefix', ...callKeys], '', { isStrict: true })
     const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
     const paths: string[] = []
     const removeListed = (): Promise<unknown> =>

@@ -128,7 +128,11 @@ export class Topics {
       )
     } catch (error) {
       if (codeOf(error) !== 'TIMEOUT') throw error
-      throw silenceError({ what, timeoutMs, path, clock }, { outcome: 'not-applied', cause: error })
+      throw silenceError(
+        { what, timeoutMs, path, clock },
+        { outcome: 'not-applied', cause: error },
+        this.#shared.sessions,
+      )
     }
   }
 

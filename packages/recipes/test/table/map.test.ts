@@ -367,7 +367,8 @@ test('a slip in the options of clear, or in an update, deletes nothing', async (
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
   const carts = app.map<string[]>('carts')
   await carts.set('ada', ['book'])
-  for (const options of [{ startsWith: 'bob' }, { prefix: '' }, { prefix: undefined }, /bob/]) {
+  const unknown = [{ startsWith: 'bob' }, { startsWith: undefined }]
+  for (const options of [...unknown, { prefix: '' }, { prefix: undefined }, /bob/]) {
     await expect(carts.clear(options as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
   }
   const withoutReturn = carts.update('ada', (cart) => void cart?.push('pen'))

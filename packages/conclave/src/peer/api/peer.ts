@@ -68,13 +68,15 @@ export interface Restart {
   readonly message: string
 }
 
-/** The state of the option `backup`. Only the leader uploads, so only its status has an age or a failure. */
+/** The state of the option `backup`. Only the leader writes there, so only its status has an age. */
 export interface BackupStatus {
   /** The URL of the shared storage, without its settings and password. */
   readonly url: string
-  /** How long ago the shared storage last had all writes, in ms: 0 if it has them now, and usually below 11,000. */
+  /** True if a write is answered only once the shared storage has it. False beside volumes or listed members. */
+  readonly commitsWait: boolean
+  /** How long ago the shared storage last had all answered writes, in ms: 0 if it has them now. Without `commitsWait`, usually below 11,000. */
   readonly ageMs: number | undefined
-  /** Why the leader cannot use the shared storage. */
+  /** Why the leader cannot use the shared storage. With `commitsWait`, writes wait meanwhile, and every replica shows this. */
   readonly failure: string | undefined
   /** With discovery: the ids of the voters that lack the option. Nothing is backed up while one of them leads. */
   readonly votersWithout: readonly number[]

@@ -281,6 +281,10 @@ export class Driver implements SessionHost {
     this.#onHandedOver?.()
   }
 
+  get storageFailure(): string | undefined {
+    return this.#isStopped ? undefined : this.core.storageFailure
+  }
+
   /** Stops the peer permanently, leaves its data as it is, and reports the failure. */
   fail(cause: unknown): void {
     if (this.#isStopped) return

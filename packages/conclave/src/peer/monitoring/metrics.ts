@@ -115,13 +115,13 @@ const ofEnsemble: readonly ReadMetric[] = [
   gauge(
     'conclave.backup.age',
     's',
-    'How long ago the shared storage last had all writes. Only the leader has it.',
+    'How long ago the shared storage last had all answered writes. Only the leader has it.',
     ({ status: { backup } }) => (backup?.ageMs === undefined ? undefined : backup.ageMs / 1_000),
   ),
   gauge(
     'conclave.backup.failing',
     '',
-    '1 while the leader cannot use the shared storage, or a voter lacks the option backup. Missing without shared storage.',
+    '1 while writes wait for the shared storage or are not backed up there, or a voter lacks the option backup. Missing without shared storage.',
     ({ status: { backup } }) =>
       backup && Number(backup.failure !== undefined || backup.votersWithout.length > 0),
   ),

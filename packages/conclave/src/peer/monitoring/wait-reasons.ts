@@ -11,6 +11,8 @@ import { explainedReason } from './explained-reason.ts'
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
   if (status.diskFailure !== undefined) return [named(status.diskFailure)]
+  const storageFailure = status.backup?.commitsWait === true ? status.backup.failure : undefined
+  if (ready && storageFailure !== undefined) return [named(`the service ${storageFailure}`)]
   // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')

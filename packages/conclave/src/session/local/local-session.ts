@@ -77,7 +77,7 @@ export class LocalSession implements SessionBackend, SessionListener {
       unseen: host.unseen && (() => host.unseen?.(sessionId)),
     }
     this.life = new SessionLife(source, `session ${this.id}`)
-    this.#calls = new UnansweredCalls(host.clock, (call) => {
+    this.#calls = new UnansweredCalls(host, (call) => {
       host.submit({ type: 'call-aborted', call })
     })
     this.#identities = new SessionIdentities(host, sessionId)
@@ -89,6 +89,10 @@ export class LocalSession implements SessionBackend, SessionListener {
 
   get limits(): Limits {
     return this.#host.limits
+  }
+
+  get storageFailure(): string | undefined {
+    return this.#host.storageFailure
   }
 
   get propagation(): Propagation {

@@ -25,6 +25,8 @@ export interface SessionHost {
   readonly clock: Clock
   readonly state: AppliedState
   readonly propagation: Propagation
+  /** Why commits wait for the shared storage, such as "cannot use URL: cause". */
+  readonly storageFailure: string | undefined
   /**
    * Returns true if a later read of this znode from `state`, or of the whole tree, is linearizable without a sync (C12).
    * Each call makes the peer keep a read lease for a minute.

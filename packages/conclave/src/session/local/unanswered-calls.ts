@@ -15,10 +15,17 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import type { Clock } from '@conclave/runtime'
-import { cancellationError, onCancelled, type Cancellation } from '../../platform/cancellation.ts'
+import {
+  cancellationError,
+  withStorageFailure,
+  onCancelled,
+  type Cancellation,
+} from '../../platform/cancellation.ts'
 import { describeWrite, refusalError } from '../refusals.ts'
 import { answerTo } from './session-results.ts'
+import type { SessionHost } from './session-host.ts'
+
+type Host = Pick<SessionHost, 'clock' | 'storageFailure'>
 
 /** A call in flight. Thousands can exist at once, so it stores nothing that can be derived. */
 interface UnansweredCall {
@@ -53,7 +60,7 @@ type Settling = Exclude<
 >
 
 export class UnansweredCalls {
-  readonly #clock: Clock
+  readonly #host: Host
   readonly #onCancel: (call: CallId) => void
   readonly #writes = new CallQueue<UnansweredCall>()
   readonly #syncs = new CallQueue<UnansweredCall>()
@@ -61,8 +68,8 @@ export class UnansweredCalls {
   #lastWrite: CallId = 0
 
   /** `onCancel` informs the core that a caller has cancelled. */
-  constructor(clock: Clock, onCancel: (call: CallId) => void) {
-    this.#clock = clock
+  constructor(host: Host, onCancel: (call: CallId) => void) {
+    this.#host = host
     this.#onCancel = onCancel
   }
 
@@ -126,7 +133,7 @@ export class UnansweredCalls {
         reject(
           cancellation === undefined
             ? failure(subject, item.code, item.outcome, item.detail)
-            : cancelled(subject, cancellation, item.outcome),
+            : cancelled(subject, withStorageFailure(cancellation, this.#host), item.outcome),
         )
         break
       }
@@ -172,7 +179,7 @@ export class UnansweredCalls {
 
   /** Informs the core if the caller cancels. */
   #watchCancellation(unanswered: UnansweredCall, options: Call): void {
-    const release = onCancelled(options, this.#clock, (cancellation) => {
+    const release = onCancelled(options, this.#host.clock, (cancellation) => {
       if (unanswered.cancelState !== null) unanswered.cancelState.cancellation = cancellation
       this.#onCancel(unanswered.call)
     })

@@ -25,6 +25,7 @@ export class ThreadHost implements SessionHost {
   readonly clock: Clock
   readonly state: AppliedState
   readonly propagation: ThreadPropagation
+  storageFailure: string | undefined
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
   readonly #sharedStates = new Map<SessionId, SharedSessionState>()
@@ -120,6 +121,9 @@ export class ThreadHost implements SessionHost {
       case 'deliver':
         this.#deliver(message)
         break
+      case 'storage-failure':
+        this.storageFailure = message.failure
+        break
       case 'lapsed':
         this.#sessions.onTimeMoved()
         break
@@ -143,6 +147,7 @@ export class ThreadHost implements SessionHost {
   end(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
     if (this.#isOver) return
     this.#isOver = true
+    this.storageFailure = undefined
     this.#cancelPulse?.()
     this.#sessions.endAll(error, unsent)
     this.#sharedStates.clear()

@@ -141,6 +141,8 @@ export type ToApplication =
       readonly args: readonly unknown[]
     }
   | { readonly type: 'diagnostics'; readonly channel: string; readonly message: unknown }
+  /** `SessionHost.storageFailure` has changed. */
+  | { readonly type: 'storage-failure'; readonly failure: string | undefined }
   /** The driver has stopped, and sessions get no more answers. `unsent` calls never left the peer. */
   | {
       readonly type: 'sessions-gone'

@@ -59,6 +59,7 @@ export class ApplicationSessions implements GuestSessions {
   #awaited: Zxid[] = []
   #replica: Replica | undefined
   #lastApplied = zeroZxid
+  #storageFailure: string | undefined
 
   /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
   constructor(
@@ -163,7 +164,9 @@ export class ApplicationSessions implements GuestSessions {
   /** Publishes the read lease and what the peer has received, before it tells anybody of that (C12). */
   onStepped(): void {
     if (this.#driver === undefined) return
-    const { core, propagation } = this.#driver
+    const { core, propagation, storageFailure: failure } = this.#driver
+    if (failure !== this.#storageFailure) this.#outbox.add({ type: 'storage-failure', failure })
+    this.#storageFailure = failure
     const { lease } = this.#sharedState
     this.#sharedState.isSpread = propagation.isSpread
     // Marks cost time for every write, and only a lease needs them.

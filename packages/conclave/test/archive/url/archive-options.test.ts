@@ -11,6 +11,7 @@ test('reads a bucket with its settings, and leaves them out of the label', () =>
   ).toEqual({
     label: 's3://bucket/my%20shop//eu/',
     keepMs: 43_200_000,
+    appendsPerSecond: 4,
     place: {
       type: 's3',
       bucket: 'bucket',

@@ -32,7 +32,7 @@ import { certainty } from '../../support/ownership/ownership.ts'
 import { isUnsaved, SaveWait } from '../../support/calls/save-wait.ts'
 import type { Sessions } from '../../support/calls/sessions.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
-import { heldError, silenceError } from '../../support/calls/wait-timeout.ts'
+import { heldError, silenceError, type StorageWitness } from '../../support/calls/wait-timeout.ts'
 import { describeFailure, endedRecord, type StoredRun } from '../runs/run-record.ts'
 import { RunChanges, RunZnode, type Run, type Runner, type RunReading } from '../runs/run-znode.ts'
 import { beginIfExpired, hasExpired, type Begin } from './expiry.ts'
@@ -113,7 +113,7 @@ export class OnceRun<T> {
    * Performs the call, across sessions. `result` is for the caller. `ended` resolves when nothing is left to be stored,
    * which can be later.
    */
-  begin(sessions: Pick<Sessions, 'session'>): {
+  begin(sessions: Pick<Sessions, 'session' | 'storageFailure'>): {
     readonly result: Promise<T | undefined>
     readonly ended: Promise<void>
   } {
@@ -121,7 +121,7 @@ export class OnceRun<T> {
     const outcome = new Promise<Outcome<T>>((resolve) => (this.#settleCaller = resolve))
     const ended = this.#inSessions(sessions).then(this.#settleCaller, (error: unknown) => {
       if (this.#hasReturnedEarly) supervisor.onError(this.#unstoredError(messageOf(error)), name)
-      this.#settleCaller({ error: this.#explained(error) })
+      this.#settleCaller({ error: this.#explained(error, sessions) })
       this.#unstored?.storing.release()
     })
     return { result: outcome.then(valueOf), ended: ended.finally(() => this.#cancelled.release()) }
@@ -392,13 +392,13 @@ export class OnceRun<T> {
   }
 
   /** Adds the cause to a `TIMEOUT`: another member's run, or an unresponsive ensemble. */
-  #explained(error: unknown): unknown {
+  #explained(error: unknown, witness: StorageWitness): unknown {
     if (this.#unstored?.saving !== undefined) return this.#unstored.saving.errorFor(error)
     if (codeOf(error) !== 'TIMEOUT' || isUnsaved(error)) return error
     const { name: what, path, runner } = this.#context
     const wait = { what, path, clock: runner.clock, timeoutMs: this.#call.timeoutMs }
     return this.#holder === undefined
-      ? silenceError(wait, { outcome: 'not-applied' })
+      ? silenceError(wait, { outcome: 'not-applied' }, witness)
       : heldError(wait, this.#holder)
   }
 

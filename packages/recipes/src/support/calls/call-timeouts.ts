@@ -8,13 +8,18 @@ import { messageOf, TransientSet } from '@conclave/core/internal'
 import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import { noQuorum, seeLogs } from './wait-timeout.ts'
+import { explainSilence, type StorageWitness } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
 const tickMs = 250
 /** Replaces the default timeout during a known outage. Not 0, so that a retry loop yields to the event loop. */
 const failFastMs = 50
+
+interface TimeoutHost extends StorageWitness {
+  readonly clock: Clock
+  readonly closing: Abortable
+}
 
 type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
 
@@ -75,9 +80,10 @@ export class PendingCall<T> {
   }
 
   /** Rejects with a `WaitTimeout`. */
-  giveUp(ms: number, clock: Clock): void {
-    const message = `${this.what} got no answer within ${ms} ms and gave up: ${noQuorum}, or it is overloaded; try again later. ${seeLogs}`
-    const error = new CoordinationError('TIMEOUT', withNote(clock, message), this.#details())
+  giveUp(ms: number, host: TimeoutHost): void {
+    const why = explainSilence(host, this.isSent ? 'unknown' : 'not-applied')
+    const message = `${this.what} got no answer within ${ms} ms and gave up: ${why}`
+    const error = new CoordinationError('TIMEOUT', withNote(host.clock, message), this.#details())
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
   }
 
@@ -116,8 +122,7 @@ export interface CallTimeoutOptions {
 }
 
 export class CallTimeouts {
-  readonly #clock: Clock
-  readonly #closing: Abortable
+  readonly #host: TimeoutHost
   readonly #limitMs: number
   readonly #calls = new TransientSet<WaitingCall>()
   /** Timeouts count timer ticks instead of elapsed time, so that a blocked event loop does not cause them. */
@@ -129,16 +134,11 @@ export class CallTimeouts {
   #timer: LinkedSignal | undefined
 
   /** Once `closing` has aborted, the timer stops as soon as no call is pending. */
-  constructor(
-    clock: Clock,
-    closing: Abortable,
-    { limitMs = defaultLimitMs, isCertain }: CallTimeoutOptions,
-  ) {
+  constructor(host: TimeoutHost, { limitMs = defaultLimitMs, isCertain }: CallTimeoutOptions) {
     this.#isCertain = isCertain
     this.#limitMs = limitMs
-    this.#clock = clock
-    this.#closing = closing
-    listen(closing, () => this.#maybeStop())
+    this.#host = host
+    listen(host.closing, () => this.#maybeStop())
   }
 
   /**
@@ -163,11 +163,11 @@ export class CallTimeouts {
       if (this.#timer === undefined) this.#startTimer()
     }
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
-      after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
+      after(this.#host.clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#host))
     }
     if (this.#isKnownOutage() && hasDefault && options?.neverFailsFast !== true) {
-      after(this.#clock, failFastMs, call.over, () => {
-        if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#clock)
+      after(this.#host.clock, failFastMs, call.over, () => {
+        if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#host)
       })
     }
     if (signal?.aborted === true) call.cancel(signal.reason)
@@ -196,21 +196,21 @@ export class CallTimeouts {
   }
 
   #maybeStop(): void {
-    if (this.#calls.size > 0 || !this.#closing.aborted) return
+    if (this.#calls.size > 0 || !this.#host.closing.aborted) return
     this.#timer?.release()
     this.#timer = undefined
   }
 
   #startTimer(): void {
     this.#timer = link()
-    after(this.#clock, tickMs, this.#timer, () => {
+    after(this.#host.clock, tickMs, this.#timer, () => {
       this.#tick += 1
       // A call times out if both its start and the last reply were at or before this tick.
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
         if (call.sinceTick > lastTick) continue
         this.#hasTimedOut = true
-        call.giveUp(this.#limitMs, this.#clock)
+        call.giveUp(this.#limitMs, this.#host)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()

@@ -11,6 +11,7 @@ import {
 } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
+import type { StorageWitness } from './wait-timeout.ts'
 
 /**
  * A time budget that all waits of one call share. Time between the waits, such as in the application's callback, is not
@@ -22,6 +23,7 @@ export class Deadline {
   readonly #clock: Clock
   readonly #what: string
   #leftMs: number
+  #witness: StorageWitness | undefined
 
   /** `what` prefixes error messages, such as `lock /a`. `cancelling` is a second signal that acts like the caller's. */
   constructor(call: Call | undefined, clock: Clock, what: string, cancelling?: Abortable) {
@@ -30,6 +32,12 @@ export class Deadline {
     this.#clock = clock
     this.#what = what
     this.#leftMs = this.timeoutMs ?? Infinity
+  }
+
+  /** Makes the timeout name the shared storage, if that fails. */
+  explainedBy(witness: StorageWitness): this {
+    this.#witness = witness
+    return this
   }
 
   /**
@@ -42,7 +50,9 @@ export class Deadline {
     const beganMs = isLimited ? this.#clock.now() : 0
     if (isLimited) {
       after(this.#clock, this.#leftMs, limits, () => {
-        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms; try again, or wait longer`
+        const failure = this.#witness?.storageFailure
+        const why = failure === undefined ? '' : ` (the service ${failure})`
+        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms${why}; try again, or wait longer`
         limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
       })
     }

@@ -12,13 +12,13 @@ import type { CloseInterruptions } from './close-interruptions.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { asWaitTimeout } from './wait-timeout.ts'
+import { asWaitTimeout, type StorageWitness } from './wait-timeout.ts'
 
 /** The backoff after a failure that leaves the session alive, such as `BUSY`. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 
 /** A provider of successive sessions. Each app has one. */
-export interface Sessions {
+export interface Sessions extends StorageWitness {
   /** Set for an app. */
   readonly interruptions?: CloseInterruptions
   readonly clock: Clock
@@ -99,6 +99,10 @@ class OneSession implements Sessions {
     this.entropy = entropy
   }
 
+  get storageFailure(): string | undefined {
+    return this.#session.storageFailure
+  }
+
   readonly session = (signal: Abortable): Promise<Session> => {
     const ended = [this.#session.alive, signal].find((one) => one.aborted)
     // Pass on the abort reason unchanged, even if it is not an Error.
@@ -112,7 +116,9 @@ class OneSession implements Sessions {
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     checkCallOptions(call, readKeys)
-    return new Deadline(call, this.clock, name).during(({ signal }) => task(signal))
+    return new Deadline(call, this.clock, name)
+      .explainedBy(this)
+      .during(({ signal }) => task(signal))
   }
 
   readonly writing: Sessions['during'] = (...call) => this.during(...call).catch(asWaitTimeout)

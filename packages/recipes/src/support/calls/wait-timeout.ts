@@ -2,7 +2,7 @@
  * Builds the `TIMEOUT` errors of waits. They say whether another holder or an unresponsive ensemble was the cause. They
  * name no option, because the limit may be a default.
  */
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type Session } from '@conclave/core'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 
@@ -17,8 +17,11 @@ export interface WaitTimeout extends CoordinationError {
 /** The usual reason why an ensemble does not answer. */
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
 
+/** What knows why the service waits for its shared storage: a session, or a provider of sessions. */
+export type StorageWitness = Pick<Session, 'storageFailure'>
+
 /** A replica names the cause once its writes have paused for some seconds. */
-export const seeLogs = "If this lasts, the replicas' logs say why, in the warning CONCLAVE_PAUSED"
+const seeLogs = "If this lasts, the replicas' logs say why, in the warning CONCLAVE_PAUSED"
 
 /** The call that has waited. */
 export interface Wait {
@@ -26,6 +29,17 @@ export interface Wait {
   readonly timeoutMs: number | undefined
   readonly path: string
   readonly clock: Clock
+}
+
+/** Says why a call has got no answer. `reason` applies unless the storage is known to fail. */
+export function explainSilence(
+  { storageFailure }: StorageWitness,
+  outcome: CoordinationError['outcome'],
+  reason = `${noQuorum}, or it is overloaded, or its shared storage is down`,
+): string {
+  if (storageFailure === undefined) return `${reason}; try again later. ${seeLogs}`
+  const result = outcome === 'unknown' ? 'The call may still take effect' : 'The call had no effect'
+  return `the service waits for its shared storage, and continues when that is back. ${result}. The service ${storageFailure}`
 }
 
 /** Returns the error for a wait behind `holder`. */
@@ -43,11 +57,14 @@ export function heldError(
 export function silenceError(
   { what, timeoutMs, path, clock }: Wait,
   details: Pick<CoordinationError, 'outcome' | 'cause'>,
-  reason = `${noQuorum}, or it is overloaded`,
+  witness: StorageWitness,
+  reason?: string,
 ): WaitTimeout {
   const rest =
-    details.outcome === 'unknown' ? '. Until it answers, this call may still block others' : ''
-  const message = `${what} got no answer within ${String(timeoutMs)} ms and gave up: ${reason}; try again later${rest}. ${seeLogs}`
+    details.outcome === 'unknown'
+      ? '. Until the ensemble answers, this call may still block others'
+      : ''
+  const message = `${what} got no answer within ${String(timeoutMs)} ms and gave up: ${explainSilence(witness, details.outcome, reason)}${rest}`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }

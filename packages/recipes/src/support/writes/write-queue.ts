@@ -76,7 +76,7 @@ export class WriteQueue<
   constructor(sessions: Sessions, options: WriteQueueOptions<Writer>) {
     this.#sessions = sessions
     this.#options = options
-    this.timeouts = new CallTimeouts(sessions.clock, sessions.closing, options)
+    this.timeouts = new CallTimeouts(sessions, options)
     // Register the flush. That fails only if the app is already closed, and then every call is rejected too.
     sessions.writing(options.name, undefined, (over) => this.#flush(over)).catch(() => undefined)
   }

@@ -20,6 +20,8 @@ export class SaveRequests {
   readonly #zab: Zab
   /** At most one for each member. */
   readonly #open = new Map<PeerId, Asked>()
+  /** The failure that each learner has last heard of without a request. */
+  readonly #announced = new WeakMap<Readonly<Learner>, string | undefined>()
 
   constructor({ state, zab }: { readonly state: ZabState; readonly zab: Zab }) {
     this.#state = state
@@ -41,6 +43,16 @@ export class SaveRequests {
     const earlier = this.#open.get(from)
     if (earlier !== undefined && earlier.learner === learner) earlier.upTo = upTo
     else this.#open.set(from, { upTo, learner })
+  }
+
+  /** Tells every learner when an outage begins, changes or ends, so that its callers learn why they wait. */
+  announce(upTo: Zxid, outage: string | undefined): void {
+    for (const [id, learner] of this.#zab.servedLearners ?? []) {
+      if (learner.stage !== 'synced' || this.#announced.get(learner) === outage) continue
+      this.#announced.set(learner, outage)
+      const failure = outage?.slice(0, maxFailureLength) ?? null
+      this.#state.send(id, { type: 'save-reply', upTo, failure })
+    }
   }
 
   /** Answers each peer whose answer has changed, and forgets the requests that are fulfilled. */

@@ -38,6 +38,11 @@ export class Saves {
     return this.isWaiting ? this.#failure : undefined
   }
 
+  /** Why the leader that this peer follows cannot save. */
+  get leaderFailure(): string | undefined {
+    return this.#parts.zab.isFollowing ? this.#failure : undefined
+  }
+
   request(upTo: Zxid): void {
     if (upTo > this.wantedUpTo) this.wantedUpTo = upTo
   }
@@ -61,6 +66,7 @@ export class Saves {
     const { state, zab } = this.#parts
     const leader = zab.followed
     if (leader === 0) this.#sentUpTo = 0
+    if (leader === 0 && zab.servedLearners === null) this.#failure = undefined
     if (leader === 0 || !this.isWaiting || this.#sentUpTo === this.wantedUpTo) return
     this.#sentUpTo = this.wantedUpTo
     state.send(leader, { type: 'save-request', upTo: this.wantedUpTo })
