@@ -4,11 +4,6 @@ const { ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
 const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 const app = await join(options, '/shop', { closeOnSignals: true })
 
-app.schedule(
-  'report',
-  '*/5 * * * * *',
-  ({ plannedAt }) => {
-    console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
-  },
-  { durable: true }, // with shared storage, no run repeats even if all machines are lost
-)
+app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
+  console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
+})

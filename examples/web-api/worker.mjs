@@ -15,5 +15,4 @@ async function sendStatements() {
 app.schedule('statements', '0 3 * * *', sendStatements, {
   missed: 'once', // also if no worker was running at 3:00 UTC
   retry: { attempts: 3 },
-  durable: true, // a finished run is not repeated, even if all replicas are killed
 })

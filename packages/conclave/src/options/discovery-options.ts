@@ -48,7 +48,7 @@ export interface EnsembleDiscovery {
   /**
    * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to
    * wait for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and
-   * the last writes can be lost. Default: neither; votes move to new replicas as they replace old ones, and a lost
+   * the last writes can be lost unless there is shared storage. Default: neither; votes move to new replicas as they replace old ones, and a lost
    * quorum needs `conclave recover`.
    */
   readonly volumes?: boolean | undefined

@@ -128,8 +128,7 @@ export class TestEnsemble implements AsyncDisposable {
 
   /**
    * Replaces all replicas at once, as `Recreate` does: closes the peers that run, deletes all disks, and starts as many
-   * new replicas. With shared storage they restore the data; `crash` the peers first to lose its last seconds,
-   * except what was `durable`.
+   * new replicas. With shared storage they restore the data; `crash` the peers first to test the loss of all machines.
    */
   async replaceAll(): Promise<readonly Peer[]> {
     this.#replicaOptions('replaceAll()')

@@ -558,8 +558,8 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Runs `fn`, and returns its result once the shared storage has all that `fn` has written or read through this app:
-   * `await app.durable(() => invoices.add(1))`. That survives the loss of all replicas. Without shared storage, it waits for
-   * no upload. `fn` must await its writes, and is never repeated. If it throws, the call rejects at once.
+   * `await app.durable(() => invoices.add(1))`. Only `backup` beside volumes or listed members needs this: with other
+   * shared storage, every write waits for it. `fn` must await its writes, and is never repeated. If it throws, the call rejects at once.
    *
    * `call` limits the waits for a session and for the shared storage, but not `fn`. If the wait for the shared storage is cancelled, or
    * the session ends, the call rejects with the outcome `unknown`, and undoes nothing.

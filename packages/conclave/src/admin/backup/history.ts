@@ -189,7 +189,7 @@ function timeOption(time: unknown, name: string): number {
   throw badOption(name, time, 'expected a Date')
 }
 
-/** A rewind to the future would undo nothing, but stop the service and lose its last writes. */
+/** A rewind to the future would undo nothing, but stop the service. */
 export function pastTime(time: unknown, name: string, action: string): number {
   const [timeMs, nowMs] = [timeOption(time, name), machineClock.wallMs()]
   if (timeMs <= nowMs + maxClockSkewMs) return timeMs

@@ -38,7 +38,7 @@ export interface OnceCall extends Call, TimeLimits {
   readonly keepMs?: number | undefined
   /**
    * Whether the function starts only after the shared storage has its claim, and the call returns only after the shared storage has the
-   * result. If `timeoutMs` ends such a wait, the call rejects with the outcome `unknown`. Default: false.
+   * result. Only `backup` beside volumes or listed members needs this. If `timeoutMs` ends such a wait, the call rejects with the outcome `unknown`. Default: false.
    */
   readonly durable?: boolean | undefined
 }

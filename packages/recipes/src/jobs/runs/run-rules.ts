@@ -32,8 +32,8 @@ export interface RunOptions extends TimeLimits {
   /** The number of earlier attempts that the history keeps, from 0 to 100. Default: 20. */
   readonly historySize?: number | undefined
   /**
-   * Whether a run starts only after the shared storage has its claim, so that it does not start again after the loss of all
-   * replicas. That wait counts for neither `maxLateMs` nor `maxRunMs`. Default: false.
+   * Whether a run starts only after the shared storage has its claim. Only `backup` beside volumes or listed members needs
+   * this. That wait counts for neither `maxLateMs` nor `maxRunMs`. Default: false.
    */
   readonly durable?: boolean | undefined
 }
