@@ -12,6 +12,13 @@ import { bucketName, secrets, type Running } from './vendor.ts'
 /** It owns the database, and is no superuser. */
 export const role = 'shop'
 
+/** Ends the open connections of that role, which outlast a change of its login. */
+export async function endConnections(postgres: PostgresServer): Promise<void> {
+  await postgres.query(
+    `SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = '${role}'`,
+  )
+}
+
 export class Database implements Running {
   readonly postgres: PostgresServer
   readonly #pooler: Pooler | undefined

@@ -12,6 +12,7 @@ export class Relay {
   readonly #listener = createServer({ noDelay: true }, (client) =>
     this.#onConnection(client),
   ).unref()
+  readonly #clients = new Set<Socket>()
   #awaited: RegExp | null = null
 
   constructor(serverEndpoint: string) {
@@ -31,7 +32,13 @@ export class Relay {
     return until(`a ${method} of a chain`, () => this.#awaited === null, 180_000)
   }
 
+  /** Ends the connections of a lost machine, as the server's keepalive does in the end. */
+  disconnect(host: string): void {
+    for (const client of this.#clients) if (client.remoteAddress === host) client.destroy()
+  }
+
   #onConnection(client: Socket): void {
+    this.#clients.add(client.on('close', () => this.#clients.delete(client)))
     const server = connect(this.serverPort, '127.0.0.1').setNoDelay()
     // The connection of a machine that has lost its power stays open for many minutes.
     for (const socket of [client, server]) socket.unref()

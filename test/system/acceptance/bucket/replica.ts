@@ -7,10 +7,9 @@ export interface Report {
   readonly count?: number
   readonly failure?: string
   readonly waitsFor?: string | undefined
-  readonly ageMs?: number | undefined
 }
 
-const { DIR = '', PORT, DNS = '', BACKUP, DURABLE } = process.env
+const { DIR = '', PORT, DNS = '', BACKUP } = process.env
 const discover = (): string[] => readFileSync(DNS, 'utf8').split(',')
 const network = {
   listen: { host: '127.0.0.1', port: Number(PORT) },
@@ -22,16 +21,15 @@ const report = (one: Report): unknown => process.send?.(one)
 process.on('disconnect', () => process.exit(1))
 const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false })
 setInterval(() => {
-  const { waitsFor, backup } = app.peer.status().peer ?? { waitsFor: 'its peer' }
-  report({ waitsFor, ageMs: backup?.ageMs })
+  const { waitsFor } = app.peer.status().peer ?? { waitsFor: 'its peer' }
+  report({ waitsFor })
 }, 500)
 // A replica gets no traffic before it is ready.
 while (app.peer.status().peer?.ready !== true) await sleep(100)
 const counter = app.counter('count')
-const add = (): Promise<number> => counter.add(1, { timeoutMs: 10_000 })
 for (;;) {
   await sleep(200)
-  await (DURABLE === undefined ? add() : app.durable(add)).then(
+  await counter.add(1, { timeoutMs: 10_000 }).then(
     (count) => report({ count }),
     (error: unknown) => report({ failure: String(error) }),
   )

@@ -18,7 +18,6 @@ interface Extent {
   readonly outageMs: number
 }
 
-const maxLossMs = 15_000
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
 
 const stops: ProgramOf<Extent> = ({ rounds }, say) =>
@@ -48,20 +47,19 @@ const kills: ProgramOf<Extent> = ({ rounds }, say) =>
     const env = { BACKUP: shop.server.urlOf('shop', Bucket, await relay.listen()) }
     await shop.start(env)
     await shop.serving()
-    await sleep(11_000)
-    const lossesMs: number[] = []
     const hits = { uploads: 0, restores: 0 }
-    while (lossesMs.length < rounds) {
-      // Spread over the interval of the uploads.
-      await sleep((lossesMs.length * 3_700) % 11_000)
-      if (lossesMs.length % 4 === 1) {
+    for (let round = 0; round < rounds; round += 1) {
+      // The first kill follows an answer at once.
+      const { length } = shop.counts
+      await until('the next answer', () => shop.counts.length > length)
+      await sleep((round * 3_700) % 11_000)
+      if (round % 4 === 1) {
         await relay.stall('PUT')
         hits.uploads += 1
       }
-      const killedMs = nowMs()
       await shop.stop('SIGKILL')
-      const { counts } = shop
-      if (lossesMs.length % 4 === 3) {
+      const highest = shop.highestCount
+      if (round % 4 === 3) {
         await shop.start(env)
         await relay.stall('GET')
         await shop.stop('SIGKILL')
@@ -70,54 +68,31 @@ const kills: ProgramOf<Extent> = ({ rounds }, say) =>
       }
       await shop.start(env)
       const found = await shop.serving()
-      assert.ok(
-        found >= Math.min(...counts.map(({ count }) => count)) - 1,
-        'data that was restored before is lost',
-      )
-      assert.match(shop.output, /CONCLAVE_RESTARTED.*may be lost/)
-      lossesMs.push(
-        Math.max(0, killedMs - (counts.find(({ count }) => count > found)?.atMs ?? killedMs)),
-      )
-    }
-    say(`${rounds} kills of all lose ${lossesMs.map(seconds).join(', ')}`)
-    say(`${hits.uploads} of them hit an upload, and ${hits.restores} more kills hit a restore`)
-    assert.ok(Math.max(...lossesMs) <= maxLossMs)
-  })
-
-const durable: ProgramOf<Extent> = (_, say) =>
-  Shop.run(async (shop) => {
-    const env = { DURABLE: 'true' }
-    await shop.start(env)
-    await shop.serving()
-    // The first kill follows a confirmation at once.
-    for (const delayMs of [0, 500, 1_050]) {
-      const { length } = shop.counts
-      await until('the next confirmation', () => shop.counts.length > length)
-      await sleep(delayMs)
-      await shop.stop('SIGKILL')
-      const highest = shop.highestCount
-      await shop.start(env)
-      const found = await shop.serving()
       assert.ok(found >= highest, `the counter went from ${highest} to ${found}`)
-      say(`a kill of all: ${highest} was confirmed, and the next replicas find ${found}`)
+      assert.match(shop.output, /CONCLAVE_RESTARTED/)
     }
+    say(`${rounds} kills of all lose nothing`)
+    say(`${hits.uploads} of them hit an upload, and ${hits.restores} more kills hit a restore`)
   })
 
 const outage: ProgramOf<Extent> = ({ outageMs }, say) =>
   Shop.run(async (shop) => {
-    const ageMs = (): number => Math.max(...shop.statuses.map((one) => one.ageMs ?? -1))
     await shop.start()
     await shop.serving()
-    const [thaw, count] = [shop.server.freeze(), shop.counts.length]
-    shop.failures = []
+    const thaw = shop.server.freeze()
+    // For the answers that are on their way.
+    await sleep(2_000)
+    const { length } = shop.counts
     await sleep(outageMs)
-    assert.ok(ageMs() > outageMs - 5_000, `the age is ${ageMs()} ms`)
-    thaw()
-    await until('the backup has caught up', () => ageMs() >= 0 && ageMs() < 11_000, 120_000)
-    assert.deepEqual(shop.failures, [])
+    assert.deepEqual(shop.counts.slice(length), [], 'writes are answered without the bucket')
     assert.match(shop.output, /CONCLAVE_BACKUP_FAILED/)
+    thaw()
+    const thawedMs = nowMs()
+    await until('the replicas write', () => shop.counts.length > length + 20, 120_000)
+    const counts = shop.counts.map(({ count }) => count)
+    assert.equal(new Set(counts).size, counts.length, 'the counter went back')
     say(
-      `the bucket is down for ${seconds(outageMs)}: ${shop.counts.length - count} calls, and none fails`,
+      `the bucket is down for ${seconds(outageMs)}: ${shop.failures.length} calls fail, and a write succeeds ${seconds(shop.counts[length]!.atMs - thawedMs)} after its return`,
     )
   })
 
@@ -209,7 +184,6 @@ const rollouts: ProgramOf<Extent> = (_, say) =>
 
 const programs = {
   kills,
-  durable,
   rollouts,
   stops,
   outage,

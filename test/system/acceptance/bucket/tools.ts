@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { bundled } from '../../../support/processes/one-file.ts'
-import { sleep, until } from '../../../support/processes/waiting.ts'
+import { until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
 import { cloud, isDatabase } from './server.ts'
 import { Shop } from './shop.ts'
@@ -47,7 +47,6 @@ export const rewind: ProgramOf<unknown> = (_, say) =>
   Shop.run(async (shop) => {
     await shop.start()
     await shop.serving()
-    await sleep(11_000)
     const [time, then] = [new Date().toISOString(), shop.highestCount]
     await until('the replicas write', () => shop.highestCount > then + 100)
     await shop.stop('SIGTERM')

@@ -15,6 +15,6 @@ const source = {
 const app = await join(source, '/shop')
 
 answerRequests((request: Request) =>
-  request === 'status' ? app.peer.status().peer : app.durable(() => app.counter('invoices').add(1)),
+  request === 'status' ? app.peer.status().peer : app.counter('invoices').add(1),
 )
 tell('joined')

@@ -120,7 +120,7 @@ try {
   // The calls that were in flight on the victims may have counted.
   assert(last <= confirmed.size + changeCount + 3, `a call has counted twice: ${last} invoices`)
   assert.deepEqual(problems, [])
-  console.log(`${confirmed.size} durable writes, of which none has failed or repeated`)
+  console.log(`${confirmed.size} writes, of which none has failed or repeated`)
 } finally {
   const rest = [...replicas]
   replicas.clear()

@@ -78,7 +78,7 @@ export async function clientAfterUpgrade(fleet: Fleet, say: Say): Promise<void> 
 
 export async function clientAfterLoss(fleet: Fleet, say: Say): Promise<void> {
   await fleet.start(2)
-  fleet.invoices = 'durable'
+  fleet.invoices = 'plain'
   const { id, assertSameSession } = await workingClient(fleet)
   await fleet.roll()
   await assertSameSession()
@@ -89,7 +89,6 @@ export async function clientAfterLoss(fleet: Fleet, say: Say): Promise<void> {
   await Promise.all([untilWarned(fleet, id, /cannot be reached/), fleet.start()])
   const servedMs = await fleet.written(fleet.ids, 0)
   const resumedMs = await fleet.written([id], lostMs + 5_000)
-  fleet.mayLose = [lostMs - 15_000, Math.min(servedMs, resumedMs)]
   say(
     `after the loss of all replicas, a new one writes after ${seconds(servedMs - lostMs)}, and the client after ${seconds(resumedMs - lostMs)}`,
   )

@@ -1,14 +1,14 @@
 /**
- * What happens to a database and not to a bucket, under replicas that write durable invoices and a plain counter. While one
- * replica keeps its data, nothing may be lost. Otherwise only what the database has lost may be, and the last plain writes.
+ * What happens to a database and not to a bucket, under replicas that write invoices and a counter. While one replica keeps its
+ * data, nothing may be lost. Otherwise only what the database has lost may be.
  */
 import assert from 'node:assert/strict'
 import { startPostgres, type PostgresServer } from '../../../support/postgres/postgres-server.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { role } from '../bucket/database.ts'
+import { endConnections, role } from '../bucket/database.ts'
 import { bucketName } from '../bucket/vendor.ts'
 import { working } from './crashes.ts'
-import type { Fleet } from './fleet.ts'
+import { patienceMs, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import type { StepsOf } from './program.ts'
 
@@ -21,8 +21,9 @@ interface Prepared {
 
 type DatabaseEvent = (postgres: PostgresServer, fleet: Fleet) => Prepared | Promise<Prepared>
 
-/** Outlasts the lease of a leader that misses a member. */
+/** Both outlast the leader's lease, and the timeout of a session after that. */
 const exhaustedMs = 25_000
+const failoverMs = 30_000
 
 const restart: DatabaseEvent = (postgres) => ({
   keepsUpToMs: Infinity,
@@ -49,6 +50,25 @@ const promotion: DatabaseEvent = async (postgres, fleet) => {
   }
 }
 
+/** The primary crashes, and its synchronous standby later gets its address. */
+const failover: DatabaseEvent = async (postgres, fleet) => {
+  const standby = await startPostgres({ standbyOf: postgres })
+  fleet.atEnd(() => standby.close())
+  await postgres.query("ALTER SYSTEM SET synchronous_standby_names = '*'")
+  await postgres.query('SELECT pg_reload_conf()')
+  const synchronous = "SELECT FROM pg_stat_replication WHERE sync_state = 'sync'"
+  await until('commits wait for the standby', async () => (await postgres.query(synchronous)).length > 0)
+  return {
+    keepsUpToMs: Infinity,
+    async happen() {
+      await postgres.stop('SIGQUIT')
+      await sleep(failoverMs)
+      await standby.query('SELECT pg_promote()')
+      fleet.relay.serverPort = standby.port
+    },
+  }
+}
+
 const dump: DatabaseEvent = async (postgres) => {
   const keepsUpToMs = nowMs()
   await postgres.run('pg_dump', '--format=custom', '--file=dump', bucketName)
@@ -66,17 +86,18 @@ const limit: DatabaseEvent = (postgres) => ({
   keepsUpToMs: Infinity,
   async happen() {
     await postgres.query(`ALTER ROLE ${role} CONNECTION LIMIT 0`)
-    await postgres.query(
-      `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${role}'`,
-    )
+    await endConnections(postgres)
     await sleep(exhaustedMs)
     await postgres.query(`ALTER ROLE ${role} CONNECTION LIMIT -1`)
   },
 })
 
-export const databaseEvents = { restart, promotion, dump, drop, limit }
+export const databaseEvents = { restart, failover, promotion, dump, drop, limit }
 
-/** With `killsLeader`, the leader is killed as the event begins, and an empty replica starts when the database is back. */
+/**
+ * With `killsLeader`, the leader is killed as the event begins, and an empty replica starts when the database is back. Without it,
+ * several replicas keep their lock and their leadership.
+ */
 export function underEvent(
   event: DatabaseEvent,
   replicaCount: number,
@@ -84,13 +105,15 @@ export function underEvent(
 ): StepsOf<unknown> {
   return async (fleet, say) => {
     const { history } = fleet
-    fleet.invoices = 'durable'
+    fleet.invoices = 'plain'
+    fleet.pauseMs = 100
     await fleet.start(replicaCount)
     await working(fleet)
     const prepared = await event(fleet.server.postgres, fleet)
-    await working(fleet)
     const [leader = 0] = await fleet.settled()
-    const [leadership, begunMs] = [history.of('leadership').at(-1), nowMs()]
+    for (const id of fleet.ids) await fleet.ask(id, 'hold', 20_000)
+    await working(fleet)
+    const begunMs = nowMs()
     await Promise.all([fleet.kill(killsLeader ? [leader] : []), prepared.happen()])
     const tookMs = nowMs() - begunMs
     if (killsLeader) await fleet.start()
@@ -99,16 +122,18 @@ export function underEvent(
     await fleet.settled()
 
     const endedMs = nowMs()
-    await until('a replica leads', () => history.of('leadership', endedMs).length > 0, 120_000)
-    const { id, token } = history.of('leadership').at(-1)!
-    const hasStayed = id === leadership?.id && token === leadership.token
+    await until('a replica leads', () => history.of('leadership', endedMs).length > 0, patienceMs)
     say(
-      `the event takes ${seconds(tookMs)}. Plain writes pause for ${seconds(history.longestPauseMs(begunMs))}, and durable ones for ${seconds(history.longestPauseMs(begunMs, 'result'))}`,
+      `the event takes ${seconds(tookMs)}. Writes pause for ${seconds(history.longestPauseMs(begunMs, 'result'))}, and ${history.of('failure', begunMs).length} calls fail`,
     )
-    say(
-      `${history.of('failure', begunMs).length} calls fail; the application's leader ${hasStayed ? 'stays' : 'changes'}`,
-    )
-    if (killsLeader && replicaCount === 1) say(judgeLoss(fleet, leader, prepared.keepsUpToMs))
+    history.assertOneOwner('long-lock')
+    if (!killsLeader && replicaCount > 1) {
+      await until('the lock is held', () => history.of('long-lock', endedMs).length > 0)
+      for (const type of ['long-lock', 'leadership'] as const) history.assertKept(type, begunMs)
+      say('the lock and the leadership stay')
+    }
+    if (killsLeader && replicaCount === 1 && prepared.keepsUpToMs < Infinity)
+      say(judgeLoss(fleet, leader, prepared.keepsUpToMs))
     else say(`nothing is lost: ${await fleet.audit()}`)
   }
 }
@@ -124,12 +149,14 @@ function judgeLoss({ history }: Fleet, killed: number, keepsUpToMs: number): str
     history.of('result').filter(({ kind }) => kind === 'invoice'),
   )
   const [locks, nextLock] = split(history.of('lock'))
-  const lostCount = counts.filter(({ count }) => count >= nextCount.count).length
-  const lost = invoices.filter(({ key }) => key >= nextInvoice.key)
+  const lost = [
+    ...counts.filter(({ count }) => count >= nextCount.count),
+    ...invoices.filter(({ key }) => key >= nextInvoice.key),
+  ]
   const doTokensRise = locks.every(({ token }) => token < nextLock.token)
   const kept = lost.filter(({ atMs }) => atMs < keepsUpToMs)
-  assert.deepEqual(kept, [], 'invoices are lost that the database has kept')
+  assert.deepEqual(kept, [], 'writes are lost that the database has kept')
   assert(doTokensRise || keepsUpToMs === 0, 'the tokens have fallen')
   history.forget(killed)
-  return `lost with the only replica: ${lostCount} of ${counts.length} plain writes, and ${lost.length} of ${invoices.length} durable ones; the tokens ${doTokensRise ? 'rise' : 'fall or repeat'}`
+  return `lost with the only replica: ${lost.length} of ${counts.length + invoices.length} writes; the tokens ${doTokensRise ? 'rise' : 'fall or repeat'}`
 }

@@ -9,9 +9,10 @@ import { buildSync } from 'esbuild'
 import { ServiceProcess, type Launch } from '../../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { root } from '../../../support/source-files.ts'
+import { endConnections, role } from '../bucket/database.ts'
 import { Relay } from '../bucket/relay.ts'
 import { minio } from '../bucket/s3-servers.ts'
-import { Server, type Cloud } from '../bucket/server.ts'
+import { cloud, isDatabase, Server, type Cloud } from '../bucket/server.ts'
 import { bucketName } from '../bucket/vendor.ts'
 import { releasedProgram } from '../released-program.ts'
 import { exitCodes, type Crash } from './bug.ts'
@@ -21,7 +22,8 @@ import { Subnet, type Layout } from './subnet.ts'
 
 type Status = ReturnType<SharedPeer['status']>['peer']
 
-const patienceMs = 120_000
+/** Outlasts the locks of several lost replicas, which stay for about 90 s. */
+export const patienceMs = 150_000
 const script = 'test/system/acceptance/registry/replica.ts'
 
 /** Bundles a replica's program, and returns its path. That is below node_modules, so that it finds the built package. */
@@ -57,13 +59,13 @@ export class Fleet {
   }
   secret = 'a'.repeat(64)
   program = currentReplica
-  /** Whether they also do the work of invoices.ts, and how. */
+  /** Whether they also do the work of invoices.ts, and how. Beside the last release, only durable work is safe. */
   invoices: 'plain' | 'durable' | undefined
   /** Their pause between two calls. */
   pauseMs = 1_000
   /** Called before a replica starts, and after it has stopped. */
   onChange: ((id: number, isUp: boolean) => Promise<void>) | undefined
-  /** The only time whose writes may be lost. */
+  /** The time whose writes an operator has discarded, or a replica of the last release may have lost. */
   mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
   readonly #replicas = new Map<number, ServiceProcess<Request>>()
   readonly #launches = new Map<number, Launch>()
@@ -89,18 +91,14 @@ export class Fleet {
   ): Promise<T> {
     const folder = mkdtempSync(join(tmpdir(), 'conclave-registry-'))
     const fleet = new Fleet(folder, await Server.start(folder, kind), layout)
-    try {
-      const endpoint = await fleet.relay.listen(fleet.subnet.gateway)
-      fleet.variables = { ENSEMBLE: fleet.server.urlOf('shop', bucketName, endpoint) }
-      return await work(fleet)
-    } catch (cause) {
-      throw new Error(`${String(cause)}\n${await fleet.#describe()}`, { cause })
-    } finally {
-      await Promise.all([...fleet.#replicas.values(), ...fleet.#shells].map((one) => one.kill()))
-      fleet.server.stop()
-      for (const end of fleet.#endings) await end()
-      rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-    }
+    fleet.atEnd(() => fleet.server.stop())
+    return fleet.#run('shop', work)
+  }
+
+  /** The same for another service on this fleet's server. */
+  runBeside<T>(prefix: string, work: (fleet: Fleet) => Promise<T>): Promise<T> {
+    const folder = mkdtempSync(join(this.folder, 'service-'))
+    return new Fleet(folder, this.server, 'ipv4').#run(prefix, work)
   }
 
   /** The replicas that should be running, the oldest first. */
@@ -124,10 +122,15 @@ export class Fleet {
 
   /** Starts replicas at the same time, and waits until each has written. */
   async start(count = 1): Promise<void> {
+    await this.written(await this.launch(count), 0)
+  }
+
+  /** The same without the wait. Returns their ids. */
+  async launch(count = 1): Promise<number[]> {
     const ids = Array.from({ length: count }, () => (this.#lastId += 1))
     for (const id of ids) await this.onChange?.(id, true)
     for (const id of ids) this.#spawn(id)
-    await this.written(ids, 0)
+    return ids
   }
 
   async stop(ids: readonly number[]): Promise<void> {
@@ -189,15 +192,21 @@ export class Fleet {
     await this.written()
   }
 
-  /** Restarts MinIO with another key, which only the next replicas get. */
+  /** Gives the server another key or password, which only the next replicas get, and ends its connections. */
   async revokeKey(): Promise<void> {
+    const secret = 'the-next-secret-of-this-test'
+    if (isDatabase(cloud)) {
+      await this.server.postgres.query(`ALTER ROLE ${role} PASSWORD '${secret}'`)
+      await endConnections(this.server.postgres)
+      this.#credentials = { ...this.#credentials, PGPASSWORD: secret }
+      return
+    }
     const { endpoint } = this.server
     const isUp = (): Promise<boolean> =>
       fetch(`${endpoint}/minio/health/cluster`).then(
         ({ ok }) => ok,
         () => false,
       )
-    const secret = 'the-next-secret-of-this-test'
     this.server.stop()
     await until('MinIO has ended', async () => !(await isUp()))
     const restarted = minio(join(this.folder, 'server'), Number(new URL(endpoint).port), secret)
@@ -224,7 +233,7 @@ export class Fleet {
     const isSettled = async (): Promise<boolean> => {
       await sleep(250)
       const all = await Promise.all(ids.map((id) => this.statusOf(id)))
-      const having = (role: string): number[] => ids.filter((_, at) => all[at]?.role === role)
+      const having = (wanted: string): number[] => ids.filter((_, at) => all[at]?.role === wanted)
       const areReady = all.every((one) => one?.ready && one.ensembleId === all[0]?.ensembleId)
       leader = having('leader')[0] ?? 0
       if (!areReady || leader === 0) return false
@@ -269,6 +278,20 @@ export class Fleet {
     const id = (this.#lastId += 1)
     this.#spawn(id, { CLIENT: 'true', ...env }, wrapper)
     return { id, process: this.#retire(id) }
+  }
+
+  async #run<T>(prefix: string, work: (fleet: Fleet) => Promise<T>): Promise<T> {
+    try {
+      const endpoint = await this.relay.listen(this.subnet.gateway)
+      this.variables = { ENSEMBLE: this.server.urlOf(prefix, bucketName, endpoint) }
+      return await work(this)
+    } catch (cause) {
+      throw new Error(`${String(cause)}\n${await this.#describe()}`, { cause })
+    } finally {
+      await Promise.all([...this.#replicas.values(), ...this.#shells].map((one) => one.kill()))
+      for (const end of this.#endings) await end()
+      rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    }
   }
 
   #environment(HOME: string): NodeJS.ProcessEnv {

@@ -1,7 +1,7 @@
 /** What the replicas of one service have reported, and the checks of that. They share one monotonic clock. */
 import assert from 'node:assert/strict'
 import { inspect } from 'node:util'
-import type { Notice } from './replica.ts'
+import type { Notice, Ownership } from './replica.ts'
 
 type Entry = Notice & { readonly id: number }
 
@@ -32,8 +32,14 @@ export class History {
     return Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]!))
   }
 
+  /** Throws if one of these replicas got an answer to a write that it called at or after that time. */
+  assertNoWrite(ids: readonly number[], sinceMs: number): void {
+    const writes = this.of('count').filter(({ id, calledMs }) => ids.includes(id) && calledMs >= sinceMs)
+    assert.deepEqual(writes, [], 'a write was answered without the shared storage')
+  }
+
   /** Throws if an owner has acted after its successor, or if a successor's token is not higher. Returns the number of owners. */
-  assertOneOwner(type: 'lock' | 'leadership'): number {
+  assertOneOwner(type: Ownership): number {
     const acts = this.of(type)
     assert(acts.length > 0, `nobody has had the ${type}`)
     for (const [index, act] of acts.slice(1).entries()) {
@@ -42,6 +48,12 @@ export class History {
       assert(isInOrder, `two owners, or a token that does not rise: ${inspect([before, act])}`)
     }
     return new Set(acts.map(({ token }) => token)).size
+  }
+
+  /** Throws unless one owner has had it since that time. */
+  assertKept(type: Ownership, sinceMs: number): void {
+    const [before, since] = [this.of(type).findLast(({ atMs }) => atMs < sinceMs), this.of(type, sinceMs)]
+    assert.deepEqual(new Set(since.map(({ token }) => token)), new Set([before?.token]), `the ${type} has moved`)
   }
 
   /** Throws if a run has started twice, or if a result was later missing or different. Returns a summary. */

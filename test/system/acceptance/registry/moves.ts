@@ -28,7 +28,7 @@ export function moves(replicaCount: number): StepsOf<unknown> {
   return async (fleet, say) => {
     const bucket = fleet.variables.ENSEMBLE
     const [first, second] = [await fleet.addServer('postgres'), await fleet.addServer('postgres')]
-    fleet.invoices = 'durable'
+    fleet.invoices = 'plain'
     await fleet.start(replicaCount)
     await working(fleet)
     for (const [name, url] of [
@@ -48,7 +48,7 @@ export function movesWithDump(replicaCount: number): StepsOf<unknown> {
   return async (fleet, say) => {
     const { postgres } = fleet.server
     const { server: next, url } = await fleet.addServer('postgres')
-    fleet.invoices = 'durable'
+    fleet.invoices = 'plain'
     await fleet.start(replicaCount)
     await working(fleet)
     await fleet.settled()

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { nowMs, until } from '../../../support/processes/waiting.ts'
 import { readCode } from '../../../support/source-files.ts'
 import { workingClient } from './clients.ts'
 import type { Fleet } from './fleet.ts'
@@ -67,8 +67,6 @@ export function restoreFile(ending: 'stop' | 'lose'): Procedure {
 
     // The second time, the bucket's epoch is above the one that the file leads to.
     for (const replicaCount of [3, 1]) {
-      // The spoilt writes must be in the bucket, which gets them every 10 s.
-      if (ending === 'lose') await sleep(15_000)
       await fleet[ending](fleet.ids)
       assert.match(await run(fleet, command), /^The shared storage now has the file/m)
       const restoredMs = nowMs()
@@ -106,7 +104,7 @@ export async function recoverMap(fleet: Fleet): Promise<void> {
   }
   const script = block('docs/start/scripts-and-workers.md', "counter('orders')", 'ts')
   const onMap = (call: string): Promise<string> =>
-    runScript(script.replace("counter('orders').get()", `durable(() => app.map('prices').${call})`))
+    runScript(script.replace("counter('orders').get()", `map('prices').${call}`))
   await fleet.start()
   await onMap("set('tea', 'three euros')")
   const time = new Date().toISOString()

@@ -13,12 +13,17 @@ import { nowMs, sleep } from '../../../support/processes/waiting.ts'
 import { crash, type Crash } from './bug.ts'
 import { openInvoices, type InvoiceNotice } from './invoices.ts'
 
+/** `lock` is that of the counter, and `long-lock` the one of the request `hold`. */
+export type Ownership = 'lock' | 'long-lock' | 'leadership'
+
 export type Notice = { readonly atMs: number } & (
   | InvoiceNotice
   | { readonly type: 'joining' }
   /** The replica was the owner at `atMs`, as far as its signal knew. */
-  | { readonly type: 'lock' | 'leadership'; readonly token: bigint }
+  | { readonly type: Ownership; readonly token: bigint }
   | { readonly type: 'count'; readonly count: number; readonly calledMs: number }
+  /** A read has returned this value of the counter. */
+  | { readonly type: 'seen'; readonly count: number }
   | { readonly type: 'failure' | 'warning'; readonly code: unknown; readonly message: string }
 )
 
@@ -26,6 +31,7 @@ export type Notice = { readonly atMs: number } & (
 export type Request =
   | 'status'
   | 'session'
+  | 'hold'
   | 'flood'
   | 'metrics'
   | 'drain'
@@ -40,7 +46,7 @@ interface Owned {
 const report: (notice: Notice) => void = tell
 
 /** Returns false if the ownership has ended. The clock is read first, so a stall cannot make a report late. */
-function reportOwned(type: 'lock' | 'leadership', { token, signal }: Owned): boolean {
+function reportOwned(type: Ownership, { token, signal }: Owned): boolean {
   const atMs = nowMs()
   if (signal.aborted) return false
   report({ type, token, atMs })
@@ -79,6 +85,14 @@ async function raiseCounter(): Promise<void> {
     report({ type: 'count', count, calledMs, atMs: nowMs() })
     reportOwned('lock', held)
   })
+}
+
+/** Waits for a lock, and keeps it until it is lost. */
+function hold(): void {
+  const holding = app.lock('long', async (held) => {
+    while (reportOwned('long-lock', held)) await sleep(100)
+  })
+  holding.catch((error: unknown) => reportError('failure', error))
 }
 
 /** Reads its own `/metrics`, which works on a machine that is cut off too. */
@@ -125,6 +139,7 @@ answerRequests((request: Request) => {
   if (moreRequests.has(request)) return moreRequests.get(request)!()
   if (request === 'status') return app.peer.status().peer
   if (request === 'session') return app.session().then(({ id }) => id)
+  if (request === 'hold') return hold()
   if (request === 'flood') return flood()
   if (request === 'metrics') return scrape()
   if (typeof request === 'object') return invoices!.audit(request.audit)

@@ -6,13 +6,14 @@
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { cloud, isDatabase } from '../bucket/server.ts'
+import { refusal } from '../bucket/tools.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { alerts } from './alerts.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
-import { eitherOfTwo, exitsOfAll, exitsOfOne, kills, working } from './crashes.ts'
+import { eitherOfTwo, exits, kills, working } from './crashes.ts'
 import { databaseEvents, underEvent } from './database-events.ts'
-import { releasedReplica, type Fleet } from './fleet.ts'
+import { patienceMs, releasedReplica, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { moves, movesWithDump } from './moves.ts'
 import {
@@ -25,16 +26,19 @@ import {
   rotateSecret,
 } from './procedures.ts'
 import { program, type StepsOf } from './program.ts'
+import type { Ownership } from './replica.ts'
 import { isolate } from './subnet.ts'
+import { totalLosses } from './total-losses.ts'
 
 interface Extent {
   readonly outageMs: number
   readonly killCount: number
+  readonly lossCount: number
 }
 
 type Steps = StepsOf<Extent>
 
-/** Outlasts both the owner's lease and a claimant's hold. */
+/** Outlasts the owner's lease and a claimant's hold, but not the time for which several replicas keep their locks. */
 const beyondHoldMs = 40_000
 
 async function withoutFailure(
@@ -98,13 +102,16 @@ function isolatedVoters(
     for (const id of voters) subnet[fault](id)
     const cutMs = nowMs()
     const resumedMs = await fleet.written([survivor], cutMs + 5_000)
-    fleet.mayLose = [sharedMs + 1, resumedMs]
-    await sleep(15_000)
+    const isLeading = (): boolean => history.of('leadership', cutMs).some(({ id }) => id === survivor)
+    await until('the survivor leads', isLeading, patienceMs)
+    await sleep(5_000)
+    // A leader of the last release answers writes until its lease ends.
+    if (released === 'first') fleet.mayLose = [sharedMs + 1, resumedMs]
+    else history.assertNoWrite(voters, cutMs)
 
     const lastMsOf = (type: 'count' | 'leadership'): number =>
       history.of(type).findLast(({ id }) => id !== survivor)!.atMs - cutMs
-    const successor = history.of('leadership', cutMs).find(({ id }) => id === survivor)
-    assert(successor !== undefined, 'the survivor does not lead')
+    const successor = history.of('leadership', cutMs).find(({ id }) => id === survivor)!
     say(
       `the voters write for ${seconds(lastMsOf('count'))}, and lead for ${seconds(lastMsOf('leadership'))}`,
     )
@@ -125,28 +132,69 @@ function isolatedVoters(
   }
 }
 
+/** The only replica is cut off with a lock and the leadership, and keeps running beside its replacement. */
+const isolatedAlone: Steps = async (fleet, say) => {
+  const { history, subnet } = fleet
+  await fleet.start()
+  const [old = 0] = fleet.ids
+  await fleet.ask(old, 'hold', 20_000)
+  await until('it has the lock', () => history.of('long-lock').length > 0)
+  subnet.cutOff(old)
+  const cutMs = nowMs()
+  await fleet.start()
+  const [, next = 0] = fleet.ids
+  await fleet.ask(next, 'hold', 20_000)
+  const taken = (type: Ownership) => history.of(type).find(({ id }) => id === next)
+  await until('the replacement owns both', () => !!taken('long-lock') && !!taken('leadership'))
+  history.assertNoWrite([old], cutMs)
+  const keptMs = history.of('long-lock').findLast(({ id }) => id === old)!.atMs
+  say(
+    `it keeps its lock for ${seconds(keptMs - cutMs)}, and the replacement gets it after ${seconds(taken('long-lock')!.atMs - cutMs)}`,
+  )
+  subnet.reconnect(old)
+  await fleet.written()
+  history.assertOneOwner('long-lock')
+}
+
+/** No write is answered while no replica has a good key. A rollout to one needs no other step. */
 function revokedKey(replicaCount: number): Steps {
   return async (fleet, say) => {
+    fleet.invoices = 'plain'
     await fleet.start(replicaCount)
+    await working(fleet)
     await fleet.settled()
-    const revoke = (): Promise<void> => fleet.revokeKey().then(() => sleep(beyondHoldMs))
-    say(await withoutFailure(fleet, 'a revoked key', revoke))
-    assert.match((await backupFailureOf(fleet)) ?? '', /signature/i)
-    say(await withoutFailure(fleet, 'a rollout to a good key'))
+    await fleet.revokeKey()
+    const revokedMs = nowMs()
+    await sleep(beyondHoldMs)
+    fleet.history.assertNoWrite(fleet.ids, revokedMs)
+    const statuses = await Promise.all(fleet.ids.map((id) => fleet.statusOf(id)))
+    assert.match(JSON.stringify(statuses), RegExp(refusal))
+    const begunMs = nowMs()
+    await fleet.roll()
+    const resumedMs = fleet.history.of('count', begunMs)[0]!.atMs
+    await working(fleet)
+    say(`a write ${seconds(resumedMs - begunMs)} into a rollout to a good key: ${await fleet.audit()}`)
   }
 }
 
+/** No write is answered in an outage, and the service continues by itself afterwards. A short one ends no leadership. */
 const outage: Steps = async (fleet, say, { outageMs }) => {
+  const { history } = fleet
   await fleet.start(3)
-  await fleet.settled()
-  const [thaw, frozenMs] = [fleet.server.freeze(), nowMs()]
-  say(await withoutFailure(fleet, 'an outage of the bucket', () => sleep(outageMs)))
-  const leaderships = new Set(fleet.history.of('leadership', frozenMs).map(({ token }) => token))
-  assert.equal(leaderships.size, 1, 'the outage has ended a leadership')
-  assert(fleet.history.of('warning').some(({ code }) => code === 'CONCLAVE_BACKUP_FAILED'))
-  thaw()
-  const isMended = async (): Promise<boolean> => (await backupFailureOf(fleet)) === undefined
-  say(await withoutFailure(fleet, 'its return', () => until('the backup works', isMended, 180_000)))
+  for (const durationMs of [beyondHoldMs, outageMs]) {
+    await fleet.settled()
+    const [thaw, frozenMs] = [fleet.server.freeze(), nowMs()]
+    await sleep(durationMs)
+    history.assertNoWrite(fleet.ids, frozenMs + 100)
+    thaw()
+    const thawedMs = nowMs()
+    const resumedMs = await fleet.written()
+    await until('a replica leads', () => history.of('leadership', resumedMs).length > 0)
+    await until('the status is clean', async () => (await backupFailureOf(fleet)) === undefined)
+    if (durationMs === beyondHoldMs) history.assertKept('leadership', frozenMs)
+    say(`a write ${seconds(resumedMs - thawedMs)} after an outage of ${seconds(durationMs)}`)
+  }
+  assert(history.of('warning').some(({ code }) => code === 'CONCLAVE_BACKUP_FAILED'))
 }
 
 /** DNS lists every replica of either form, as a headless Service does that is kept during the move. */
@@ -194,6 +242,7 @@ isolate()
 const programs = {
   outage: program('ipv4', outage),
   interfaces: program('several-interfaces', failoverAndRollout),
+  'isolated-alone': program('ipv4', isolatedAlone),
   'isolated-voter': program('ipv4', isolatedVoters(2, 'unplug')),
   'isolated-majority': program('ipv4', isolatedVoters(3, 'cutOff')),
   'older-voter': program('ipv4', isolatedVoters(2, 'unplug', 'first')),
@@ -202,6 +251,7 @@ const programs = {
   'older-followers': program('ipv4', isolatedVoters(3, 'cutOff', 'others')),
   ipv6: program('ipv6', failoverAndRollout),
   'revoked-key': program('ipv4', revokedKey(3)),
+  'revoked-key-pair': program('ipv4', revokedKey(2)),
   'revoked-key-alone': program('ipv4', revokedKey(1)),
   move: program('ipv4', move),
   'kills-1-of-1': program('ipv4', kills(1, 1)),
@@ -210,12 +260,10 @@ const programs = {
   'kills-1-of-3': program('ipv4', kills(1, 3)),
   'kills-2-of-3': program('ipv4', kills(2, 3)),
   'kills-3-of-3': program('ipv4', kills(3, 3)),
-  'exits-1-of-1': program('ipv4', exitsOfAll(1)),
-  'exits-2-of-2': program('ipv4', exitsOfAll(2)),
-  'exits-3-of-3': program('ipv4', exitsOfAll(3)),
+  'total-losses': totalLosses,
   'either-of-two': program('ipv4', eitherOfTwo),
-  'exits-1-of-2': program('ipv4', exitsOfOne('start')),
-  'exits-after-rollout': program('ipv4', exitsOfOne('rollout')),
+  'exits-1-of-1': program('ipv4', exits(1)),
+  'exits-1-of-2': program('ipv4', exits(2)),
   'upgrade-1': program('ipv4', upgrade(1)),
   'upgrade-2': program('ipv4', upgrade(2)),
   'upgrade-3': program('ipv4', upgrade(3)),
@@ -244,12 +292,12 @@ for (const count of [1, 2, 3]) {
 }
 const runner = new Runner<Extent>(
   { ...programs, ...databasePrograms },
-  { outageMs: 300_000, killCount: 5 },
-  { outageMs: 60_000, killCount: 1 },
+  { outageMs: 300_000, killCount: 5, lossCount: isDatabase(cloud) ? 100 : 20 },
+  { outageMs: 100_000, killCount: 1, lossCount: 3 },
 )
 const sample = [
-  'exits-2-of-2',
   'isolated-majority',
+  'isolated-alone',
   'kills-1-of-1',
   'either-of-two',
   'interfaces',

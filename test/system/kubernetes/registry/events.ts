@@ -41,7 +41,7 @@ async function rollTwice(shop: Workload): Promise<void> {
   }
 }
 
-/** Deletes the leader of a pair, and then the follower of the next pair. That is no crash for judge.ts: nothing may fail or be lost. */
+/** Deletes the leader of a pair, and then the follower of the next pair. That is no crash for judge.ts: nothing may fail. */
 async function deleteEitherByForce(shop: Workload): Promise<void> {
   for (const isLeader of [1, 0]) {
     const victim = shop.pods[(await shop.metric('conclave_peer_leader')).indexOf(isLeader)]!

@@ -1,0 +1,49 @@
+/**
+ * A replica with only the options of the README, for total-losses.ts. It takes numbers from a counter, stores a random value under
+ * each, and reads the counter. It takes no lock, which could outlast its owner.
+ */
+import { randomUUID } from 'node:crypto'
+import { join } from 'conclave/recipes'
+import { answerRequests, tell } from '../../../support/processes/ipc.ts'
+import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+import type { Notice } from './replica.ts'
+
+/** `entries` returns all stored values, by their numbers. */
+export type Request = 'status' | 'entries'
+
+const report: (notice: Notice) => void = tell
+const { ENSEMBLE = '', SECRET } = process.env
+
+function reportError(type: 'failure' | 'warning', error: unknown): void {
+  const { code, message } = error as NodeJS.ErrnoException
+  report({ type, code, message, atMs: nowMs() })
+}
+
+process.on('warning', (warning) => reportError('warning', warning))
+report({ type: 'joining', atMs: nowMs() })
+const app = await join({ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }, '/shop')
+const [counter, orders] = [app.counter('orders'), app.map<string>('orders')]
+
+async function order(): Promise<void> {
+  const [calledMs, value] = [nowMs(), randomUUID()]
+  const count = await counter.add(1)
+  report({ type: 'count', count, calledMs, atMs: nowMs() })
+  await orders.set(String(count), value)
+  report({ type: 'result', kind: 'invoice', key: count, value, atMs: nowMs() })
+}
+
+async function look(): Promise<void> {
+  report({ type: 'seen', count: await counter.get(), atMs: nowMs() })
+}
+
+async function repeat(call: () => Promise<void>): Promise<never> {
+  for (;;) {
+    await call().catch((error: unknown) => reportError('failure', error))
+    await sleep(Math.random() * 10)
+  }
+}
+
+for (const call of [order, order, look]) void repeat(call)
+answerRequests(async (request: Request) =>
+  request === 'status' ? app.peer.status().peer : new Map(await orders.entries()),
+)
