@@ -12,7 +12,7 @@ import { Random } from '../../faults/random.ts'
 import type { ZnodeRead } from '../../faults/read-all.ts'
 import { readRecordings } from '../../faults/recorder.ts'
 import { kills, silences } from '../registry/faults.ts'
-import type { Fleet } from '../registry/fleet.ts'
+import { pairingMs, type Fleet } from '../registry/fleet.ts'
 import { seconds } from '../registry/history.ts'
 import type { StepsOf } from '../registry/program.ts'
 import type { Request } from './recording-replica.ts'
@@ -28,8 +28,6 @@ const durationsMs = [
   [3_000, 6_000],
   [12_000, 16_000],
 ] as const
-/** A replica that is often silent waits up to two minutes for its next vote. */
-const pairingMs = 180_000
 
 const ask = <Answer>(fleet: Fleet, id: number, request: Request): Promise<Answer> =>
   fleet.ask(id, request, 60_000)

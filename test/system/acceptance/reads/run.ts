@@ -1,7 +1,7 @@
 /**
- * `npm run acceptance -- reads [--repeat N]`: three replicas read and write a map with default options, with the fleet of
- * ../registry. They are upgraded from the last release, suffer one fault at a time, and are rolled out again. Their calls must be
- * linearizable. `SEED` repeats the faults. Needs a build, root, iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`.
+ * `npm run acceptance -- reads [--repeat N] [names]`: replicas read and write a map with default options, with the fleet of
+ * ../registry, and suffer one fault at a time. Their calls must be linearizable. `SEED` repeats the faults. Needs a build, root,
+ * iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`.
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -12,8 +12,8 @@ import { sleep, until } from '../../../support/processes/waiting.ts'
 import { lastRelease } from '../../../support/releases.ts'
 import { Random } from '../../faults/random.ts'
 import { readRecordings } from '../../faults/recorder.ts'
-import { kills, silences } from '../registry/faults.ts'
-import { releasedReplica, type Fleet } from '../registry/fleet.ts'
+import { faultsOfAll, kills, silences } from '../registry/faults.ts'
+import { pairingMs, releasedReplica, type Fleet } from '../registry/fleet.ts'
 import { seconds } from '../registry/history.ts'
 import { program, type StepsOf } from '../registry/program.ts'
 import { isolate } from '../registry/subnet.ts'
@@ -31,11 +31,13 @@ interface Planned {
 
 const replica = 'test/system/acceptance/reads/map-replica.ts'
 const faults = { ...kills, ...silences }
-const minCallCount = 100_000
+const minCallsPerReplica = 30_000
 /** Around the end of a read lease. */
 const shortMs = [350, 700] as const
 /** Beyond an election, and beyond the replacement of a silent voter. */
 const longMs = [2_500, 6_000] as const
+/** Around the end of the lease on a database. */
+const beyondLeaseMs = [8_000, 14_000] as const
 
 /** Returns each of the faults for the leader and for a follower, in random order. */
 function plan(
@@ -55,7 +57,7 @@ async function suffer(fleet: Fleet, { name, role, durationMs }: Planned, say: Sa
   const end = await faults[name](fleet, victim, others)
   await sleep(durationMs)
   await end()
-  await fleet.settled()
+  await fleet.settled(pairingMs)
   say(`the ${role} ${victim} ${name}: ${seconds(durationMs)}`)
 }
 
@@ -66,7 +68,11 @@ async function leased(fleet: Fleet): Promise<void> {
     await until(`replica ${id} reads from memory`, () => fleet.ask<boolean>(id, request, 20_000))
 }
 
-function judge(folder: string, say: Say): void {
+async function judge(fleet: Fleet, say: Say): Promise<void> {
+  const { folder, ids } = fleet
+  const minCallCount = minCallsPerReplica * ids.length
+  // The check blocks this process, through which the replicas reach their storage.
+  await fleet.stop(ids)
   const files = readdirSync(folder).filter((name) => name.endsWith('.calls'))
   const { entries } = readRecordings(files.map((name) => join(folder, name)))
   const calls = entries.filter((one) => one.type === 'call')
@@ -87,10 +93,39 @@ function judge(folder: string, say: Say): void {
   say('the history is linearizable')
 }
 
-const history: StepsOf<unknown> = async (fleet, say) => {
+function seeded(say: Say): Random {
   const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
-  const random = new Random(seed)
   say(`SEED=${seed}`)
+  return new Random(seed)
+}
+
+/** Too few replicas for a majority that outlasts a fault. So they are also hit all at once. */
+function few(replicaCount: 1 | 2): StepsOf<unknown> {
+  return async (fleet, say) => {
+    const random = seeded(say)
+    fleet.program = await bundled(replica)
+    await fleet.start(replicaCount)
+    const planned = [...plan(random, faults, longMs), ...plan(random, silences, beyondLeaseMs)]
+    for (const fault of planned.filter(({ role }) => replicaCount > 1 || role === 'leader')) {
+      await leased(fleet)
+      await suffer(fleet, fault, say)
+    }
+    for (const [name, fault] of Object.entries(faultsOfAll)) {
+      await leased(fleet)
+      const end = await fault(fleet)
+      await sleep(random.integer(...longMs))
+      await end()
+      await fleet.written()
+      await fleet.settled(pairingMs)
+      say(`all ${name}`)
+    }
+    await judge(fleet, say)
+  }
+}
+
+/** They are upgraded from the last release before the faults, and rolled out again afterwards. */
+const three: StepsOf<unknown> = async (fleet, say) => {
+  const random = seeded(say)
   const [{ variables }, current] = [fleet, await bundled(replica)]
   // The default read of 0.10.0 is local.
   fleet.variables = { ...variables, READ: 'linearizable' }
@@ -118,12 +153,15 @@ const history: StepsOf<unknown> = async (fleet, say) => {
   await fleet.roll()
   await leased(fleet)
   say('all replicas are replaced again')
-  // The check blocks this process, through which the replicas reach their storage.
-  await fleet.stop(fleet.ids)
-  judge(fleet.folder, say)
+  await judge(fleet, say)
 }
 
 isolate()
-const runner = new Runner<unknown>({ history: program('ipv4', history) }, {}, {})
-await runner.run(['history'])
+const programs = {
+  one: program('ipv4', few(1)),
+  two: program('ipv4', few(2)),
+  three: program('ipv4', three),
+}
+const runner = new Runner<unknown>(programs, {}, {})
+await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
 runner.finish()

@@ -57,7 +57,10 @@ const failover: DatabaseEvent = async (postgres, fleet) => {
   await postgres.query("ALTER SYSTEM SET synchronous_standby_names = '*'")
   await postgres.query('SELECT pg_reload_conf()')
   const synchronous = "SELECT FROM pg_stat_replication WHERE sync_state = 'sync'"
-  await until('commits wait for the standby', async () => (await postgres.query(synchronous)).length > 0)
+  await until(
+    'commits wait for the standby',
+    async () => (await postgres.query(synchronous)).length > 0,
+  )
   return {
     keepsUpToMs: Infinity,
     async happen() {

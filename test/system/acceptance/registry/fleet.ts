@@ -24,6 +24,8 @@ type Status = ReturnType<SharedPeer['status']>['peer']
 
 /** Outlasts the locks of several lost replicas, which stay for about 90 s. */
 export const patienceMs = 150_000
+/** A replica that is often silent waits up to two minutes for its next vote. */
+export const pairingMs = 180_000
 const script = 'test/system/acceptance/registry/replica.ts'
 
 /** Bundles a replica's program, and returns its path. That is below node_modules, so that it finds the built package. */

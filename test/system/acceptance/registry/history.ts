@@ -34,7 +34,9 @@ export class History {
 
   /** Throws if one of these replicas got an answer to a write that it called at or after that time. */
   assertNoWrite(ids: readonly number[], sinceMs: number): void {
-    const writes = this.of('count').filter(({ id, calledMs }) => ids.includes(id) && calledMs >= sinceMs)
+    const writes = this.of('count').filter(
+      ({ id, calledMs }) => ids.includes(id) && calledMs >= sinceMs,
+    )
     assert.deepEqual(writes, [], 'a write was answered without the shared storage')
   }
 
@@ -52,8 +54,15 @@ export class History {
 
   /** Throws unless one owner has had it since that time. */
   assertKept(type: Ownership, sinceMs: number): void {
-    const [before, since] = [this.of(type).findLast(({ atMs }) => atMs < sinceMs), this.of(type, sinceMs)]
-    assert.deepEqual(new Set(since.map(({ token }) => token)), new Set([before?.token]), `the ${type} has moved`)
+    const [before, since] = [
+      this.of(type).findLast(({ atMs }) => atMs < sinceMs),
+      this.of(type, sinceMs),
+    ]
+    assert.deepEqual(
+      new Set(since.map(({ token }) => token)),
+      new Set([before?.token]),
+      `the ${type} has moved`,
+    )
   }
 
   /** Throws if a run has started twice, or if a result was later missing or different. Returns a summary. */

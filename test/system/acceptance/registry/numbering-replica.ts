@@ -1,6 +1,6 @@
 /**
  * A replica with only the options of the README, for total-losses.ts. It takes numbers from a counter, stores a random value under
- * each, and reads the counter. It takes no lock, which could outlast its owner.
+ * each, and reads the counter. Its only lock is a new one, because a lock outlasts its owner.
  */
 import { randomUUID } from 'node:crypto'
 import { join } from 'conclave/recipes'
@@ -44,6 +44,10 @@ async function repeat(call: () => Promise<void>): Promise<never> {
 }
 
 for (const call of [order, order, look]) void repeat(call)
-answerRequests(async (request: Request) =>
-  request === 'status' ? app.peer.status().peer : new Map(await orders.entries()),
-)
+void app.lock(randomUUID(), ({ token }) => report({ type: 'lock', token, atMs: nowMs() }))
+answerRequests(async (request: Request) => {
+  if (request === 'status') return app.peer.status().peer
+  const entries = new Map<string, string>()
+  for await (const [key, value] of orders.entries()) entries.set(key, value)
+  return entries
+})

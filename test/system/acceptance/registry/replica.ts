@@ -139,11 +139,11 @@ answerRequests((request: Request) => {
   if (moreRequests.has(request)) return moreRequests.get(request)!()
   if (request === 'status') return app.peer.status().peer
   if (request === 'session') return app.session().then(({ id }) => id)
-  if (request === 'hold') return hold()
   if (request === 'flood') return flood()
   if (request === 'metrics') return scrape()
   if (typeof request === 'object') return invoices!.audit(request.audit)
-  if (request === 'drain') isDraining = true
+  if (request === 'hold') hold()
+  else if (request === 'drain') isDraining = true
   else crash(request)
   return isDraining ? calling : undefined
 })

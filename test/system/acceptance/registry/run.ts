@@ -102,7 +102,8 @@ function isolatedVoters(
     for (const id of voters) subnet[fault](id)
     const cutMs = nowMs()
     const resumedMs = await fleet.written([survivor], cutMs + 5_000)
-    const isLeading = (): boolean => history.of('leadership', cutMs).some(({ id }) => id === survivor)
+    const isLeading = (): boolean =>
+      history.of('leadership', cutMs).some(({ id }) => id === survivor)
     await until('the survivor leads', isLeading, patienceMs)
     await sleep(5_000)
     // A leader of the last release answers writes until its lease ends.
@@ -173,7 +174,9 @@ function revokedKey(replicaCount: number): Steps {
     await fleet.roll()
     const resumedMs = fleet.history.of('count', begunMs)[0]!.atMs
     await working(fleet)
-    say(`a write ${seconds(resumedMs - begunMs)} into a rollout to a good key: ${await fleet.audit()}`)
+    say(
+      `a write ${seconds(resumedMs - begunMs)} into a rollout to a good key: ${await fleet.audit()}`,
+    )
   }
 }
 

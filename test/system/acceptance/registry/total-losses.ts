@@ -3,14 +3,14 @@
  * takes a hold. No number may repeat, and whatever was answered or read must be there afterwards.
  */
 import assert from 'node:assert/strict'
-import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
 import { Fleet, withBuiltPackage } from './fleet.ts'
 import { seconds } from './history.ts'
 import type { Request } from './numbering-replica.ts'
 
 interface Outcome {
-  /** From each loss that no second one has followed, until a new replica has answered a write. */
+  /** From each loss that no second one has followed, until a new replica has answered a write and got a free lock. */
   readonly pausesMs: readonly number[]
   readonly writeCount: number
 }
@@ -23,13 +23,29 @@ const maxWorkMs = 2_000
 async function assertKept(fleet: Fleet, lostMs: number): Promise<void> {
   const { history, ids } = fleet
   const isEarlier = ({ id }: { readonly id: number }): boolean => !ids.includes(id)
-  const first = Math.min(...history.of('count', lostMs).filter((one) => !isEarlier(one)).map(({ count }) => count))
+  const first = Math.min(
+    ...history
+      .of('count', lostMs)
+      .filter((one) => !isEarlier(one))
+      .map(({ count }) => count),
+  )
   const known = [...history.of('count'), ...history.of('seen')].filter(isEarlier)
-  assert.deepEqual(known.filter(({ count }) => count >= first), [], `the counter is back at ${first}`)
+  assert.deepEqual(
+    known.filter(({ count }) => count >= first),
+    [],
+    `the counter is back at ${first}`,
+  )
   const results = history.of('result').filter(isEarlier)
   const entries = await fleet.ask<Map<string, string>>(ids[0]!, 'entries' satisfies Request, 60_000)
   const lost = results.filter(({ key, value }) => entries.get(String(key)) !== value)
   assert.deepEqual(lost, [], 'entries are lost')
+}
+
+/** Returns the time by which the running replicas had answered a write and got a lock. */
+async function served(fleet: Fleet): Promise<number> {
+  const lock = () => fleet.history.of('lock').find(({ id }) => fleet.ids.includes(id))
+  await until('a new replica gets a lock', () => lock() !== undefined)
+  return Math.max(lock()!.atMs, await fleet.written(fleet.ids, 0))
 }
 
 async function loseOften(fleet: Fleet, size: number, lossCount: number): Promise<Outcome> {
@@ -50,7 +66,7 @@ async function loseOften(fleet: Fleet, size: number, lossCount: number): Promise
       await fleet.kill(fleet.ids)
     }
     await fleet.start(size)
-    if (!isRepeated) pausesMs.push((await fleet.written(fleet.ids, lostMs)) - lostMs)
+    if (!isRepeated) pausesMs.push((await served(fleet)) - lostMs)
     await assertKept(fleet, lostMs)
   }
   history.assertNoLoss([0, 0])
@@ -72,7 +88,13 @@ export const totalLosses: ProgramOf<{ readonly lossCount: number }> = ({ lossCou
     const outcomes = await Promise.all(services)
     const writeCount = outcomes.reduce((sum, one) => sum + one.writeCount, 0)
     const pausesMs = outcomes.flatMap((one) => one.pausesMs).sort((a, b) => a - b)
-    const [least, median, most] = [0, pausesMs.length >> 1, -1].map((at) => seconds(pausesMs.at(at)!))
-    say(`${lossCount} losses of all replicas of ${used.length} services: none of ${writeCount} writes is lost, and no number repeats`)
-    say(`a new replica answers a write after ${least} to ${most}, with a median of ${median}`)
+    const [least, median, most] = [0, pausesMs.length >> 1, -1].map((at) =>
+      seconds(pausesMs.at(at)!),
+    )
+    say(
+      `${lossCount} losses of all replicas of ${used.length} services: none of ${writeCount} writes is lost, and no number repeats`,
+    )
+    say(
+      `new replicas serve data and free locks after ${least} to ${most}, with a median of ${median}`,
+    )
   })
