@@ -72,7 +72,7 @@ spec:
             - name: NODE_NAME
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }
-            # Without volumes, a lost quorum starts again by itself, and the last writes can be lost then.
+            # Without volumes, a lost quorum starts again by itself. Without BACKUP, the last writes can be lost then.
             - { name: ENSEMBLE, value: 'dns://shop-peers:7000?volumes=false&zone=$(NODE_NAME)' }
             - name: SECRET
               valueFrom:

@@ -121,7 +121,7 @@ const ofOwnership = checksOf('ownership.pml', {
     DUTY_OUTLASTS_LEADER: ['grace', 'U1'],
     DUTY_IN_CLOSED_HEAD: ['grace-and-closing', 'U1'],
     WAIT_ADDS_GRACE: ['grace-and-closing', 'U1'],
-    VERSION_HAS_ORIGIN: ['restart', 'U1'],
+    VERSION_HAS_ORIGIN: ['restart', 'U8'],
     INHERITED_IS_OPEN: ['going-back', 'U1'],
     INHERITED_OUTWAITS: ['going-back', 'U1'],
     INHERITED_STAYS: ['going-back', 'U1'],

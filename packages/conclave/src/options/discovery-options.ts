@@ -86,7 +86,7 @@ export interface EnsembleDiscovery {
    * `ensemble`, the vote of a killed replica moves after at most 2 s. Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
-  /** Changes nothing: writes always stop while the replicas cannot use the shared storage in `discover`. */
+  /** Changes nothing: writes always stop while the replicas cannot use the shared storage in `discover`. Default: `'stop'`. */
   readonly bucketOutage?: 'stop' | undefined
 }
 
