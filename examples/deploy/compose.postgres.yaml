@@ -27,7 +27,7 @@ services:
     stop_grace_period: 30s
     deploy:
       replicas: 3
-    # Compose also stops the replicas first, so that they can tell it that they have stopped.
+    # Compose also stops the replicas first, so that their next start need not wait.
     depends_on:
       database:
         condition: service_healthy
