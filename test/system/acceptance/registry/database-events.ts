@@ -19,7 +19,7 @@ interface Prepared {
   happen(): Promise<unknown>
 }
 
-type DatabaseEvent = (postgres: PostgresServer, fleet: Fleet) => Prepared | Promise<Prepared>
+export type DatabaseEvent = (postgres: PostgresServer, fleet: Fleet) => Prepared | Promise<Prepared>
 
 /** Both outlast the leader's lease, and the timeout of a session after that. */
 const exhaustedMs = 25_000

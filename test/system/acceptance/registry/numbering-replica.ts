@@ -39,7 +39,7 @@ async function look(): Promise<void> {
 async function repeat(call: () => Promise<void>): Promise<never> {
   for (;;) {
     await call().catch((error: unknown) => reportError('failure', error))
-    await sleep(Math.random() * 10)
+    await sleep(Math.random() * 20)
   }
 }
 

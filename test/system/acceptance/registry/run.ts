@@ -16,6 +16,7 @@ import { databaseEvents, underEvent } from './database-events.ts'
 import { patienceMs, releasedReplica, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { moves, movesWithDump } from './moves.ts'
+import { cutOffOwners, interludes } from './owners.ts'
 import {
   bucketAccess,
   drill,
@@ -293,6 +294,9 @@ for (const count of [1, 2, 3]) {
     databasePrograms[`${name}-${count}-kill`] = program('ipv4', underEvent(event, count, true))
   }
 }
+for (const count of [1, 2])
+  for (const [name, interlude] of Object.entries(interludes))
+    databasePrograms[`owners-${count}-${name}`] = program('ipv4', cutOffOwners(count, interlude))
 const runner = new Runner<Extent>(
   { ...programs, ...databasePrograms },
   { outageMs: 300_000, killCount: 5, lossCount: isDatabase(cloud) ? 100 : 20 },

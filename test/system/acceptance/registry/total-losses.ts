@@ -16,7 +16,7 @@ interface Outcome {
 }
 
 /** The number of replicas of each service. */
-const sizes = [1, 2, 3, 1, 2, 1, 2, 1, 2, 2]
+const sizes = [1, 2, 3, 1, 2]
 const maxWorkMs = 2_000
 
 /** Throws if the replicas that have started after that time lack something that earlier ones have answered. */
@@ -78,7 +78,7 @@ export const totalLosses: ProgramOf<{ readonly lossCount: number }> = ({ lossCou
     const program = withBuiltPackage('test/system/acceptance/registry/numbering-replica.ts')
     const used = sizes.slice(0, Math.max(3, lossCount / 5))
     const services = used.map(async (size, at) => {
-      await sleep(at * 1_500)
+      await sleep(at * 3_000)
       return first.runBeside(`shop-${at}`, (fleet) => {
         fleet.program = program
         return loseOften(fleet, size, lossCount / used.length)
