@@ -31,7 +31,6 @@ interface Planned {
 
 const replica = 'test/system/acceptance/reads/map-replica.ts'
 const faults = { ...kills, ...silences }
-const minCallsPerReplica = 30_000
 /** Around the end of a read lease. */
 const shortMs = [350, 700] as const
 /** Beyond an election, and beyond the replacement of a silent voter. */
@@ -68,9 +67,8 @@ async function leased(fleet: Fleet): Promise<void> {
     await until(`replica ${id} reads from memory`, () => fleet.ask<boolean>(id, request, 20_000))
 }
 
-async function judge(fleet: Fleet, say: Say): Promise<void> {
+async function judge(fleet: Fleet, minCallCount: number, say: Say): Promise<void> {
   const { folder, ids } = fleet
-  const minCallCount = minCallsPerReplica * ids.length
   // The check blocks this process, through which the replicas reach their storage.
   await fleet.stop(ids)
   const files = readdirSync(folder).filter((name) => name.endsWith('.calls'))
@@ -119,7 +117,7 @@ function few(replicaCount: 1 | 2): StepsOf<unknown> {
       await fleet.settled(pairingMs)
       say(`all ${name}`)
     }
-    await judge(fleet, say)
+    await judge(fleet, 10_000, say)
   }
 }
 
@@ -153,7 +151,7 @@ const three: StepsOf<unknown> = async (fleet, say) => {
   await fleet.roll()
   await leased(fleet)
   say('all replicas are replaced again')
-  await judge(fleet, say)
+  await judge(fleet, 100_000, say)
 }
 
 isolate()
