@@ -141,7 +141,7 @@ const deferred = [
   'test/simulated/formation/{disks,introductions,starvation,votes}',
   'test/simulated/formation/archive/{corrupt-successor,rules,strangers}',
   'test/simulated/formation/recovery/{interruptions,restarts}',
-  'test/simulated/formation/registry/{cautions,discovery,final-head,log,saves,waits}',
+  'test/simulated/formation/registry/{cautions,discovery,log,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
   'test/system/{discovery-commands,salvage-command,text}',

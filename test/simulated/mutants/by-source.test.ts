@@ -5,7 +5,7 @@ import { failing, swarm, type Mutant } from './mutant.ts'
 import { root } from './plant.ts'
 
 const formation = 'packages/core/src/formation'
-const claim = `${formation}/archive/claim.ts`
+const claim = `${formation}/archive/ownership/claim.ts`
 const link = `${formation}/archive-link.ts`
 
 function mutant(id: string, files: readonly string[], found: Mutant['found']): Mutant {

@@ -117,7 +117,7 @@ export class ArchiveLink {
 
   /** Returns the listing with the members that only the archive can vouch for. */
   onRegistryConsulted(own: Registration, listing: Listing | null): Listing | null {
-    this.#archiver.onRegistryConsulted(own, listing?.owners)
+    this.#archiver.roster.onRegistered(own)
     return listing?.members.length === 0
       ? { ...listing, members: this.applicant.lockedOut }
       : listing

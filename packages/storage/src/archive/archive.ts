@@ -122,7 +122,8 @@ export class Archive {
       logBytes: tail.reduce((sum, { bytes }) => sum + bytes, chain.logBytes),
     }
     const uploader = lineage.at(-1) ?? 0
-    return { ...reading, head: { ...head, chain: extended, uploader }, hasTail: true }
+    const withoutTail = { chain, uploader: head.uploader }
+    return { ...reading, head: { ...head, chain: extended, uploader }, withoutTail }
   }
 
   /** Returns 0 for a run that is missing or corrupt, so that no log continues it. */

@@ -119,18 +119,6 @@ describe('U18: the failover is kept', () => {
     expect(await writes(world, leader, 6_000)).toBe(true)
   })
 
-  test('4 s after the exit of a script', async () => {
-    const { world, service, leader, other } = await running('bucket')
-    const script = await service.add()
-    await world.until('three voters', () => world.voters.length === 3)
-    await world.advance(1_000)
-    await service.exit(script)
-    await world.advance(4_000)
-    service.lose(leader)
-
-    expect(await writes(world, other, 3_000)).toBe(true)
-  })
-
   test.each([2, 3])('by %i replicas after a new password of the database', async (count) => {
     const { world, service, logins, leader, other } = await running('database', count)
     logins.changePassword()
@@ -405,7 +393,7 @@ test('three replicas keep their votes while their leader restarts after an excep
   const { world, service, deployment, leader, other } = await running('bucket', 3)
   await world.advance(50_000)
   const { configurationVersion } = statusOf(other.replica)
-  await service.exit(leader)
+  service.crash(leader)
   await world.advance(6_000)
   await service.start(leader)
   await world.until('all three', () => deployment.pods.every(({ replica }) => replica.isReady))

@@ -31,14 +31,11 @@ function countOf({ world }: Deployment, code: string): number {
 }
 
 describe('a database', () => {
-  test.each([
-    ['continue', 12_000],
-    ['stop', 30_000],
-  ] as const)('delays the first start: bucketOutage=%s', async (bucketOutage, waitMs) => {
-    const { service } = new Deployment(newWorld(), { bucketOutage }).onDatabase()
+  test('delays the first start, because it may have forgotten an owner', async () => {
+    const { service } = new Deployment(newWorld()).onDatabase()
     await service.add()
 
-    expect(await service.timeToWrite(waitMs + 2_000)).toBeGreaterThan(waitMs)
+    expect(await service.timeToWrite(14_000)).toBeGreaterThan(12_000)
   })
 
   test('has a plain write within a second, and confirms durable ones without a gap', async () => {
@@ -136,7 +133,7 @@ describe('a database', () => {
     // The warden would take the ancestor's return for an overlap.
     const world = Object.assign(newWorld(), { writeMs: 1_000, lookMs: 250 })
     const bucket = Object.assign(new Bucket(world), { database: { isMoveTarget: false } })
-    const service = new Service(world, { discover: memoryBackup, bucketOutage: 'stop' }, bucket)
+    const service = new Service(world, { discover: memoryBackup }, bucket)
     const first = await service.add()
     await service.timeToWrite(35_000)
     await world.advance(2_000)
@@ -262,7 +259,7 @@ describe("another service's inherited head", () => {
   })
 
   test('stays if the lease had ended, because the ensemble may have a successor', async () => {
-    const { deployment, dump, isForeign } = await withDump(1, { bucketOutage: 'stop' })
+    const { deployment, dump, isForeign } = await withDump(1)
     deployment.denyBucket(deployment.pods, 'refuses')
     await deployment.world.advance(20_000)
     deployment.goBack(dump)

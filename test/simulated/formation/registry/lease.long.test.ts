@@ -171,60 +171,25 @@ describe('the service continues', () => {
       expect(await service.timeToWrite(forMs)).toBeLessThan(3_000)
   }
 
-  test('without the bucket, also after a restart of all, and after one has left', async () => {
-    const deployment = await deployed(3)
-    const { pods, service } = deployment
-    deployment.denyBucket(pods, 'refuses')
-    await expectSteadyWrites(deployment, 25_000)
-    await Promise.all(pods.map((pod) => deployment.restart(pod)))
-    await service.timeToWrite(5_000)
-    await deployment.retire([pods[0]!])
-
-    await expectSteadyWrites(deployment, 25_000)
-  })
-
-  test('without a member, and later without the bucket once the head omits that', async () => {
+  test('without a member', async () => {
     const deployment = await deployedWithObserver({ replaceAfterMs: 25_000 })
     deployment.service.lose(deployment.pods[1]!)
+
     await expectSteadyWrites(deployment, 30_000)
-    deployment.denyBucket(deployment.pods)
-
-    await expectSteadyWrites(deployment, 25_000)
   })
 
-  test('after a failover, before the bucket has answered', async () => {
-    const deployment = await deployed(3)
-    const { pods, service, world } = deployment
-    await world.advance(20_000)
-    deployment.denyBucket(pods)
-    service.lose(pods[0]!)
-    await world.advance(100)
-
-    expect(await service.timeToWrite(30_000)).toBeLessThan(3_000)
-  })
-
-  test('without the bucket once all members follow again', async () => {
+  test('by itself once the bucket is back, also after a restart of all', async () => {
     const deployment = await deployed(3)
     const { pods, world } = deployment
-    isolateVoters(deployment)
-    deployment.denyBucket(pods)
+    deployment.denyBucket(pods, 'refuses')
     await world.advance(25_000)
+    await Promise.all(pods.map((pod) => deployment.restart(pod)))
+    await world.advance(5_000)
     expect(pods.map(waitOf)).not.toContain(undefined)
-    world.heal()
-    await deployment.settle(5_000)
+    deployment.denyBucket([])
+    await deployment.settle(10_000)
 
     expect(ownersIn(deployment)).toHaveLength(1)
-  })
-
-  test('without the bucket once all members follow again, and one has waited for it', async () => {
-    const deployment = await deployed(3)
-    const { world } = deployment
-    isolateVoters(deployment)
-    await world.advance(12_000)
-    world.heal()
-    await world.advance(3_000)
-
-    await expectSteadyWrites(deployment, 20_000)
   })
 
   test('under a voter that reaches the bucket', async () => {
@@ -233,7 +198,6 @@ describe('the service continues', () => {
     deployment.denyBucket(pods, 'refuses')
     world.vanish(pods[2]!.replica)
     const added = await service.add()
-    // Soon after the lease has run out. A leader whose uploads fail also hands over, but only after 30 s.
     await world.until(
       'its lead',
       () => world.leader === added.replica && added.replica.isReady,

@@ -1,5 +1,4 @@
-/** U2, U7 and U8: failures that follow each other make no second owner. The warden fails each scenario with an overlap. */
-import { entriesFolder } from '@conclave/storage'
+/** U1 and U2: failures that follow each other make no second owner. The warden fails each scenario with an overlap. */
 import { describe, expect, test } from 'vitest'
 import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'
@@ -67,94 +66,13 @@ describe('a replica whose bucket fails', () => {
     },
   )
 
-  test('B6: stops serving when a listing names its successor, although its own reads hang', async () => {
-    const deployment = await deployed(1)
-    const { world, bucket, service, warden, pods } = deployment
-    const old = pods[0]!
-    // Without the bucket, nothing tells the old owner of the takeover.
-    warden.isStrict = false
-    deployment.denyBucket(pods)
-    deployment.cutOff([await service.add()])
-    await replaced(deployment, 100_000)
-    expect(old.replica.isReady).toBe(true)
-
-    // A listing asks for the head and the entries together. All other requests for the head still get no answer in time.
-    let listedMs = -Infinity
-    bucket.outageOf = (pod, key) => {
-      if (pod === old && key === entriesFolder) listedMs = world.nowMs
-      return undefined
-    }
-    bucket.delayMsOf = (pod, key) =>
-      pod === old && key === 'head' && world.nowMs > listedMs + bucket.maxDelayMs ? 60_000 : 0
-
-    await world.until('the old owner stops', () => !old.replica.isReady, 15_000)
-  })
-
-  test('forgets an outage that was long ago', async () => {
-    const deployment = await deployed(1)
-    const { world, service, pods } = deployment
-    deployment.denyBucket(pods, 'refuses')
-    for (const upMs of [15_000, 0]) {
-      service.crash(pods[0]!)
-      await world.sleep(600_000)
-      await service.start(pods[0]!)
-      await world.advance(upMs)
-    }
-
-    expect(await service.timeToWrite(30_000)).toBeGreaterThan(18_000)
-  })
-
-  test('serves at once after a quick restart, and after a long stop despite a watchdog', async () => {
-    const deployment = await deployed(1)
-    const { world, service, pods } = deployment
-    deployment.denyBucket(pods, 'refuses')
-    const restartAfter = async (ms: number): Promise<void> => {
-      service.crash(pods[0]!)
-      await world.advance(ms)
-      await service.start(pods[0]!)
-    }
-    await restartAfter(20_000)
-    expect(await service.timeToWrite(30_000)).toBeLessThan(3_000)
-    await restartAfter(60_000)
-    deployment.watchOver(pods, 9_000)
-
-    expect(await service.timeToWrite(30_000)).toBeGreaterThan(18_000)
-  })
-})
-
-describe('with bucketOutage=stop', () => {
   test('the replicas pause before a new one takes over, and say why', async () => {
-    const deployment = await deployed(3, { bucketOutage: 'stop' })
+    const deployment = await deployed(3)
     const { service, pods } = deployment
     deployment.denyBucket(pods, 'refuses')
     deployment.cutOff([await service.add()])
     await replaced(deployment)
 
-    for (const pod of pods) expect(waitOf(pod)).toContain('bucketOutage is stop')
-  })
-
-  test('a failover does not wait for the bucket', async () => {
-    const deployment = await deployed(3, { bucketOutage: 'stop' })
-    const { service, world, pods } = deployment
-    deployment.denyBucket(pods)
-    service.lose(pods[0]!)
-    await world.advance(100)
-
-    expect(await service.timeToWrite(30_000)).toBeLessThan(3_000)
-  })
-
-  test('a leader does not inherit a lease that pings have renewed', async () => {
-    const deployment = await deployed(1)
-    const { service, world, pods } = deployment
-    const next = await service.add({ bucketOutage: 'stop' })
-    await deployment.settle()
-    deployment.denyBucket(deployment.pods, 'refuses')
-    await world.advance(20_000)
-    await deployment.retire(pods)
-    await world.advance(1_000)
-    expect(waitOf(next)).toContain('bucketOutage is stop')
-    deployment.denyBucket([])
-
-    expect(await service.timeToWrite(30_000)).toBeLessThan(4_000)
+    for (const pod of pods) expect(waitOf(pod)).toContain('file:///memory')
   })
 })

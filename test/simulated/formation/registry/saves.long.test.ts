@@ -1,74 +1,98 @@
-/** B12 and B13: writes that wait for the bucket, and processes that end without `close()`. */
+/** B12 and B15: writes wait for the shared storage, and survive the loss of all replicas. */
 import type { Session } from 'conclave'
 import { describe, expect, test } from 'vitest'
 import { savedUpToIn } from '../../../../packages/core/src/formation/archive/head/own-data.ts'
-import { headKey } from '../../../../packages/storage/src/archive/head-file.ts'
-import { DurableWork } from '../archive/durable-work.ts'
-import { factsOf } from '../recovery/referee.ts'
 import type { Pod } from '../recovery/service.ts'
 import { create, has } from '../recovery/steps.ts'
 import { viewOf } from '../oracle.ts'
 import { newWorld } from '../steps.ts'
 import { Deployment } from './deployment.ts'
-import { deployed, deployedWithObserver, ownersIn, replaced } from './steps.ts'
+import { deployed, onDatabase, ownersIn, replaced } from './steps.ts'
 
 const sessionOn = ({ replica }: Pod): Promise<Session> => replica.peer.session()
-const rolesIn = (pod: Pod): unknown => factsOf(pod).configuration?.members.map(({ role }) => role)
 
-/** Makes a write, and returns how long it takes until that is confirmed. */
-async function save(
-  { world, bucket }: Deployment,
-  session: Session,
-  timeoutMs = 30_000,
-): Promise<number> {
-  const { stat } = await session.create('/saved-', '', { sequential: true })
+/** Makes a write, and returns how long it takes. The auditor checks that it is stored by then. */
+async function save({ world }: Deployment, session: Session, timeoutMs = 30_000): Promise<number> {
   const sinceMs = world.nowMs
+  await session.create('/saved-', '', { sequential: true, timeoutMs })
   await session.saved({ timeoutMs })
-  expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
   return world.nowMs - sinceMs
 }
 
-describe('a save', () => {
-  test('is quick on every replica, and callers share two requests in 1.1 s', async () => {
-    const deployment = await deployed(3)
-    const { world, bucket, pods } = deployment
-    const sessions = await Promise.all(pods.map(sessionOn))
-    const endMs = world.nowMs + 20_000
-    bucket.requestCount = 0
-    const work = async (session: Session): Promise<void> => {
-      while (world.nowMs < endMs) expect(await save(deployment, session)).toBeLessThan(1_500)
-    }
-    await Promise.all(sessions.map(work))
+/** Loses all replicas with their directories, and returns the one that takes over. */
+async function successor(deployment: Deployment): Promise<Pod> {
+  const { service, world, pods } = deployment
+  for (const pod of pods) service.lose(pod)
+  deployment.calmDown()
+  const next = await service.add()
+  await world.advance(1_000)
+  await deployment.settle()
+  return next
+}
 
-    expect(bucket.requestCount).toBeLessThanOrEqual(40)
+describe('a write', () => {
+  test('is quick on every replica, and callers share the appends', async () => {
+    const deployment = await deployed(3)
+    const { bucket, pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    bucket.requestCount = 0
+    const writers = sessions.flatMap((session) => Array<Session>(30).fill(session))
+    const times = await Promise.all(writers.map((session) => save(deployment, session)))
+
+    expect(Math.max(...times)).toBeLessThan(300)
+    expect(bucket.requestCount).toBeLessThanOrEqual(10)
   })
 
-  test('waits for the head, and a follower says why', async () => {
+  test('waits for the storage, is invisible meanwhile, and commits afterwards', async () => {
     const deployment = await deployed(2)
-    const { world, bucket, pods } = deployment
+    const { world, pods } = deployment
     const session = await sessionOn(pods[1]!)
-    await save(deployment, session)
-    bucket.outageOf = (_, key) => (key === headKey ? 'read-only' : undefined)
+    deployment.denyBucket(pods, 'read-only')
 
-    await expect(save(deployment, session, 5_000)).rejects.toMatchObject({
+    await expect(session.create('/late', '', { timeoutMs: 5_000 })).rejects.toMatchObject({
       outcome: 'unknown',
-      message: expect.stringContaining('file:///memory: 503') as unknown,
     })
+    expect(pods.filter((pod) => has(pod, '/late'))).toEqual([])
     deployment.denyBucket([])
-    await world.advance(3_000)
+    await world.advance(8_000)
+    expect(pods.filter((pod) => has(pod, '/late'))).toHaveLength(2)
     expect(viewOf(pods[1]!.replica).archive?.saveFailure).toBeUndefined()
   })
 
-  test('is asked of the next leader', async () => {
+  test('that a new leader inherits is saved before anybody sees it', async () => {
     const deployment = await deployed(3)
     const { world, service, pods } = deployment
-    const sessions = await Promise.all(pods.slice(1).map(sessionOn))
-    deployment.denyBucket([pods[0]!])
-    const saving = Promise.all(sessions.map((one) => save(deployment, one)))
+    const session = await sessionOn(pods[1]!)
+    deployment.denyBucket(pods, 'refuses')
+    session.create('/inherited').catch(() => undefined)
     await world.advance(500)
     service.lose(pods[0]!)
+    await world.advance(5_000)
+    expect(has(pods[1]!, '/inherited')).toBe(false)
+    deployment.denyBucket([])
+    await world.until('its commit', () => has(pods[1]!, '/inherited'), 8_000)
 
-    expect(Math.max(...(await saving))).toBeLessThan(4_000)
+    expect(has(await successor(deployment), '/inherited')).toBe(true)
+  })
+
+  test.each([
+    ['a bucket', deployed, 1],
+    ['a database', onDatabase, 2],
+  ])('on %s survives the loss of all replicas right after its answer', async (_, start, count) => {
+    const deployment = await start(count)
+    await create(deployment.pods.at(-1)!, '/last')
+
+    expect(has(await successor(deployment), '/last')).toBe(true)
+  })
+
+  test('moves the lead to a voter that reaches the database', async () => {
+    const deployment = await onDatabase(2)
+    const { world, service, pods } = deployment
+    deployment.denyBucket([pods[0]!], 'refuses')
+    await world.advance(100)
+
+    expect(await service.timeToWrite(10_000)).toBeLessThan(5_000)
+    expect(world.leader).toBe(pods[1]!.replica)
   })
 
   test('does not wait for a snapshot, whose chain has all writes in the end', async () => {
@@ -77,9 +101,9 @@ describe('a save', () => {
     const session = await sessionOn(pods[0]!)
     const { id } = bucket.head!.chain!
     bucket.delayMsOf = (_, key) => (key.includes('snapshot') ? 4_500 : 0)
-    for (let count = 0; count < 120 && bucket.head?.chain?.id === id; count += 1)
+    for (let count = 0; count < 400 && bucket.head?.chain?.id === id; count += 1)
       expect(await save(deployment, session)).toBeLessThan(1_500)
-    expect(bucket.head?.chain).toMatchObject({ runCount: 1 })
+    expect(bucket.head?.chain?.id).not.toBe(id)
     deployment.calmDown()
     service.lose(pods[0]!)
     await service.add()
@@ -88,23 +112,66 @@ describe('a save', () => {
     await deployment.settle()
   })
 
-  test('is never confirmed to a second owner, which starts no durable run', async () => {
+  test('of a replaced owner is never confirmed', async () => {
     const deployment = await deployed(1)
-    const { world, service, auditor, warden, pods } = deployment
-    warden.isStrict = false
-    new DurableWork(service, auditor)
+    const { world, service, pods } = deployment
     const session = await sessionOn(pods[0]!)
-    await world.advance(10_000)
     deployment.denyBucket(pods, 'refuses')
+    const saving = save(deployment, session, 120_000).catch((error: unknown) => error)
     deployment.cutOff([await service.add()])
     await replaced(deployment)
-    const saving = save(deployment, session).catch((error: unknown) => error)
-    await world.advance(15_000)
     deployment.denyBucket([])
     await world.advance(20_000)
 
-    expect(world.covered).toEqual(expect.arrayContaining(['a second owner', 'a durable run']))
     expect(await saving).toMatchObject({ outcome: 'unknown' })
+  })
+
+  test.each([
+    ['a bucket', deployed],
+    ['a database', onDatabase],
+  ])('to %s that arrives after the takeover is never confirmed', async (_, start) => {
+    const deployment = await start(1)
+    const { world, service, bucket, pods } = deployment
+    const session = await sessionOn(pods[0]!)
+    bucket.uploadMs = 300
+    const saving = save(deployment, session, 120_000).catch((error: unknown) => error)
+    await world.advance(100)
+    const wake = service.suspend(pods[0]!)
+    bucket.uploadMs = 0
+    deployment.cutOff([await service.add()])
+    await replaced(deployment)
+    wake()
+    await world.advance(20_000)
+
+    expect(await saving).toMatchObject({ outcome: 'unknown' })
+  })
+
+  test('that a replaced pair has left unsaved reaches none of its sessions', async () => {
+    const deployment = await onDatabase(2)
+    const { world, service, pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    deployment.denyBucket(pods, 'refuses')
+    const savings = sessions.map((one) => save(deployment, one, 120_000).catch(() => 'failed'))
+    deployment.cutOff([await service.add()])
+    await replaced(deployment)
+    deployment.denyBucket([])
+    await world.advance(20_000)
+
+    expect(await Promise.all(savings)).toEqual(['failed', 'failed'])
+  })
+
+  test('that only the leader has is not appended', async () => {
+    const deployment = await onDatabase(3)
+    const { world, bucket, pods } = deployment
+    const session = await sessionOn(pods[0]!)
+    const { onStored } = bucket
+    let storedUpTo = 0
+    bucket.onStored = (last, pod) => onStored((storedUpTo = last), pod)
+    deployment.cutOff([pods[0]!])
+    session.create('/alone').catch(() => undefined)
+    await world.advance(400)
+
+    expect(storedUpTo).toBeLessThanOrEqual(pods[0]!.replica.inside.started.core.replica.lastApplied)
   })
 
   test('counts no write of a chain that is being rewound', async () => {
@@ -130,131 +197,62 @@ describe('a save', () => {
   })
 })
 
-describe('an exit', () => {
-  test.each([1, 2, 3])(
-    'of all loses nothing, and leaves the head open: %i replicas',
-    async (count) => {
-      const deployment = await deployed(count)
-      const { world, service, auditor, bucket, pods } = deployment
-      world.writeMs = 10
-      await world.advance(1_100)
-      const sinceMs = world.nowMs
-      await deployment.exit(pods, 20)
-      expect(world.nowMs - sinceMs).toBeLessThan(1_000)
-      expect(bucket.head?.isClosed).toBe(false)
-      world.writeMs = 1_000
-      auditor.require()
-      await service.add()
+describe('the sessions', () => {
+  test('of a pair outlast an outage of the database of 45 s', async () => {
+    const deployment = await onDatabase(2)
+    const { world, pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    deployment.denyBucket(pods, 'refuses')
+    await world.advance(45_000)
+    deployment.denyBucket([])
+    await deployment.settle(10_000)
 
-      await deployment.settle()
-    },
-  )
-
-  test.each([0, 1])(
-    'of one of two does not stop the other after a rollout: replica %i',
-    async (index) => {
-      const deployment = await deployed(2)
-      await deployment.rollOut()
-      await deployment.exit([deployment.pods[index]!])
-
-      expect(await deployment.service.timeToWrite(10_000)).toBeLessThan(2_000)
-      expect(ownersIn(deployment)).toHaveLength(1)
-    },
-  )
-
-  test('of a voter beside an observer waits until its vote has moved', async () => {
-    const deployment = await deployedWithObserver()
-    const { service, world, pods } = deployment
-    await deployment.exit(pods.filter(({ replica }) => replica === world.leader))
-
-    expect(await service.timeToWrite(10_000)).toBeLessThan(2_000)
+    expect(sessions.filter(({ alive }) => alive.aborted)).toEqual([])
     expect(ownersIn(deployment)).toHaveLength(1)
   })
 
-  test('of the only voter hands over even without the bucket, and keeps it a member', async () => {
-    const deployment = await deployed(2)
-    const { service, pods } = deployment
-    deployment.denyBucket(pods)
-    await create(pods[0]!, '/last')
-    await service.exit(pods[0]!)
-    await service.timeToWrite(2_000)
-    expect(rolesIn(pods[1]!)).toEqual(['observer', 'voter'])
-    await service.start(pods[0]!)
-    await deployment.settle(5_000)
+  test('of a pair that is cut off are given up before its successor expires them', async () => {
+    const deployment = await onDatabase(2)
+    const { world, service, pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    deployment.denyBucket(pods, 'refuses')
+    deployment.cutOff([await service.add()])
+    await replaced(deployment, 15_000)
+    await world.advance(80_000)
 
-    expect(has(pods[0]!, '/last')).toBe(true)
+    expect(world.covered).toContain('a live session that the successor keeps')
+    expect(sessions.map(({ state }) => state)).not.toContain('connected')
   })
 
-  test('of one of three saves its writes, and changes no member', async () => {
-    const { service, bucket, pods } = await deployed(3)
-    const { configuration } = factsOf(pods[0]!)
-    const { stat } = await (await sessionOn(pods[2]!)).create('/last')
-    bucket.uploadMs = 500
-    await service.exit(pods[2]!)
+  test('are not kept from a database that has lost commits, until it has them again', async () => {
+    const deployment = await onDatabase(1)
+    const { world, bucket, pods } = deployment
+    const dump = bucket.dump()
+    await create(pods[0]!, '/forgotten')
+    bucket.uploadMs = 3_000
+    deployment.goBack(dump)
+    const { counter } = bucket.head!
+    await world.until('a renewal', () => bucket.head!.counter > counter, 5_000)
+    expect(bucket.head?.profile?.holdMs).toBeUndefined()
+    bucket.uploadMs = 0
 
-    expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
-    expect(factsOf(pods[0]!).configuration).toEqual(configuration)
+    await world.until('a short hold', () => bucket.head?.profile?.holdMs === 12_000, 15_000)
   })
 
-  test('of two scripts leaves the votes to the service', async () => {
-    const deployment = await deployed(3)
-    const { service, world, pods } = deployment
-    // They run on for a while, as with slow listeners of the exit.
-    for (const { replica } of pods.slice(1)) void replica.inside.started.driver.prepareExit()
-    await world.advance(2_000)
-    expect(factsOf(pods[0]!).configuration?.version).toBeLessThan(8)
-    for (const pod of pods.slice(1)) service.lose(pod)
-
-    expect(await service.timeToWrite(10_000)).toBeLessThan(2_000)
-  })
-
-  test('with volumes keeps its vote', async () => {
-    const { service, pods } = await deployed(3, { discover: () => [], volumes: true, bootstrap: 2 })
-    await Promise.all(pods.slice(1).map((pod) => service.exit(pod)))
-
-    expect(rolesIn(pods[0]!)).toEqual(['voter', 'voter', 'voter'])
-  })
-
-  test('of the only replica holds back writes, but suspends no session of another process', async () => {
-    const deployment = await deployed(1)
-    const { world, pods } = deployment
-    const session = await pods[0]!.replica.peer.session({ sessionTimeoutMs: 3_000 })
-    deployment.denyBucket(pods)
-    void pods[0]!.replica.inside.started.driver.prepareExit()
-    await world.advance(100)
-
-    await expect(session.create('/late', '', { timeoutMs: 3_500 })).rejects.toMatchObject({
-      code: 'TIMEOUT',
-    })
-    expect(session.state).toBe('connected')
-  })
-
-  test('without a quorum says that its writes are not saved', async () => {
-    const { service, world, pods } = await deployedWithObserver()
-    service.lose(pods[0]!)
-    await world.advance(5_000)
-    const exiting = pods[1]!.replica.inside.started.driver.prepareExit()
-    await world.advance(10)
-
-    expect(await exiting).toBe('the ensemble has no leader')
-  })
-
-  test('that is cancelled lets the replica serve again', async () => {
-    const { service, world, pods } = await deployed(1)
-    const { driver } = pods[0]!.replica.inside.started
-    void driver.prepareExit()
+  test.each([
+    [1, 15_000],
+    [2, 75_000],
+  ])('of %i lost replicas keep their ephemerals for a while', async (count, withinMs) => {
+    const deployment = await onDatabase(count)
+    const { world, service, pods } = deployment
+    await (await sessionOn(pods[0]!)).create('/held', '', { mode: 'ephemeral' })
+    for (const pod of pods) service.lose(pod)
+    const next = await service.add()
     await world.advance(500)
-    driver.cancelExit()
 
-    expect(await service.timeToWrite(10_000)).toBeLessThan(2_000)
-  })
-
-  test('does not wait in a process that has never had a leader', async () => {
-    const deployment = await deployed(2)
-    const { world, service } = deployment
-    const sinceMs = world.nowMs
-    await deployment.exit([await service.add()])
-
-    expect(world.nowMs - sinceMs).toBeLessThan(200)
+    expect(await service.timeToWrite(30_000)).toBeLessThan(15_000)
+    await world.advance(withinMs - 10_000)
+    expect(has(next, '/held')).toBe(true)
+    await world.until('their end', () => !has(next, '/held'), 10_000)
   })
 })

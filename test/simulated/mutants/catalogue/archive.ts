@@ -20,7 +20,7 @@ const rows: readonly Row[] = [
   [
     'B1',
     'the head closes before the last writes are uploaded',
-    'tenure',
+    'ownership/tenure',
     '(chain?.end.last ?? 0) >= marker.zxid',
     'true',
     'an orderly stop loses nothing',
@@ -28,7 +28,7 @@ const rows: readonly Row[] = [
   [
     'B1',
     'a closed marker does not pause a later leader',
-    'pauses',
+    'ownership/pauses',
     'leads || !marker.hasLaterSession',
     'false',
     'replicas that return after a closed head',
@@ -36,7 +36,7 @@ const rows: readonly Row[] = [
   [
     'B2',
     'a survivor beats a newer chain',
-    'own-data',
+    'head/own-data',
     'head.chain.end.last - closedAt) > 0',
     '0) > 0',
     'the chain beats a survivor',
@@ -44,7 +44,7 @@ const rows: readonly Row[] = [
   [
     'B2',
     'an older chain beats a survivor',
-    'own-data',
+    'head/own-data',
     'head.chain.end.last - closedAt) > 0',
     '1) > 0',
     'the log of a survivor beats the chain',
@@ -52,7 +52,7 @@ const rows: readonly Row[] = [
   [
     'B2',
     'the generation of a rewind is ignored',
-    'own-data',
+    'head/own-data',
     'head.generation - generation || ',
     '',
     'an operator rewinds the head',
@@ -60,7 +60,7 @@ const rows: readonly Row[] = [
   [
     'B3',
     'an open head is claimed without the hold',
-    'claim',
+    'ownership/claim',
     'Math.max(headHoldMs, sessionsMs)',
     'sessionsMs',
     'does not begin while the first reaches the bucket',
@@ -68,7 +68,7 @@ const rows: readonly Row[] = [
   [
     'B3',
     'a claim does not outwait the sessions',
-    'claim',
+    'ownership/claim',
     'Math.max(headHoldMs, sessionsMs)',
     'headHoldMs',
     'outwaits the longest session',
@@ -76,7 +76,7 @@ const rows: readonly Row[] = [
   [
     'B4',
     'a restore after a crash skips no epochs',
-    'own-data',
+    'head/own-data',
     '(head.isClosed ? 1 : epochsSkippedAfterCrash)',
     '1',
     'wait for the hold, and skip epochs',
@@ -84,7 +84,7 @@ const rows: readonly Row[] = [
   [
     'B4',
     'an orderly stop uses up many epochs',
-    'own-data',
+    'head/own-data',
     '(head.isClosed ? 1 : epochsSkippedAfterCrash)',
     'epochsSkippedAfterCrash',
     'uses up few epochs',
@@ -92,7 +92,7 @@ const rows: readonly Row[] = [
   [
     'B5',
     'chains without a head pass for an empty bucket',
-    'claim',
+    'ownership/claim',
     "if (head === null && reading.hasChains) return { type: 'head-missing' }",
     '',
     'whose head was deleted',
@@ -100,7 +100,7 @@ const rows: readonly Row[] = [
   [
     'B5',
     'empty replicas restore the data of another name',
-    'own-data',
+    'head/own-data',
     'return head.name !== name',
     'return false',
     'with another name',
@@ -108,7 +108,7 @@ const rows: readonly Row[] = [
   [
     'B6',
     'only the leader that has read the head stops',
-    'tenure',
+    'ownership/tenure',
     'if (head !== null && !isPaused) marker.propose(closedMarkerOf(data, head))',
     '',
     'also under its next leader',
@@ -116,7 +116,7 @@ const rows: readonly Row[] = [
   [
     'B5',
     'a deleted head is replaced by one without a chain',
-    'tenure',
+    'ownership/tenure',
     'if (chain !== null) this.#takeOver(',
     'this.#takeOver(',
     'replaces a head that was deleted',
@@ -148,7 +148,7 @@ const rows: readonly Row[] = [
   [
     'B4',
     'a recovered survivor serves before the head has its epoch',
-    'pauses',
+    'ownership/pauses',
     "contact !== 'failed'",
     'false',
     'gives out no token before the head has its epoch',
@@ -156,7 +156,7 @@ const rows: readonly Row[] = [
   [
     'B2',
     'a replaced ensemble beats the uploads of its successor by a higher epoch',
-    'own-data',
+    'head/own-data',
     ' || isOvertaken(head, data)',
     '',
     'although the first has reached a higher epoch',
@@ -172,7 +172,7 @@ const rows: readonly Row[] = [
   [
     'B1',
     'an idle leader keeps a chain whose snapshot was deleted',
-    'uploads',
+    'saving/uploads',
     ' && !this.isIncomplete(chain)',
     '',
     'replaces a chain whose',
@@ -196,7 +196,7 @@ const rows: readonly Row[] = [
   [
     'B8',
     'corrupt stores start empty',
-    'own-data',
+    'head/own-data',
     'head.chain !== null && head.lineage',
     'head.lineage',
     'wait beside a head',
@@ -204,7 +204,7 @@ const rows: readonly Row[] = [
   [
     'B8',
     'any chain passes for that of a corrupt store',
-    'own-data',
+    'head/own-data',
     ' && head.lineage.includes(ensembleId)',
     '',
     'wait beside a head',
@@ -212,7 +212,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'a closed head needs all replicas',
-    'applicant',
+    'ownership/applicant',
     'head.isClosed ? 1 :',
     'head.isClosed ? Infinity :',
     'with one replica after an orderly stop',
@@ -220,7 +220,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'an open head needs more replicas than it had',
-    'applicant',
+    'ownership/applicant',
     'profileOf(head)?.replicaCount ?? Infinity',
     'Infinity',
     'as many replicas as it had',
@@ -228,7 +228,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'the profile of another epoch counts',
-    'own-data',
+    'head/own-data',
     'profile?.epoch === epoch',
     'true',
     'that an older version has left',
@@ -268,7 +268,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'one replica restores although the others may keep their disks',
-    'applicant',
+    'ownership/applicant',
     ' || !this.#parts.options.replacesData',
     '',
     'waits for the others without',
@@ -284,7 +284,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'a restart begins the hold again',
-    'head-watch',
+    'head/head-watch',
     'stored ?? blank',
     'blank',
     'a probe restarts its replicas',
@@ -292,7 +292,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'a restarted replica outwaits its own claim',
-    'claim',
+    'ownership/claim',
     '?.ensembleId, stored]',
     '?.ensembleId]',
     'takes up its own claim',
@@ -300,7 +300,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'the hold outlasts an outage',
-    'head-watch',
+    'head/head-watch',
     'this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })',
     '',
     'begins its hold again',
@@ -308,7 +308,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'the hold outlasts a change during a restart',
-    'head-watch',
+    'head/head-watch',
     'before.version === version',
     'before.version === version || this.head === undefined',
     'begins its hold again',
@@ -316,7 +316,7 @@ const rows: readonly Row[] = [
   [
     'B10',
     'a replica without the secret claims at once',
-    'claim',
+    'ownership/claim',
     'ownerSilentMs < strangerHoldMs',
     'false',
     'lets the service go first',
@@ -324,7 +324,7 @@ const rows: readonly Row[] = [
   [
     'B10',
     'a replica without the secret waits for ever',
-    'claim',
+    'ownership/claim',
     'ownerSilentMs < strangerHoldMs',
     'true',
     'after five minutes',
@@ -332,7 +332,7 @@ const rows: readonly Row[] = [
   [
     'B10',
     'a new secret waits after a full stop',
-    'claim',
+    'ownership/claim',
     'return hasSeenOwnerAlive &&',
     'return',
     'a new secret after a full stop',
@@ -340,7 +340,7 @@ const rows: readonly Row[] = [
   [
     'B10',
     'an owner without secrets delays others',
-    'claim',
+    'ownership/claim',
     'if (owners.length === 0) return false',
     '',
     'does not wait if it',
@@ -348,15 +348,15 @@ const rows: readonly Row[] = [
   [
     'B10',
     'a rewind lets a replica without the secret in',
-    'rewind',
-    '{ ...profile, epoch, savedUpToMs: 0 }',
+    'head/rewind',
+    '{ ...profile, epoch, savedUpToMs: 0, holdMs: undefined }',
     'profile',
     'lets the service go first',
   ],
   [
     'B11',
     'a drill claims the head',
-    'claim',
+    'ownership/claim',
     "origin === 'file' &&",
     'false &&',
     'stays out for good',
@@ -364,7 +364,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'a drill is not marked',
-    'tenure',
+    'ownership/tenure',
     "origin: 'drill' }",
     "origin: 'file' }",
     'stays out for good',
@@ -372,7 +372,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'every restored file passes for a drill',
-    'claim',
+    'ownership/claim',
     ' && this.#parts.watch.hasSeenOwnerAlive',
     '',
     'replaces the newer chain',
@@ -380,7 +380,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'a newer chain is replaced in silence',
-    'own-data',
+    'head/own-data',
     'logStart < head.chain.end.last',
     'false',
     'replaces the newer chain',
@@ -396,7 +396,7 @@ const rows: readonly Row[] = [
   [
     'B9',
     'a leader that stops opens the head that its predecessor has closed',
-    'tenure-states',
+    'ownership/tenure-states',
     'facts.isClosing && facts.wasClosed',
     'false',
     'stops before it has served',
@@ -420,7 +420,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'a chain with a higher epoch beats a restored file',
-    'own-data',
+    'head/own-data',
     'Math.max(last, replaced)',
     'last',
     'an earlier restore of the same file',
@@ -428,7 +428,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'an earlier restore passes for the successor of a file',
-    'own-data',
+    'head/own-data',
     "originOf(data, { lineage }) === 'file'",
     'false',
     'an earlier restore of the same file',
@@ -436,7 +436,7 @@ const rows: readonly Row[] = [
   [
     'B11',
     'a restored file passes for an older copy of the disks',
-    'tenure',
+    'ownership/tenure',
     'Math.max(this.#inheritedLast, replaced)',
     'this.#inheritedLast',
     'an earlier restore of the same file',

@@ -10,7 +10,7 @@ const ofRules: readonly (readonly [...Row, found: InTests])[] = [
   [
     'B3: a head in use is claimed only after the hold',
     'a claim comes 15 s early',
-    'archive/claim',
+    'archive/ownership/claim',
     'if (overMs < 0) return',
     'if (overMs < -15_000) return',
     inScenario('owners', 'pause before a new one'),
@@ -18,23 +18,15 @@ const ofRules: readonly (readonly [...Row, found: InTests])[] = [
   [
     "B3: a head is claimed only after its owner's sessions",
     'a closed head is claimed at once',
-    'archive/claim',
+    'archive/ownership/claim',
     '=== 0) return sessionsMs',
     '=== 0) return 0',
     inScenario('waits', 'leaves the service'),
   ],
   [
-    'U1: a claimant outwaits the lease and then the longest session',
-    'a claimant waits for a long session beside the lease, not after it',
-    'archive/claim',
-    '= claimAfterMs + Math.max(',
-    '= Math.max(',
-    inScenario('lease', 'only in the logs'),
-  ],
-  [
     'U1: a leader serves only under a lease',
     'a lease that has expired is held',
-    'archive/lease',
+    'archive/ownership/lease',
     'return this.leftMs > 0 &&',
     'return this.leftMs >= 0 &&',
     inScenario('lease', 'and say why'),
@@ -42,42 +34,10 @@ const ofRules: readonly (readonly [...Row, found: InTests])[] = [
   [
     'U1: the lease covers every session',
     'only an expired lease pauses a leader',
-    'archive/pauses',
+    'archive/ownership/pauses',
     'lease?.isHeld === false',
     'lease?.leftMs === 0',
     inScenario('lease', 'begins after the cut'),
-  ],
-  [
-    'U8: only the head has renewed the lease',
-    'the setting applies to followers instead of leaders',
-    'archive/lease',
-    "stopsInOutage && this.#parts.zab.role === 'leader'",
-    "stopsInOutage && this.#parts.zab.role !== 'leader'",
-    inScenario('owners', 'pause before a new one'),
-  ],
-  [
-    'U9: a peer echoes a ping only without a hold',
-    'a follower deletes its hold only on disk',
-    'archive/head-watch',
-    'this.#note(blank)\n    this.#file',
-    'this.#file',
-    inScenario('lease', 'once all members follow again, and one has waited'),
-  ],
-  [
-    "B12: only the ensemble's own head saves a write",
-    'a leader that claims the head counts its chain as saved',
-    'archive/tenure',
-    '    uploads.forget()\n    const isPaused',
-    '    uploads.forget()\n    if (head !== null) this.savedUpTo = savedUpToIn(head)\n    const isPaused',
-    inScenario('saves', 'never confirmed to a second owner'),
-  ],
-  [
-    'B12: the head names every saved write',
-    'everything that is applied counts as saved',
-    'archive/tenure',
-    'this.savedUpTo = savedUpToIn(head)',
-    'this.savedUpTo = this.#parts.replica().lastApplied',
-    inScenario('saves', 'waits for the head'),
   ],
 ]
 
@@ -126,13 +86,6 @@ const ofTimes: readonly Row[] = [
     'afterFailureMs = pollMs',
   ],
   [
-    'U7: an ensemble lapses before it is replaced',
-    'an ensemble lapses after two holds',
-    'archive/timing',
-    'lapseMs = headHoldMs',
-    'lapseMs = 2 * headHoldMs',
-  ],
-  [
     'U4: an address stays listed between two lookups',
     'a sparing peer forgets its listing',
     'support/timing',
@@ -152,13 +105,6 @@ const ofTimes: readonly Row[] = [
     'support/timing',
     'closingHoldMs = 20_000',
     'closingHoldMs = 28_000',
-  ],
-  [
-    'U15: a claimant of a final head outwaits a usual session',
-    'a final head is claimed within the sessions',
-    'archive/timing',
-    'finalHoldMs = 12_000',
-    'finalHoldMs = 9_000',
   ],
 ]
 

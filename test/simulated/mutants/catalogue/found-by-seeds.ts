@@ -101,23 +101,6 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
     ],
     found: failing(votes, 'the later samples of DNS miss it'),
   },
-  {
-    id: 'X1806',
-    bug: 'a leader serves after a listing has named its successor',
-    origin: '',
-    expects: ['B6'],
-    edits: [
-      {
-        file: `${core}/formation/archive/archiver.ts`,
-        from: 'if (owners !== undefined) this.#tenure?.onListed(owners)',
-        to: '',
-      },
-    ],
-    found: failing(
-      'test/simulated/formation/registry/owners.long.test.ts',
-      'when a listing names its successor',
-    ),
-  },
   ofOneShotWatch(
     'X1807',
     'a watch assumes that an absent root has had no children',

@@ -214,8 +214,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/recovery/hold.ts`,
-        from: 'agreementMs, this.#sessionExpiryMs',
-        to: 'agreementMs, isUrgent ? 0 : this.#sessionExpiryMs',
+        from: '?.hasOwnerEnded === true ? 0 : leftMs',
+        to: '?.hasOwnerEnded === true ? 0 : leftMs',
       },
     ],
     found: failing(interruptions, 'before the longest session'),

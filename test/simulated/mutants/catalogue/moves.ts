@@ -144,8 +144,8 @@ export const moveMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/host/arriving-sessions.ts`,
-        from: 'if (host !== this.#id || requested.sentMs === null) {',
-        to: 'if (host !== this.#id) {',
+        from: 'if (host !== this.host || requested.sentMs === null) {',
+        to: 'if (host !== this.host) {',
       },
     ],
     found: failing(moves, 'S7: after a restart, a peer does not mistake an old move'),

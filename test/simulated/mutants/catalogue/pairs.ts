@@ -11,9 +11,9 @@ type Row = readonly [
   error?: string,
 ]
 
-const votes = 'core/src/formation/archive/casting-vote'
-const identity = 'core/src/formation/archive/head-identity'
-const tenure = 'core/src/formation/archive/tenure'
+const votes = 'core/src/formation/archive/pair/casting-vote'
+const identity = 'core/src/formation/archive/pair/head-identity'
+const tenure = 'core/src/formation/archive/ownership/tenure'
 const policy = 'core/src/formation/membership/policy'
 const reconciler = 'core/src/formation/membership/reconciler'
 const pair = 'core/src/ensemble/pair'
@@ -128,7 +128,7 @@ const rows: readonly Row[] = [
     'no lasting second owner',
     [
       [
-        'core/src/formation/archive/fork',
+        'core/src/formation/archive/pair/fork',
         'this.#seen.round ??= zab.nextRound()',
         'zab.nextRound()',
       ],

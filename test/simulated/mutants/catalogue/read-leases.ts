@@ -83,11 +83,7 @@ export const readLeaseMutants: readonly Mutant[] = [
   mutant(
     'X2208',
     'a commit does not wait for the holders',
-    [
-      `${zab}/broadcast.ts`,
-      'Math.min(this.quorumPosition, this.#leases.receivedByHolders())',
-      'this.quorumPosition',
-    ],
+    [`${zab}/broadcast.ts`, 'this.#leases.receivedByHolders(), unsaved', 'Infinity, unsaved'],
     cutOff,
   ),
   mutant(
@@ -129,8 +125,8 @@ export const readLeaseMutants: readonly Mutant[] = [
     'a new leader does not wait for earlier leases',
     [
       `${zab}/leading.ts`,
-      'if (!state.notedLeases.isEmpty) return',
-      'state.notedLeases.replace([])',
+      'if (!state.notedLeases.isEmpty || this.unsaved',
+      'state.notedLeases.replace([]); if (this.unsaved',
     ],
     cutOff,
   ),

@@ -180,8 +180,9 @@ export class DiscoveredPeers {
   /** Begins a lookup, unless one is running or has begun within `everyMs`. */
   lookUp(nowMs: number, everyMs: number): void {
     const use = this.registryUse
-    const isFirstListing = use === 'list' && this.#lastUse !== use
-    if (this.#isLookingUp || (nowMs - this.#lookupStartedMs < everyMs && !isFirstListing)) return
+    // This withdraws the entry at once. After a crash, it would pass for that of a survivor.
+    const isNewUse = use !== 'search' && this.#lastUse !== use
+    if (this.#isLookingUp || (nowMs - this.#lookupStartedMs < everyMs && !isNewUse)) return
     this.#isLookingUp = true
     this.#lookupStartedMs = nowMs
     this.#lastUse = use

@@ -21,6 +21,8 @@ interface RequestOptions {
 interface WriteOptions extends RequestOptions {
   /** Moves the inherited head and objects to this prefix. */
   readonly keptAs?: string | undefined
+  /** True if no run can end beyond the tail of `reading`. */
+  readonly isTailFinal?: boolean
 }
 
 interface Request extends Pick<RequestOptions, 'onAnswer'> {
@@ -67,7 +69,7 @@ export class HeadAccess {
   /** True if `reading` is the result of a write that this peer has seen succeed, and no more. */
   get isAcknowledged(): boolean {
     const { reading } = this
-    return reading?.head ? reading.version === this.#writtenVersion && !reading.hasTail : false
+    return reading?.head ? reading.version === this.#writtenVersion && !reading.withoutTail : false
   }
 
   /** True if the asker of the request in flight waits for its answer. */
@@ -99,17 +101,22 @@ export class HeadAccess {
     outbox.add({ type: 'read-head', ...proof, ...scope, withinMs })
   }
 
-  /** Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight. */
-  write(head: Head, { withinMs, onAnswer, keptAs }: WriteOptions = {}): void {
+  /**
+   * Replaces the head of `reading`, and raises its counter. Does nothing while a request is in flight.
+   * Until a claim, the owner can confirm a run that begins inside the listed tail. A head that named the tail would hide it (B12).
+   */
+  write(head: Head, { withinMs, onAnswer, keptAs, isTailFinal }: WriteOptions = {}): void {
     const { reading } = this
     if (this.isBusy || reading === undefined) return
     this.#request = { kind: 'write', sentMs: this.#state.nowMs, onAnswer }
     this.written = null
     const [counter, version] =
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
+    const mayGrow =
+      reading.head?.claimant === 0 && reading.head.chain === head.chain && isTailFinal !== true
     this.#state.outbox.add({
       type: 'write-head',
-      head: { ...head, counter },
+      head: { ...head, ...(mayGrow && reading.head && reading.withoutTail), counter },
       version,
       withinMs,
       keptAs,

@@ -325,7 +325,10 @@ export class Claim {
 /** Returns true if the claimant's ensemble will have every session that the owner may still confirm. */
 function mayKeepSessions(head: Head, { data, beginsEnsemble }: Claimant): boolean {
   if (keptGraceOf(head) === undefined) return false
-  return isChainNewer(head, data) || (beginsEnsemble && !isFromOperator(data))
+  if (isChainNewer(head, data)) return true
+  // An ensemble that has lost its claim may have ended them.
+  const hasSessions = data.ensembleId === ownerOf(head) || data.marker?.graceMs !== undefined
+  return beginsEnsemble && hasSessions && !isFromOperator(data)
 }
 
 function occupantOf({ claimant, restorer }: Head): ArchiveBlocker {

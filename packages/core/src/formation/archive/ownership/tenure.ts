@@ -12,7 +12,6 @@
  * rise; B6 an ensemble that has read the head of its successor does not serve; U14 an epoch has one writer of the head;
  * B12 a write is saved only by an acknowledged request of the owner, at its own version of the head; U16 an owner that a database has forgotten takes the head back.
  */
-import type { EnsembleId } from '../../../ids.ts'
 import type { Random } from '../../../random.ts'
 import { graceIn, noHost } from '../../../state/archive-marker.ts'
 import type { Replica } from '../../../state/replica.ts'
@@ -41,6 +40,7 @@ import {
   isFromOperator,
   isHeir,
   joinLineages,
+  keptGraceOf,
   loggedData,
   outdatedGeneration,
   ownerOf,
@@ -156,14 +156,6 @@ export class Tenure {
       : unsaved.savedUpTo
   }
 
-  /** A listing has the head's owners too, and may name a successor while this leader's own request hangs (B6). */
-  onListed(owners: readonly EnsembleId[]): void {
-    const { state, access } = this.#parts
-    if (this.#isDisplaced || !owners.slice(0, -1).includes(state.ensembleId)) return
-    this.#isDisplaced = true
-    access.forget()
-  }
-
   /** `isPaused` is true if the leader does not serve now. */
   step(ending: Ending, isPaused: boolean): void {
     const { state, zab, replica, marker, wallMs } = this.#parts
@@ -276,13 +268,15 @@ export class Tenure {
     return this.#hasWritten(head) && !head.isClosed && writtenMs >= this.#confirmAfterMs
   }
 
-  #isOlderCopy({ chain }: Head, { marker }: OwnData): boolean {
+  #isOlderCopy({ chain, uploader }: Head, { marker, ensembleId }: OwnData): boolean {
+    const { state, lease } = this.#parts
+    if (chain === null) return false
+    if (marker?.generation === outdatedGeneration) return true
     const replaced = marker?.origin === 'file' ? (marker.closedAt ?? 0) : 0
-    return (
-      chain !== null &&
-      (chain.end.last > Math.max(this.#inheritedLast, replaced) ||
-        marker?.generation === outdatedGeneration)
-    )
+    if (chain.end.last > Math.max(this.#inheritedLast, replaced)) return true
+    // The copy may have had elections since, which raise its zxids.
+    const isOwnChain = lease !== null && uploader === ensembleId && chain.end.last > replaced
+    return isOwnChain && !state.history.reaches(chain.end.last)
   }
 
   #isChainFinal(head: Head, data: OwnData): boolean {
@@ -440,6 +434,7 @@ export class Tenure {
   #own(state: OwnerState, head: Head, data: OwnData): void {
     const { access, uploads } = this.#parts
     this.#inheritedLast = Infinity
+    if (access.reading?.head && access.reading.withoutTail) uploads.onTail(head.chain)
     if (state === 'owning') this.#maybeMark(head, data, null)
     if (state === 'closing') this.#maybeMark(head, data, data.last)
     const mayUpload = state !== 'closed' && hasOwnMarker(head, data) && this.#hasWritten(head)
@@ -508,7 +503,7 @@ export class Tenure {
     const { nowMs } = this.#parts.state
     const chain = uploads.chainFor(head)
     const uploader = chain === head.chain ? head.uploader : data.ensembleId
-    const next = { ...this.#renewed(head, data, state === 'closed'), chain, uploader }
+    const next = this.#renewed({ ...head, chain, uploader }, data, state === 'closed')
     const isDue = next.isClosed
       ? !head.isClosed
       : !this.#isConfirmed(head) || nowMs >= access.writtenMs + this.#intervalBetween(head, next)
@@ -534,9 +529,9 @@ export class Tenure {
   }
 
   #write(head: Head, keptAs?: string): void {
-    const { access, lease } = this.#parts
+    const { state, access, lease } = this.#parts
     lease?.onSending(head)
-    access.write(head, { keptAs })
+    access.write(head, { keptAs, isTailFinal: head.chain?.end.last === state.history.end.last })
   }
 
   #intervalBetween(head: Head, next: Head): number {
@@ -548,14 +543,18 @@ export class Tenure {
   }
 
   /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */
-  #renewed(head: Head, { sessionMs = 0 }: OwnData, isClosed: boolean): Head {
+  #renewed(head: Head, data: OwnData, isClosed: boolean): Head {
     const { state, roster, options, lease, wallMs } = this.#parts
+    const { sessionMs = 0 } = data
+    const isUpgraded = lease !== null && !hasOlderMember(state)
     const replicaCount = state.members.filter(({ hasLeft }) => hasLeft === undefined).length
-    const graceMs = replicaCount > 1 && !isClosed ? sessionGraceMs : this.#inheritedGraceMs
+    const hasGrace = isUpgraded && replicaCount > 1 && !isClosed
+    const graceMs = hasGrace ? sessionGraceMs : this.#inheritedGraceMs
     const profile = {
       epoch: this.epoch,
       replicaCount,
-      ...(lease !== null && { holdMs: paceOf(options).holdMs, ...(graceMs > 0 && { graceMs }) }),
+      ...(isUpgraded && this.#hasEveryLock(head, data) && { holdMs: paceOf(options).holdMs }),
+      ...(graceMs > 0 && { graceMs }),
       fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
       applicationSchema: options.applicationSchema,
       ...(options.isRegistry && { leader: state.options.formation?.directoryId }),
@@ -571,6 +570,16 @@ export class Tenure {
       isClosed,
       ...(options.isRegistry && { pairing: this.#pairingFor(head) }),
     }
+  }
+
+  /** Returns true if the chain and its tail lack no committed write. They may after an upgrade, or if a database has gone back (U15). */
+  #hasEveryLock({ chain, uploader }: Head, { ensembleId, isPristine }: OwnData): boolean {
+    const { state, access } = this.#parts
+    const { reading } = access
+    const before = reading?.head && reading.inherited === undefined ? reading.head : undefined
+    if (isPristine || (before && (before.isClosed || keptGraceOf(before) !== undefined)))
+      return true
+    return uploader === ensembleId && (chain?.end.last ?? 0) >= state.lastCommitted
   }
 
   /** The grace that this ensemble owes to the sessions of a former owner, and passes on to its successor (U15). */

@@ -63,6 +63,10 @@ export class Uploads {
   #uploaded: Chain | null = null
   /** A new chain that may end before the old one. */
   #lagging: Chain | null = null
+  /** The chain with the runs of earlier leaders, which this one continues. */
+  #tail: Chain | null = null
+  /** What a quorum had when this leader began to append. An earlier leader may have confirmed that much. */
+  #firstUpTo: number | undefined
   /** The end of the chain in the last head. */
   #namedLast = 0
   /** The appends that the limit of their rate allows, as of that time. */
@@ -120,9 +124,13 @@ export class Uploads {
   forget(): void {
     if (this.#snapshot?.awaits !== undefined) this.#snapshot = null
     for (const running of [this.#log, this.#snapshot]) if (running !== null) running.isStale = true
-    this.#uploaded = this.#lagging = null
+    this.#uploaded = this.#lagging = this.#tail = null
     this.#nextMs = -Infinity
-    this.failure = undefined
+    this.#firstUpTo = this.failure = undefined
+  }
+
+  onTail(chain: Chain | null): void {
+    this.#tail = chain
   }
 
   /** Begins the uploads that are due. */
@@ -130,6 +138,7 @@ export class Uploads {
     const { state, options } = this.#parts
     const { nowMs } = state
     this.#namedLast = head.chain?.end.last ?? 0
+    this.#firstUpTo ??= demand.append?.upTo
     if (head.chain !== null) this.#maybeCheck(head.chain)
     const isHurried = demand.isUrgent || demand.isAwaited
     const delayMs = isHurried ? paceOf(options).pollMs : backoffMs(this.#failureCount)
@@ -172,7 +181,7 @@ export class Uploads {
 
   /** A new chain replaces the old one only once it has all that is saved there. */
   #maybeSwitch(): void {
-    const last = Math.max(this.#namedLast, this.#uploaded?.end.last ?? 0)
+    const last = Math.max(this.#namedLast, this.#uploaded?.end.last ?? 0, this.#firstUpTo ?? 0)
     if (this.#lagging === null || this.#log !== null || this.#lagging.end.last < last) return
     this.#uploaded = this.#lagging
     this.#lagging = null
@@ -182,7 +191,7 @@ export class Uploads {
     const { state, options, replica, wallMs } = this.#parts
     const { nowMs, history, outbox } = state
     const { isUrgent, isAwaited, append } = demand
-    const chain = this.#lagging ?? this.chainFor(head)
+    const chain = this.#lagging ?? this.#withTail(this.chainFor(head), append?.upTo)
     const logged = Math.min(append?.upTo ?? replica().lastApplied, history.durable.last) as Zxid
     if ((append?.upTo ?? logged) <= (chain?.end.last ?? 0) && !this.isIncomplete(chain)) return
     const backlogBytes = this.#backlogOf(chain, head)
@@ -197,6 +206,13 @@ export class Uploads {
     this.#nextMs = nowMs + Math.min(Math.max(uploadMs, backlogBytes / maxBytesPerMs), renewMs)
     this.#log = { sentMs: nowMs }
     outbox.add({ type: 'upload-log', chain, upTo: logged, upToMs: wallMs() })
+  }
+
+  /** Only a run of this leader counts as saved, so the tail must leave something to append. */
+  #withTail(chain: Chain | null, upTo = 0): Chain | null {
+    const tail = this.#tail
+    if (chain === null || tail?.id !== chain.id) return chain
+    return tail.end.last > chain.end.last && tail.end.last < upTo ? tail : chain
   }
 
   /** Returns false if the pages are no longer in memory. */
