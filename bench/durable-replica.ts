@@ -2,21 +2,16 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { join } from 'conclave/recipes'
-import { Pool } from 'pg'
 import { answerRequests, tell } from '../test/support/processes/ipc.ts'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
 import { s3ClientOf } from '../test/system/acceptance/bucket/s3-servers.ts'
 import { bucketName as Bucket } from '../test/system/acceptance/bucket/vendor.ts'
-import { crash } from '../test/system/acceptance/registry/bug.ts'
 
 export type Request =
   | 'status'
   | 'drain'
-  | 'throw'
-  | 'write'
   | 'durable'
   | 'two-puts'
-  | 'two-commits'
   | { readonly writesPerSecond: number }
   | { readonly mebibyte: number }
   | { readonly callerCount: number; readonly untilMs: number }
@@ -27,9 +22,8 @@ const { ENSEMBLE = '', SECRET } = process.env
 const app = await join({ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }, '/shop', {
   closeOnSignals: true,
 })
-// Neither connects before its first request.
+// It does not connect before its first request.
 const client = s3ClientOf(new URL(ENSEMBLE).searchParams.get('endpoint') ?? '')
-const pool = new Pool({ connectionString: ENSEMBLE, max: 1, allowExitOnIdle: true })
 const [counter, ballast] = [app.counter('count'), app.map<Uint8Array>('ballast')]
 
 const write = (): Promise<number> => counter.add(1)
@@ -39,12 +33,6 @@ const durable = (): Promise<number> => app.durable(write)
 async function twoPuts(): Promise<void> {
   for (const Key of [`bare/${randomUUID()}`, 'bare/head'])
     await client.send(new PutObjectCommand({ Bucket, Key, Body: randomBytes(512) }))
-}
-
-/** The same in the table `bare`, which the parent has created. */
-async function twoCommits(): Promise<void> {
-  const upsert = 'INSERT INTO bare VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET bytes = $2'
-  for (const key of [randomUUID(), 'head']) await pool.query(upsert, [key, randomBytes(512)])
 }
 
 /** Reports each write, until the process ends. */
@@ -85,8 +73,7 @@ answerRequests((request: Request) => {
       ? fill(request.mebibyte)
       : callUntil(request.callerCount, request.untilMs)
   if (request === 'status') return app.peer.status().peer
-  if (request === 'throw') crash(request)
-  if (request === 'throw' || request === 'drain') return undefined
-  return timed({ write, durable, 'two-puts': twoPuts, 'two-commits': twoCommits }[request])
+  if (request === 'drain') return undefined
+  return timed({ durable, 'two-puts': twoPuts }[request])
 })
 tell({ type: 'count', count: await write(), atMs: nowMs() })

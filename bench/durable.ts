@@ -1,22 +1,16 @@
 /**
- * `npm run bench -- durable [--seconds 600] [--runs 5] [idle] [callers] [exception] [unused]`: what `durable` and the save at
- * exit cost, on MinIO. `--seconds` is the duration of `callers`, and five times that of `unused`. Needs a build, root, iproute2
- * and `minio`. The parts `database-latency`, `-callers`, `-loss` and `-growth` run on PostgreSQL. `-callers` takes a tenth of
- * `--seconds` for each place, and `-growth` all of it. The default history fills after about 5,000 s, one of `--keep-days 0.005` after 1,500 s.
+ * `npm run bench -- durable [--seconds 600] [--runs 5] [idle] [callers] [database-growth]`: what writes cost on MinIO, and how
+ * they grow PostgreSQL. `--seconds` is the duration of the last two. Needs a build, root, iproute2 and `minio`.
+ * The default history fills after about 5,000 s, one of `--keep-days 0.005` after 1,500 s.
  */
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { HeadObjectCommand } from '@aws-sdk/client-s3'
 import { nowMs, sleep, until } from '../test/support/processes/waiting.ts'
-import { role } from '../test/system/acceptance/bucket/database.ts'
 import { s3ClientOf } from '../test/system/acceptance/bucket/s3-servers.ts'
 import type { Cloud } from '../test/system/acceptance/bucket/server.ts'
 import { bucketName as Bucket } from '../test/system/acceptance/bucket/vendor.ts'
-import {
-  Fleet,
-  releasedReplica,
-  withBuiltPackage,
-} from '../test/system/acceptance/registry/fleet.ts'
+import { Fleet, withBuiltPackage } from '../test/system/acceptance/registry/fleet.ts'
 import { seconds } from '../test/system/acceptance/registry/history.ts'
 import type { Request, Span } from './durable-replica.ts'
 import { runParts } from './fleet-parts.ts'
@@ -160,131 +154,8 @@ function callers(): Promise<void> {
   })
 }
 
-/** Returns the time from the exception to the end of a write that has begun after the exit. */
-function timeException(isLeader: boolean, isRolled: boolean): Promise<number> {
-  return withReplicas(isRolled ? 3 : 2, async (fleet, ids) => {
-    // A rollout of two replicas ends with the stop of one of three voters.
-    if (isRolled) await fleet.stop(ids.splice(2))
-    await fleet.settled()
-    const [victim = 0, survivor = 0] = isLeader ? ids : ids.toReversed()
-    await sleep(2_000)
-    await ask(fleet, victim, 'write')
-    const thrownMs = nowMs()
-    await fleet.crash([victim], 'throw')
-    // A write fails if a recovery ends its session.
-    await until(
-      'the survivor writes',
-      () => ask(fleet, survivor, 'write').then(Boolean, () => false),
-      120_000,
-    )
-    return nowMs() - thrownMs
-  })
-}
-
-async function exception(): Promise<void> {
-  for (const isRolled of [false, true]) {
-    for (const isLeader of [true, false]) {
-      const timesMs: number[] = []
-      while (timesMs.length < runCount) timesMs.push(await timeException(isLeader, isRolled))
-      console.log(
-        `the next write after an exception in the ${isLeader ? 'leader' : 'other one'} of two${isRolled ? ', after a rollout' : ''}: ${seconds(median(timesMs))} (${timesMs.map(seconds).join(', ')})`,
-      )
-    }
-  }
-}
-
-/** Only requests are counted, so the four services run at the same time. */
-async function unused(): Promise<void> {
-  const released = await releasedReplica()
-  const countedMs = durationMs / 5
-  const lines = [Infinity, 1_000].flatMap((pauseMs) =>
-    [true, false].map((isReleased) =>
-      Fleet.run('ipv4', async (fleet) => {
-        fleet.pauseMs = pauseMs
-        if (isReleased) fleet.program = released
-        await fleet.start(3)
-        await fleet.settled()
-        // The writes of the start are uploaded in this time.
-        await sleep(15_000)
-        const { requests } = fleet.relay
-        requests.length = 0
-        await sleep(countedMs)
-        return `three ${pauseMs === Infinity ? 'idle' : 'writing'} replicas of ${isReleased ? 'the last release' : 'this version'} without durable: ${requests.length} requests in ${seconds(countedMs)}, of which ${requests.filter(isPut).length} are PUTs`
-      }),
-    ),
-  )
-  console.log((await Promise.all(lines)).join('\n'))
-}
-
 function onDatabase<T>(work: (fleet: Fleet, ids: number[]) => Promise<T>): Promise<T> {
   return withReplicas(3, work, 'postgres')
-}
-
-/** The three take turns in a follower: first in new processes, then without pauses until their code is compiled, then again. */
-function databaseLatency(): Promise<void> {
-  return onDatabase(async (fleet, [, follower = 0]) => {
-    const table = `SET ROLE ${role}; CREATE TABLE bare (key text PRIMARY KEY, bytes bytea)`
-    await fleet.server.postgres.query(table, Bucket)
-    const measure = async (what: string, count: number, pauseMs: number): Promise<void> => {
-      const timesMs = {
-        durable: [] as number[],
-        write: [] as number[],
-        'two-commits': [] as number[],
-      }
-      while (timesMs.durable.length < count) {
-        for (const request of ['durable', 'write', 'two-commits'] as const) {
-          if (pauseMs > 0) await sleep(pauseMs)
-          timesMs[request].push(lengthOf(await ask(fleet, follower, request)))
-        }
-      }
-      const [durableMs = NaN, writeMs = NaN, bareMs = NaN] = Object.values(timesMs).map(median)
-      console.log(
-        `PostgreSQL, ${what}: one durable ${durableMs.toFixed(1)} ms, a plain write ${writeMs.toFixed(1)} ms, two bare commits ${bareMs.toFixed(1)} ms, ${(durableMs / (writeMs + bareMs)).toFixed(2)} times as long as both (medians of ${count})`,
-      )
-    }
-    await measure('new and idle', 5 * runCount, 700)
-    await measure('without pauses', 300 * runCount, 0)
-    await measure('warm and idle', 5 * runCount, 700)
-  })
-}
-
-async function databaseCallers(): Promise<void> {
-  const rateOf = async (fleet: Fleet, ids: number[]): Promise<number> => {
-    const begunMs = nowMs()
-    const untilMs = begunMs + durationMs / 10
-    const answers = await Promise.all(
-      ids.map((id, at) => ask<Span[]>(fleet, id, { callerCount: at === 0 ? 16 : 17, untilMs })),
-    )
-    return (1_000 * answers.flat().length) / (nowMs() - begunMs)
-  }
-  const [database, bucket] = [await onDatabase(rateOf), await withReplicas(3, rateOf, 's3')]
-  console.log(
-    `50 durable callers: ${database.toFixed(0)} calls a second on PostgreSQL, ${bucket.toFixed(0)} on MinIO, ${(database / bucket).toFixed(1)} times as many`,
-  )
-}
-
-function databaseLoss(): Promise<void> {
-  return onDatabase(async (fleet) => {
-    const lossesMs: number[] = []
-    while (lossesMs.length < runCount) {
-      const [, follower = 0] = await fleet.settled()
-      await ask(fleet, follower, { writesPerSecond: 50 })
-      // Spread over the interval of the uploads.
-      await sleep(3_000 + lossesMs.length * 170)
-      const killedMs = nowMs()
-      await fleet.kill(fleet.ids)
-      const [before, endedMs] = [
-        fleet.history.of('count').filter(({ id }) => id === follower),
-        nowMs(),
-      ]
-      await fleet.start(3)
-      const next = Math.min(...fleet.history.of('count', endedMs).map(({ count }) => count))
-      lossesMs.push(
-        Math.max(0, killedMs - (before.find(({ count }) => count >= next)?.atMs ?? killedMs)),
-      )
-    }
-    console.log(`PostgreSQL: kills of all lose the writes of ${lossesMs.map(seconds).join(', ')}`)
-  })
 }
 
 /** The WAL includes what PostgreSQL writes by itself, and the full pages after each checkpoint. */
@@ -306,14 +177,5 @@ async function databaseGrowth(): Promise<void> {
   console.log((await Promise.all(lines)).join('\n'))
 }
 
-const parts = {
-  idle,
-  callers,
-  exception,
-  unused,
-  'database-latency': databaseLatency,
-  'database-callers': databaseCallers,
-  'database-loss': databaseLoss,
-  'database-growth': databaseGrowth,
-}
+const parts = { idle, callers, 'database-growth': databaseGrowth }
 await runParts(parts, positionals, counts)

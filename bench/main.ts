@@ -8,10 +8,11 @@ await runNamed('bench', {
   starts: ['bench/starts.ts', 'the CPU time of a start'],
   clients: ['bench/clients.ts', 'processes that are no replica'],
   direct: ['bench/direct.ts', 'direct channels'],
-  durable: ['bench/durable.ts', 'writes that wait for the shared storage'],
+  durable: ['bench/durable.ts', 'writes to a bucket, and the growth of a database'],
   wal: ['bench/wal.ts', "PostgreSQL's WAL under durable writes"],
   registry: ['bench/registry.ts', 'replicas whose ensemble is a bucket'],
   reads: ['bench/reads.ts', 'linearizable reads, and what their leases cost the writes'],
+  writes: ['bench/writes.ts', 'writes and locks on PostgreSQL, beside one UPSERT each'],
   sessions: ['bench/sessions.ts', 'local reads of sessions, and the memory of a quiet replica'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],
 })

@@ -13,9 +13,9 @@ import { programOf, type Version } from '../test/system/acceptance/stores/flows/
 import { byTurns } from './by-turns.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
 import { benchDirectory, environment } from './harness.ts'
-import type { ReadsRequest, Work } from './reads-replica.ts'
+import type { CallsRequest, Work } from './calls-replica.ts'
 
-type Replica = Member<ReadsRequest>
+type Replica = Member<CallsRequest>
 
 /** Two replicas, and where their calls go. */
 interface Column {
@@ -33,8 +33,8 @@ const endAll = (): Promise<unknown> => Promise.all(endings.splice(0).map((end) =
 const manyKeys = 100_000
 
 async function replicasOf(version: Version, count: number): Promise<readonly Replica[]> {
-  const program = await programOf('bench/reads-replica.ts', version)
-  const shop = await startShop<ReadsRequest>(Array<string>(count).fill(program), 0, [version])
+  const program = await programOf('bench/calls-replica.ts', version)
+  const shop = await startShop<CallsRequest>(Array<string>(count).fill(program), 0, [version])
   endings.push(() => Promise.resolve(shop[Symbol.asyncDispose]()))
   return shop.replicas
 }

@@ -259,7 +259,7 @@ function describeCutOff({ fact, remedy }: Unreached, other: Reason | null): stri
   if (other !== null)
     return `${fact}${remedy === null ? '' : `: if they run, ${remedy}`}; ${other.reason}`
   if (remedy === null) return fact
-  return `${fact}, and waits until the previous replicas have certainly stopped. After a crash that takes about 40 s; if they still run, ${remedy}`
+  return `${fact}, and waits until the previous replicas have certainly stopped. After a crash that takes 15 to 40 s; if they still run, ${remedy}`
 }
 
 /** Puts a problem before another reason. The whole is not routine, even if that reason is. */

@@ -102,7 +102,7 @@ describe('a pause', () => {
       `writes have paused on this replica since ${new Date(pausedSinceMs).toISOString()}: ${wait}`,
       expect.stringMatching(`since ${time}, after a pause of 1\\d\\.\\d s. It has lost no`),
     ])
-    expect(wait).toMatch(/^cannot reach the other replicas at .+ about 40 s; .+ allow TCP port/)
+    expect(wait).toMatch(/^cannot reach the other replicas at .+ 15 to 40 s; .+ allow TCP port/)
     expect(wait?.split('. ')).toHaveLength(2)
     expect(survivor.replica.peer.status().pausedSinceMs).toBeUndefined()
   })

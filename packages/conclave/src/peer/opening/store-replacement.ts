@@ -68,6 +68,8 @@ const restartCode = 'CONCLAVE_RESTARTED'
 /** No operator cleans up after an automatic recovery, so only this many old stores are kept. */
 const maxKeptCount = 3
 
+const nothingLost = 'Each acknowledged write had reached the shared storage'
+
 export class StoreReplacement {
   readonly #started: StartedPeer
   readonly #parts: ReplacementParts
@@ -176,13 +178,20 @@ export class StoreReplacement {
     }
   }
 
+  get #commitsWait(): boolean {
+    return this.#started.core.inspect().archive?.commitsWait === true
+  }
+
   /** Returns a change that makes this peer's data the start of a new ensemble. */
   #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
     const time = this.#lastWriteTime()
+    const loss = this.#commitsWait
+      ? nothingLost
+      : `Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones`
     const restart = (successorId: number): RestartNote =>
       noteOf(
-        `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. The new ensemble is ${String(successorId)}. The last write that was kept is from ${time}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
+        `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. The new ensemble is ${String(successorId)}. The last write that was kept is from ${time}. ${loss}, and every lock and leadership has ended with the session of its owner`,
       )
     return async ({ path, identity }) => {
       const recovered = await seedFrom(new StoppedStore(path, identity), { ...seeding, restart })
@@ -198,8 +207,12 @@ export class StoreReplacement {
       successorId === ensembleId
         ? 'another replica leads it too, as after the restore of an earlier head or disk'
         : `ensemble ${String(successorId)} has replaced that`
+    const loss =
+      this.#commitsWait && successorId !== ensembleId
+        ? nothingLost
+        : `Its writes up to ${this.#lastWriteTime()} (zxid ${formatZxid(lastLogged)}) are lost unless the other one has them, also acknowledged ones`
     const restart = noteOf(
-      `this replica has given up the data of ensemble ${String(ensembleId)}, because ${why}. Its writes up to ${this.#lastWriteTime()} (zxid ${formatZxid(lastLogged)}) are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
+      `this replica has given up the data of ensemble ${String(ensembleId)}, because ${why}. ${loss}, and all its sessions and locks have ended`,
     )
     return async (directory) => {
       const next = { directoryId: newDirectoryId(systemEntropy), restart }

@@ -1,4 +1,4 @@
-/** Replicas that find each other in a folder, and whose links can be slow. */
+/** Replicas that find each other in a folder or a database, and whose links can be slow. */
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -23,6 +23,7 @@ export async function startShop<Request>(
   programs: readonly string[],
   delayMs = 0,
   moreArguments: readonly string[] = [],
+  storageUrl?: string,
 ): Promise<Shop<Request | { readonly type: 'status' }>> {
   const relays: Server[] = []
   const ensemble = await Ensemble.create<Request | { readonly type: 'status' }>({
@@ -34,7 +35,10 @@ export async function startShop<Request>(
       if (delayMs > 0) relays.push(await relay(address.port, clientPort, delayMs))
       const options = {
         dir,
-        ensemble: { discover: pathToFileURL(bucket).href, address: `${host}:${address.port}` },
+        ensemble: {
+          discover: storageUrl ?? pathToFileURL(bucket).href,
+          address: `${host}:${address.port}`,
+        },
         listen: { host, port: delayMs > 0 ? clientPort : address.port },
         secret: 'a1'.repeat(32),
       }

@@ -1,22 +1,24 @@
-/** A replica of reads.ts. It makes the same calls on its own map and session store, or on Redis. */
+/** A replica of reads.ts and writes.ts. It makes the same calls on its own map and session store, on Redis, or on a table. */
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicaOptions } from 'conclave'
 import { join } from 'conclave/recipes'
 import { fastifySessionStore } from 'conclave/stores'
 import { Redis } from 'ioredis'
+import { Pool } from 'pg'
 import { answerRequests, tell } from '../test/support/processes/ipc.ts'
 import { redisSessionStore } from './compare/recipes/redis-sessions.ts'
 import { routeCallsOf } from './compare/recipes/route-calls.ts'
 
-/** With a port, the call goes to that Redis. */
+/** With a port, the call goes to that Redis, and with a URL to that database. */
 export interface Work {
-  readonly call: 'get' | 'set' | 'route-session' | 'route-rolling'
+  readonly call: 'get' | 'set' | 'lock' | 'route-session' | 'route-rolling'
   /** The number of keys from which each call draws one. */
   readonly keyCount: number
   readonly redisPort?: number | undefined
+  readonly databaseUrl?: string
 }
 
-export type ReadsRequest =
+export type CallsRequest =
   | { readonly type: 'status' | 'memory' }
   | ({ readonly type: 'fill' } & Omit<Work, 'call'>)
   /** Answers with the time of each call, in ms. */
@@ -45,6 +47,7 @@ const own: Store = {
   routes: routeCallsOf(() => ({ limits: {}, sessions: fastifySessionStore(app, 'sessions') })),
 }
 let onRedis: Store | undefined
+let pool: Pool | undefined
 let background: { isOver: boolean; times: Promise<number[]> } | undefined
 
 function storeOf(redisPort: number | undefined): Store {
@@ -59,10 +62,26 @@ function storeOf(redisPort: number | undefined): Store {
   })
 }
 
-/** Writes go to other keys than reads. */
-function callOf({ call, keyCount, redisPort }: Work): () => Promise<unknown> {
+/** Stores a session as connect-pg-simple does. */
+function upsert(connectionString: string, key: string): Promise<unknown> {
+  pool ??= new Pool({ connectionString, max: 10 }).on('error', () => undefined)
+  return pool.query(
+    'INSERT INTO session VALUES ($1, $2, now()) ON CONFLICT (sid) DO UPDATE SET sess = $2, expire = now()',
+    [key, JSON.stringify(value)],
+  )
+}
+
+/** Writes go to other keys than reads, and each caller has its own lock. */
+function callOf({
+  call,
+  keyCount,
+  redisPort,
+  databaseUrl,
+}: Work): (caller: number) => Promise<unknown> {
   const store = storeOf(redisPort)
   const draw = (): number => Math.floor(Math.random() * keyCount)
+  if (call === 'lock') return (caller) => app.lock(`order-${caller}`, () => undefined)
+  if (databaseUrl !== undefined) return () => upsert(databaseUrl, `other-${draw()}`)
   if (call === 'set') return () => store.set(`other-${draw()}`, value)
   if (call !== 'get') return async () => store.routes[call]?.('', 0)
   return async () => {
@@ -75,7 +94,7 @@ async function timesOf(work: Work, pauseMs: number, isOver: (count: number) => b
   while (!isOver(timesMs.length)) {
     if (pauseMs > 0) await sleep(pauseMs)
     const fromMs = performance.now()
-    await call()
+    await call(0)
     timesMs.push(performance.now() - fromMs)
   }
   return timesMs
@@ -83,12 +102,13 @@ async function timesOf(work: Work, pauseMs: number, isOver: (count: number) => b
 
 async function rateOf(work: Work, callerCount: number, forMs: number): Promise<number[]> {
   const [call, fromMs] = [callOf(work), performance.now()]
+  const waits = work.call === 'set' || work.call === 'lock'
   let count = 0
-  const caller = async (): Promise<void> => {
+  const caller = async (_: unknown, at: number): Promise<void> => {
     while (performance.now() < fromMs + forMs) {
-      await call()
+      await call(at)
       // As between requests. Otherwise reads that need no I/O would block the event loop.
-      if ((count += 1) % 10 === 0) await setImmediate()
+      if ((count += 1) % 10 === 0 && !waits) await setImmediate()
     }
   }
   await Promise.all(Array.from({ length: callerCount }, caller))
@@ -102,7 +122,7 @@ async function fill(store: Store, keyCount: number): Promise<void> {
   }
 }
 
-answerRequests(async (request: ReadsRequest) => {
+answerRequests(async (request: CallsRequest) => {
   switch (request.type) {
     case 'status':
       return app.peer.status().peer
