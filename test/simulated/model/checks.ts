@@ -18,7 +18,7 @@ interface Model<Setting extends string> {
   readonly isLarge: boolean
   /** All invariants hold in these. */
   readonly settings: Record<Setting, Definitions>
-  /** The risks that docs/production/shared-storage.md admits. */
+  /** The risks that docs/guarantees.md admits. */
   readonly admitted: Record<string, readonly [Definitions, Invariant]>
   /** For each rule: a setting that needs it, and the invariant that breaks first without it. */
   readonly rules: Record<string, readonly [NoInfer<Setting>, Invariant]>
@@ -97,7 +97,10 @@ const ofOwnership = checksOf('ownership.pml', {
     dump: { EVENT: 'DUMP' },
     upgrade: { EVENT: 'UPGRADE', HAS_LONG_SESSION: 1, ENSEMBLES: 2 },
   },
-  admitted: { 'lock-lost-in-grace': [{ EVENT: 'GOES_BACK', GRACE, ENSEMBLES: 2 }, 'U1'] },
+  admitted: {
+    'lock-lost-in-grace': [{ EVENT: 'GOES_BACK', GRACE, ENSEMBLES: 2 }, 'U1'],
+    'lock-lost-with-head': [{ EVENT: 'GOES_BACK', IS_EMPTY: 1 }, 'U1'],
+  },
   rules: {
     ONLY_OWN_HEAD: ['takeover', 'B12'],
     OWN_BEFORE_SERVING: ['takeover', 'U8'],

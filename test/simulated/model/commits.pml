@@ -89,17 +89,17 @@ byte seen = 1                           /* The set of the pages that a client wa
 bool B12 = true
 byte i, reached                         /* 0 between two steps. */
 
-/* TAIL_FROM_END: a run counts only if it continues the head's end, because one that was given up may fork off before that.
+/* TAIL_FROM_END: a run counts only if it begins at the head's end or later, because one that was given up may fork off before that.
    NEWEST_RUN: where runs fork, the highest zxid wins. A closed head has no tail. */
 inline findTail() {
-  tail = (KEEPS(TAIL_FROM_END) || isClosed -> end : 0); reached = bit(tail)
+  tail = (KEEPS(TAIL_FROM_END) || isClosed -> end : 0)
   for (i : 1 .. PAGES) {
     if
-    :: !isClosed && (runsTo[i] & reached) != 0 && (has(i, tail) || KEEPS(NEWEST_RUN)) -> tail = i; reached = reached | bit(i)
+    :: !isClosed && (runsTo[i] >> (KEEPS(TAIL_FROM_END) -> end : 0)) != 0 && (has(i, tail) || KEEPS(NEWEST_RUN)) -> tail = i
     :: else
     fi
   }
-  i = 0; reached = 0
+  i = 0
 }
 
 /* B12: the chain with its tail has whatever was seen. So has the owner, and a standby, which may take over at any time. */
@@ -158,13 +158,14 @@ inline found(page) {
 /* NEWEST_DATA: a claimant never replaces a chain by data that lacks one of its pages. OLDER_COPY_YIELDS: nor does a leader of the owner.
    EPOCH_RISES: the pages of this leader must win over every run that is still in flight. */
 #define isOwnHead (writer == l)
-#define mayWrite (leads && maySwap && (isOwnHead || ((writer < l || !KEEPS(EPOCH_RISES)) && (                  \
+#define mayWrite (leads && maySwap && ((isOwnHead && hasListed(me.log)) || (!isOwnHead && (writer < l || !KEEPS(EPOCH_RISES)) && (                  \
   (owner == me.ensemble && (hasListed(me.log) || !KEEPS(OLDER_COPY_YIELDS))) ||                                 \
   (owner != me.ensemble && claimant == me.ensemble && (hasListed(me.log) || !KEEPS(NEWEST_DATA)))))))
 
 /* Runs after each step that lets a leader commit, which it does at once.
    HISTORY_FIRST: the former leader may not have saved all that a quorum has. HISTORY_IN_HEAD: on a bucket, a late run of an epoch in
-   between would win over that history, unless the head names the history, or a page of this epoch is saved.
+   between would win over that history, unless the head names the history, or a page of this epoch is saved. That takes a new
+   ensemble, and the code saves such a page for each session that it opens or resumes.
    SAVE_BEFORE_COMMIT: a quorum alone can be lost, or replaced. */
 #define hasSavedHistory has(me.saved, me.history)
 #define isHistorySafe (hasSavedHistory && (PLACE != BUCKET || has(end, me.history) || me.saved > me.history || !KEEPS(HISTORY_IN_HEAD)))
@@ -185,13 +186,13 @@ inline commit() {
   check()
 }
 
-/* The write that makes a claimant the owner names the tail. END_AFTER_HISTORY: a new leader of the owner leaves the end where it is,
-   because the former leader may have appended since the listing, with a run that begins before the listed end. */
+/* END_AFTER_HISTORY: a new leader names the tail that it has listed only after a claim, or if that reaches the end of its log. The former
+   leader may have appended since the listing, with a run that begins before the listed end. */
 inline writeHead(namesSaved, closes, isAnswered) {
   mayWrite && (!namesSaved || (isOwnHead && (hasSavedHistory || !KEEPS(END_AFTER_HISTORY)))) &&
     (!closes || (CLOSES && namesSaved && me.isEstablished && me.saved == me.log)) ->
-  me.saved = (isOwnHead -> me.saved : me.listed)
-  end = (namesSaved || owner != me.ensemble -> me.saved : end)
+  me.saved = (isOwnHead && claimant == NOBODY -> me.saved : me.listed)
+  end = (namesSaved || claimant != NOBODY || (!isOwnHead && me.listed == me.log) -> me.saved : end)
   printf("leader %d writes the head: end %d, closed %d, answered %d\n", l, end, closes, isAnswered)
   owner = me.ensemble; writer = l; claimant = NOBODY; isClosed = closes
   swap(); forgetHead(l)
@@ -223,11 +224,12 @@ proctype leader(byte l) {
       printf("leader %d proposes page %d\n", l, me.log) }
   :: d_step { leads && newest[me.ensemble] == l && (!me.hasQuorum || me.agreed < me.log) ->
       me.agreed = (me.hasQuorum -> (l == 0 -> me.agreed + 1 : me.log) : me.history); me.hasQuorum = true; kept[me.ensemble] = me.agreed
-      printf("a quorum has the log %d of leader %d\n", me.agreed, l); commit() }
+      printf("a quorum has the log %d of leader %d\n", me.agreed, l)
+      if :: me.version == WRITTEN -> commit() :: else fi }
 
   /* TAIL_IS_DATA: the head does not name the last runs. */
   :: d_step { !me.hasEnded && (leads || claimant == l) && (writer <= l || !KEEPS(EPOCH_RISES)) && !(me.isCurrent && me.version == WRITTEN) ->
-      me.listed = (isOwnHead -> 0 : (KEEPS(TAIL_IS_DATA) -> tail : end)); me.isCurrent = true; me.put = 0
+      me.listed = (isOwnHead && claimant == NOBODY -> 0 : (KEEPS(TAIL_IS_DATA) -> tail : end)); me.isCurrent = true; me.put = 0
       me.version = (isOwnHead && !isClosed && !KEEPS(OWN_VERSION) -> WRITTEN : READ)
       printf("leader %d reads the head, and lists the tail %d\n", l, tail) }
   /* LIST_AFTER_CLAIM: the owner appends until the claim has landed. */

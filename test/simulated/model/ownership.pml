@@ -45,6 +45,9 @@
 #ifndef HAS_LONG_SESSION
 #define HAS_LONG_SESSION 0
 #endif
+#ifndef IS_EMPTY        /* The claimants have no data. They wait as at a closed head, even if that is inherited or missing. */
+#define IS_EMPTY 0
+#endif
 #ifndef WITHOUT         /* The rule that is left out. */
 #define WITHOUT 0
 #endif
@@ -140,7 +143,7 @@ byte i, count                   /* 0 between two steps. */
    - INHERITED_OUTWAITS, NO_HOLD_OUTWAITS: the chain may lack a lock.
    - OUTWAIT_AGAIN: an ensemble that has lost its claim may have ended or expired sessions that the owner still confirms.
    It waits for the longest session (SESSION_IN_HEAD). Unless it keeps the sessions, it adds the head's grace (WAIT_ADDS_GRACE). */
-#define isClosedNow (head.isClosed && head.claimant == NOBODY && (!isInherited || !KEEPS(INHERITED_IS_OPEN)))
+#define isClosedNow (head.isClosed && head.claimant == NOBODY && (!isInherited || IS_EMPTY || !KEEPS(INHERITED_IS_OPEN)))
 #define mayKeepSessions (!head.isClosed && (head.hasHold || !KEEPS(NO_HOLD_OUTWAITS)) && (!me.isFounded || !KEEPS(OUTWAIT_AGAIN)))
 #define outwaits (!mayKeepSessions || (isInherited && KEEPS(INHERITED_OUTWAITS)))
 #define awaitsGrace (!mayKeepSessions && head.hasGrace && KEEPS(WAIT_ADDS_GRACE))
@@ -164,13 +167,13 @@ inline clear(s) {
 #define raise(time, limit) time = (time < limit -> time + 1 : time)
 
 /* U8: no two ensembles serve at once. U1: the lock has one owner. B12: unless the storage loses data, it has every answered write,
-   and so has its owner. */
+   and so has its owner. After a dump it has no data, so a former owner can return with its lock, once the later holder has lost it. */
 inline check() {
   for (i : 0 .. ENSEMBLES - 1) {
     count = count + serves(i)
     if
     :: confirms(i) && has(ensembles[i].data, bit(i)) ->
-      U1 = U1 && holder == i; sessionLeft = sessionTime(hasLongSession(ensembles[i].data)) + 1
+      U1 = U1 && (holder == i || (EVENT == DUMP && sessionLeft == 0)); holder = i; sessionLeft = sessionTime(hasLongSession(ensembles[i].data)) + 1
     :: else
     fi
   }
