@@ -20,7 +20,7 @@ export {
 } from './admin/backup/history.ts'
 export { inspectBackup, type BackupInfo } from './admin/backup/inspect-backup.ts'
 export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
-export { moveBackup } from './admin/backup/move.ts'
+export { moveBackup } from './admin/backup/move/move.ts'
 export {
   backupDirectory,
   checkDirectory,

@@ -214,7 +214,7 @@ test('the history stays whole under a head that is outdated or lost', async () =
   expect(await dataOf(url, restored)).toBe('a')
 })
 
-test('an interrupted move leaves the service alone, and a second run finishes', async () => {
+test('an interrupted move leaves the data alone, and a second run finishes', async () => {
   const { folders, url } = await service()
   const [before, to] = [await stateOf(url), await folders.add()]
   const move = (call: Call) => moveBackup(url, to, call)
@@ -225,41 +225,52 @@ test('an interrupted move leaves the service alone, and a second run finishes', 
     expect(copied).toMatch(/^a b$|it has no data/)
     await moveBackup(url, to)
     expect(await stateOf(to)).toEqual(before)
-    expect(folders.at(url).objects.has('moved')).toBe(true)
+    expect(await marksAt(folders, url, to)).toEqual(['sealed', 'complete'])
   })
 })
 
-/** Returns the warnings of a move, from now until the test ends. */
-function moveWarnings(): string[] {
-  const messages: string[] = []
-  const listener = (warning: Error & { code?: string }): void => {
-    if (warning.code === 'CONCLAVE_SERVICE_MOVED') messages.push(warning.message)
-  }
-  process.on('warning', listener)
-  onTestFinished(() => void process.off('warning', listener))
-  return messages
+function marksAt(folders: MemoryFolders, ...urls: string[]): Promise<string[]> {
+  return Promise.all(
+    urls.map(async (url) => {
+      const { head } = await new Archive(folders.at(url), () => 1).readHead()
+      if (head?.movedTo) return head.movedTo.isSealed ? 'sealed' : 'moving'
+      return head?.copiedFrom === undefined ? 'complete' : 'incomplete'
+    }),
+  )
 }
 
-test('a replica still starts with the former URL of a move, but warns and names the new one', async () => {
+test('a move whose upload fails leaves the service where it is', async () => {
   const { folders, url } = await service()
-  const [to, warnings] = [await folders.add(), moveWarnings()]
-  await moveBackup(url, to)
-  await moveBackup(to, to)
-  await Promise.all([visit(to, 'c'), visit(url, 'd')])
+  const to = await folders.add()
+  folders.at(to).put = () => Promise.reject(new Error('it is full'))
 
-  expect(warnings).toEqual([expect.stringContaining(`copied ${url} to ${to} on 2`)])
-  expect([await dataOf(to), await dataOf(url)]).toEqual(['a b c', 'a b d'])
+  await expect(moveBackup(url, to)).rejects.toThrow('it is full')
+  await visit(url, 'c')
+  expect(await dataOf(url)).toBe('a b c')
 })
 
-test('a move from storage that it may only read succeeds with a warning', async () => {
+test('a move from storage that it may only read fails, and makes no second service', async () => {
   const { folders, url } = await service()
-  const [to, warnings] = [await folders.add(), moveWarnings()]
+  const to = await folders.add()
   const refuse = () => Promise.reject(new Error('access denied'))
   Object.assign(folders.at(url), { put: refuse, swap: refuse, delete: refuse })
-  await moveBackup(url, to)
 
-  expect(await dataOf(to)).toBe('a b')
-  await expect.poll(() => warnings).toEqual([expect.stringMatching(/will not warn.*access denied/)])
+  await expect(moveBackup(url, to)).rejects.toThrow(`cannot use ${url}: access denied`)
+  expect(folders.at(to).objects.has('head')).toBe(false)
+})
+
+test('a move refuses its own storage, a second target, and a target that has continued', async () => {
+  const { folders, url } = await service()
+  const [to, other] = [await folders.add(), await folders.add()]
+
+  await expect(moveBackup(url, url)).rejects.toMatchObject({ code: 'BAD_OPTION' })
+  await expect(moveBackup(url, `${url}/`)).rejects.toThrow('it is the same storage')
+  expect(await marksAt(folders, url)).toEqual(['complete'])
+  await moveBackup(url, to)
+  await expect(moveBackup(url, other)).rejects.toThrow(`has been moved to ${to}`)
+  await visit(to, 'c')
+  await expect(moveBackup(url, to)).rejects.toThrow('has already continued there')
+  expect(await dataOf(to)).toBe('a b c')
 })
 
 test('a move back does not revive an upload that was abandoned there', async () => {
@@ -276,7 +287,7 @@ test('a move back does not revive an upload that was abandoned there', async () 
     expect(['a b', 'c']).toContain(await dataOf(url))
     await moveBackup(other, url)
     expect([await dataOf(url, between), await dataOf(url)]).toEqual(['a b', 'c'])
-    expect([url, other].map((one) => folders.at(one).objects.has('moved'))).toEqual([false, true])
+    expect(await marksAt(folders, url, other)).toEqual(['complete', 'sealed'])
   })
 })
 

@@ -37,6 +37,8 @@ export interface ArchiveMarker {
    * them, because that owner may still confirm them (U15).
    */
   readonly graceMs?: number | undefined
+  /** As in the head. No leader saves at storage that the service has left by an earlier move (U21). */
+  readonly moves?: number | undefined
 }
 
 /** Returns the data of the znode: JSON, which has only ASCII. */
@@ -47,8 +49,9 @@ export function encodeMarker({
   closedAt,
   origin,
   graceMs,
+  moves,
 }: ArchiveMarker): Uint8Array {
-  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin, graceMs })
+  const text = JSON.stringify({ service, generation, ensembleId, closedAt, origin, graceMs, moves })
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0))
 }
 

@@ -104,13 +104,16 @@ function isHead({
   isClosed,
   chain,
   uploader,
+  moves = 0,
+  movedTo,
 }: Head): boolean {
-  const numbers = [service, generation, counter, epoch, claimant, sessionMs, uploader]
+  const numbers = [service, generation, counter, epoch, claimant, sessionMs, uploader, moves]
   return (
     Array.isArray(lineage) &&
     [...numbers, ...(lineage as unknown[])].every(Number.isSafeInteger) &&
     (name === null || typeof name === 'string') &&
     typeof isClosed === 'boolean' &&
+    (movedTo === undefined || isRecord(movedTo)) &&
     (chain === null || (isRecord(chain) && isChain(chain)))
   )
 }

@@ -34,7 +34,7 @@ replace all others by empty ones. Nothing is deleted: to undo this, rewind to th
 `
 
 const afterMove = `The new URL has the data. Roll it out now, with the same secret: replicas that start with it join the running ones.
-Until the old replicas have stopped, their writes go only to the old URL. Nothing is deleted there.
+If the service ends before the rollout, run this command again. No replica can start the service at the old URL any more, but nothing is deleted there.
 `
 
 export const backups = defineCommand({

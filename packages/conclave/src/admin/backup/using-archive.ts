@@ -14,6 +14,13 @@ import {
   type Cancellation,
 } from '../../platform/cancellation.ts'
 
+export function locationOf(backup: string): ArchiveLocation {
+  const location = archiveOption(backup, 'backup', registryKeys)
+  if (location !== null) return location
+  const advice = "expected a URL such as 'postgres://host/shop' or 's3://bucket/shop'"
+  throw badOption('backup', backup, advice)
+}
+
 /** Runs `work`, and names the archive in its errors. A failure of the place becomes `STORAGE_FAILED`. */
 export async function usingArchive<T>(
   what: string,
@@ -21,13 +28,7 @@ export async function usingArchive<T>(
   given: Call | undefined,
   work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
 ): Promise<T> {
-  const [location, call] = [archiveOption(backup, 'backup', registryKeys), resolveCall(given)]
-  if (location === null)
-    throw badOption(
-      'backup',
-      backup,
-      "expected a URL such as 'postgres://host/shop' or 's3://bucket/shop'",
-    )
+  const [location, call] = [locationOf(backup), resolveCall(given)]
   refuseAborted(call, what)
   const archive = openArchive(location)
   let cancellation: Cancellation | undefined

@@ -52,8 +52,6 @@ export interface ArchiveHost {
   readonly greet?:
     | ((head: Head, members: readonly Registration[]) => Promise<readonly Announcement[]>)
     | undefined
-  /** Called after each read that has found a head. */
-  readonly onHeadFound?: (() => void) | undefined
   /** Builds the store beside the one in use. The reopening `restore` switches to it. */
   readonly prepareStore: (restore: PreparedRestore) => Promise<void>
 }
@@ -146,13 +144,12 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive, clock, origin, greet, onHeadFound } = this.#parts
+    const { archive, clock, origin, greet } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const stored = await archive.readHead()
       const listsTail = effect.listsTail || stored.head?.claimant !== 0
       const reading = listsTail ? await archive.withTail(stored) : stored
-      if (reading.head !== null) onHeadFound?.()
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)
         return { reading }

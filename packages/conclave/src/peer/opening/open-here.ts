@@ -11,7 +11,6 @@ import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
 import { schemaWarner } from '../../archive/schema-warning.ts'
-import { moveWarner } from '../../archive/move-note.ts'
 import { openArchive } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
@@ -131,9 +130,8 @@ function archiveHostOf(
   prepareStore: ArchiveHost['prepareStore'],
 ): ArchiveHost {
   const greet = network === null ? undefined : greeter(network, machineClock)
-  const onHeadFound = location === null ? undefined : moveWarner(archive, location.label, warn)
   if (location !== null) archive.onHead = schemaWarner(location, warn)
-  return { archive, greet, onHeadFound, prepareStore }
+  return { archive, greet, prepareStore }
 }
 
 /** Returns the TCP transport and discovery. If the port comes from discovery (SRV), listening waits for a lookup. */

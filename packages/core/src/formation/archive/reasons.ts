@@ -9,6 +9,8 @@ export type ArchiveBlocker =
   | { readonly type: 'empty' | 'inherited' | 'copied' }
   | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
   | { readonly type: 'leader-stopped' | 'stray' | 'unreached' }
+  | { readonly type: 'moved'; readonly to: string }
+  | { readonly type: 'incomplete'; readonly from: string }
   | { readonly type: 'foreign'; readonly name: string | null; readonly hasData: boolean }
 
 const routineSteps: Partial<Record<ArchiveBlocker['type'], RoutineStep>> = {
@@ -57,6 +59,10 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${label} has been restarted, restored or copied, so this replica is waiting, in case a running service writes to it. That takes 12 s, or at most 30`
     case 'copied':
       return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, or another address of the same database, add conclave.movedTo=${/\/\/([^?]*)/.exec(label)?.[1] ?? 'HOST/DATABASE'} to the URL. After a restart, this ends by itself`
+    case 'moved':
+      return `cannot continue at ${label}, because it has been moved to ${blocker.to}: give the replicas that URL. To come back, run \`conclave backups move\` from that URL to this one`
+    case 'incomplete':
+      return `${label} is a copy of ${blocker.from}, which may have later writes, so this replica waits to join the running service. If that has ended, run \`conclave backups move\` again`
     case 'claimed': {
       const detail =
         blocker.hostname === null ? 'or starts the service with it' : `on ${blocker.hostname}`

@@ -52,7 +52,8 @@ export class MarkerAccess {
   propose(marker: ArchiveMarker): void {
     if (this.proposed !== null) return
     this.#proposal = { marker, after: this.zxid }
-    this.#parts.mark({ graceMs: this.applied?.graceMs, ...marker })
+    const { graceMs, moves } = this.applied ?? {}
+    this.#parts.mark({ graceMs, moves, ...marker })
   }
 
   /** Forgets the proposal of an earlier epoch. */

@@ -23,5 +23,8 @@ export function rewoundHead(head: Head, chain: Chain, operatorId: EnsembleId): H
     claimant: 0,
     isClosed: head.isClosed && head.claimant === 0,
     chain,
+    // The operator has chosen the data, so none is missing.
+    movedTo: undefined,
+    copiedFrom: undefined,
   }
 }

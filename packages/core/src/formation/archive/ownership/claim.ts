@@ -38,6 +38,7 @@ import {
 } from '../head/own-data.ts'
 import { Polling } from '../head/polling.ts'
 import type { ArchiveBlocker } from '../reasons.ts'
+import { moveBlockerOf } from './move.ts'
 import type { Roster } from './roster.ts'
 import {
   afterFailureMs,
@@ -142,6 +143,8 @@ export class Claim {
     if (data.isCorrupt && !replacesCorrupt(head, data.ensembleId)) return { type: 'no-replacement' }
     if (head !== null && isForeign(head, data, options.name))
       return { type: 'foreign', name: head.name, hasData: !data.isPristine }
+    const moveBlocker = head && moveBlockerOf(head)
+    if (moveBlocker !== null) return moveBlocker
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
     if (head === null) return watch.missingMs < this.#doubtMsOf(data) ? { type: 'empty' } : null
     if (reading.inherited?.isServed === true) return { type: 'copied' }

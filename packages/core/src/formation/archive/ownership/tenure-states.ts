@@ -11,8 +11,8 @@
 
 /** What a leader knows at the start of a step. */
 export interface TenureFacts {
-  /** `unused` is an archive with neither a head nor a chain, and `foreign` the head of another service. */
-  readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner'
+  /** `unused` is an archive with neither a head nor a chain, `foreign` the head of another service, and `left-behind` one from before a move. */
+  readonly head: 'unread' | 'unused' | 'deleted' | 'foreign' | 'own' | 'other-owner' | 'left-behind'
   /** Commits wait for the archive, so the leader cannot serve without the head. */
   readonly needsHead?: boolean
   /** A dump of another service was restored while this leader served. */
@@ -57,6 +57,12 @@ const transitions = [
     when: (facts) => facts.head === 'foreign' && facts.needsHead,
   },
   { to: 'foreign', when: (facts) => facts.head === 'foreign' },
+  {
+    to: 'moved',
+    isDisplaced: true,
+    when: (facts) => facts.head === 'left-behind' && facts.needsHead,
+  },
+  { to: 'moved', when: (facts) => facts.head === 'left-behind' },
   { to: 'repairing', when: (facts) => facts.head === 'deleted' && facts.isInUse },
   { to: 'taking-back', when: (facts) => facts.isForgotten },
   { to: 'outdated', isDisplaced: true, when: (facts) => facts.isOlderCopy },

@@ -28,6 +28,7 @@ import { assertSaved } from '../invariants.ts'
 import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
 import { emptyStartWarning, replacedChainWarning } from '../notices.ts'
+import { completesCopy, isLeftBehind, moveBlockerOf } from './move.ts'
 import { Overwrite } from './overwrite.ts'
 import {
   appliedData,
@@ -202,7 +203,7 @@ export class Tenure {
     const isFailing = this.blocker?.type === 'failing' && lease?.leftMs === 0
     if (isEstablished) {
       const isBlocking = isFailing && state.machine.isReconfiguring
-      return isBlocking || to === 'claiming' || to === 'outdated' || to === 'staying-out'
+      return isBlocking || ['claiming', 'outdated', 'staying-out', 'moved'].includes(to)
     }
     if (data.marker?.ensembleId !== data.ensembleId || isClosedMarker(data.marker)) return true
     if (isFailing && state.nowMs >= this.sinceMs + paceOf(options).leaseMs) return true
@@ -231,6 +232,8 @@ export class Tenure {
     const isDump = this.#overwrite.isDump(head, this.#isDisplaced)
     if (isForeign(head, data, options.name) || (isDump && claim.isOtherBranch(head, data)))
       return { head: 'foreign', needsHead: options.replacesData, isDump }
+    if (isLeftBehind(head, data.marker))
+      return { head: 'left-behind', needsHead: options.replacesData }
     if (options.isDatabase && hasForgotten(head, data))
       return { head: 'other-owner', isForgotten: true }
     if (ownerOf(head) !== data.ensembleId || head.epoch > this.epoch || this.#isRivals(head))
@@ -299,6 +302,10 @@ export class Tenure {
         return this.#read(isPaused)
       case 'foreign':
         return this.#leaveAlone(head(), data, isPaused)
+      case 'moved':
+        this.blocker = moveBlockerOf(head())
+        this.hasEnded = true
+        return access.read('read', pollMs)
       case 'overwritten':
         return this.#replaceDump(data)
       case 'repairing':
@@ -472,13 +479,14 @@ export class Tenure {
   }
 
   #maybeMark(head: Head, data: OwnData, closedAt: Zxid | null): void {
-    if (hasOwnMarker(head, data) && isClosedMarker(data.marker) === (closedAt !== null)) return
+    const isCurrent = hasOwnMarker(head, data) && data.marker?.moves === head.moves
+    if (isCurrent && isClosedMarker(data.marker) === (closedAt !== null)) return
     const { state, marker, options } = this.#parts
     // With discovery, the warning of the bootstrap has said this.
     if (data.isPristine && marker.proposed === null && state.options.formation === undefined)
       state.outbox.add(emptyStartWarning(options.label))
-    const { service, generation } = head
-    marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt })
+    const { service, generation, moves } = head
+    marker.propose({ service, generation, ensembleId: data.ensembleId, closedAt, moves })
   }
 
   #upload(head: Head): void {
@@ -499,17 +507,19 @@ export class Tenure {
   }
 
   #maybeRenew(state: OwnerState, head: Head, data: OwnData): void {
-    const { access, uploads, lease } = this.#parts
+    const { access, uploads, lease, marker } = this.#parts
     const { nowMs } = this.#parts.state
     const chain = uploads.chainFor(head)
     const uploader = chain === head.chain ? head.uploader : data.ensembleId
-    const next = this.#renewed({ ...head, chain, uploader }, data, state === 'closed')
+    const completes = this.#hasWritten(head) && completesCopy(head, chain, marker)
+    const copiedFrom = completes ? undefined : head.copiedFrom
+    const next = this.#renewed({ ...head, chain, uploader, copiedFrom }, data, state === 'closed')
     const isDue = next.isClosed
       ? !head.isClosed
       : !this.#isConfirmed(head) || nowMs >= access.writtenMs + this.#intervalBetween(head, next)
     const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
     this.#isRenewalDue =
-      isDue || outlastsHold || this.#mustName(head, chain) || !access.isAcknowledged
+      isDue || outlastsHold || completes || this.#mustName(head, chain) || !access.isAcknowledged
     // A write beside an append would make that fail.
     const isAppending = lease !== null && uploads.isExtending && lease.leftMs >= lowLeaseMs
     if (!this.#isRenewalDue || isAppending) return

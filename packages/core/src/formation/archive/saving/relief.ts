@@ -9,7 +9,9 @@ import type { ArchiveOptions } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import type { HeadAccess } from '../head/head-access.ts'
+import type { MarkerAccess } from '../head/marker-access.ts'
 import { firstEpochAfter, ownerOf } from '../head/own-data.ts'
+import { isLeftBehind } from '../ownership/move.ts'
 import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from '../timing.ts'
 
 interface ReliefParts {
@@ -17,6 +19,7 @@ interface ReliefParts {
   readonly zab: Zab
   readonly options: ArchiveOptions
   readonly access: HeadAccess
+  readonly marker: MarkerAccess
 }
 
 export class Relief {
@@ -68,9 +71,10 @@ export class Relief {
   }
 
   #onProbed(): void {
-    const { state, zab, options, access } = this.#parts
+    const { state, zab, options, access, marker } = this.#parts
     const head = access.reading?.head
     if (!head || ![ownerOf(head), head.claimant].includes(state.ensembleId)) return
+    if (isLeftBehind(head, marker.applied)) return
     const fromEpoch = ownerOf(head) === state.ensembleId ? head.epoch : firstEpochAfter(head)
     // An epoch that no head names gives out no token if commits wait for the archive.
     if (options.replacesData || state.currentEpoch - fromEpoch < maxReliefEpochs)

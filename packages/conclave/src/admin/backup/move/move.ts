@@ -1,0 +1,64 @@
+/**
+ * Prepares another bucket or database for a service, so that a rollout to its URL continues the service. The core's
+ * formation/archive/ownership/move.ts has the rules (U21), and history.ts the operations on one place.
+ *
+ * The new head names the running members, so new replicas join them. The first of those that leads then completes the copy.
+ */
+import type { Call } from '@conclave/core'
+import { badOption, machineClock } from '@conclave/runtime'
+import type { Archive } from '@conclave/storage'
+import { endpointOf } from '../../../archive/url/archive-options.ts'
+import { resolveCall } from '../../../options/options.ts'
+import { locationOf, usingArchive } from '../using-archive.ts'
+import { markAsMoved, readSource, sealIfEnded } from './source.ts'
+import { prepareTarget, writeCopy } from './target.ts'
+
+/** One of the two storages. */
+interface Side {
+  readonly label: string
+  readonly use: <T>(work: (archive: Archive) => Promise<T>) => Promise<T>
+}
+
+/**
+ * Copies the current data of a service, and the addresses of its replicas, from the URL `from` to the URL `to`. Replicas that
+ * start with `to` then join the running ones, so this is no way to make a copy for tests. From then on, no replica restores
+ * the data at `from`. If the service ends before a replica with `to` has led it, call this again.
+ *
+ * Takes up to 30 s to learn whether the service runs, and needs the memory of the compressed data. Rejects with `BAD_BACKUP` if
+ * `from` has no complete and current data, or if `to` has anything but an earlier state of the same service.
+ */
+export async function moveBackup(from: string, to: string, call?: Call): Promise<void> {
+  const [{ signal, timeoutMs }, begunMs] = [resolveCall(call), machineClock.nowMs()]
+  const rest = (): Call => ({
+    signal,
+    timeoutMs: timeoutMs && Math.max(1, Math.ceil(begunMs + timeoutMs - machineClock.nowMs())),
+  })
+  const sideOf = (url: string): Side => ({
+    label: labelOf(url),
+    use: (work) => usingArchive('moveBackup()', url, rest(), work),
+  })
+  const [source, target] = [sideOf(from), sideOf(to)]
+  if (source.label === target.label)
+    throw badOption('to', target.label, 'expected another URL than the one to move from')
+  const isComplete = await copy(source, target, false)
+  if (!isComplete && (await source.use(sealIfEnded))) await copy(source, target, true)
+}
+
+/** Returns true if the copy is complete. A failure before the last two writes leaves the service as it was. */
+async function copy(source: Side, target: Side, isSecondCopy: boolean): Promise<boolean> {
+  const content = await source.use(readSource)
+  const move = { head: content.head, from: source.label, to: target.label, isSecondCopy }
+  const plan = await target.use((archive) => prepareTarget(archive, move, content))
+  if (plan === 'done') return true
+  await source.use((archive) => markAsMoved(archive, target.label))
+  await target.use((archive) => writeCopy(archive, move, plan))
+  return content.head.movedTo?.isSealed === true
+}
+
+/** Two vendors may have a bucket of the same name. */
+function labelOf(url: string): string {
+  const { label, place } = locationOf(url)
+  const endpoint = endpointOf(place) ?? ''
+  const host = URL.canParse(endpoint) ? new URL(endpoint).host : ''
+  return host === '' ? label : `${label} at ${host}`
+}
