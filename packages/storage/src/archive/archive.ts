@@ -4,7 +4,14 @@
  */
 import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
-import type { Chain, Head, HeadReading, Page, Zxid } from '@conclave/core/internal'
+import {
+  sessionGraceMs,
+  type Chain,
+  type Head,
+  type HeadReading,
+  type Page,
+  type Zxid,
+} from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
 import { isAbandoned, startedBy } from './chain-history.ts'
 import {
@@ -87,13 +94,15 @@ export class Archive {
     const head = decodeHead(bytes, version)
     this.onHead?.(head)
     if (isInherited !== true) return { head, version }
-    // The record of the casting vote may be lost.
-    const rest = { ...head, pairing: undefined }
+    // The record of the casting vote may be lost. So may locks, and members that have joined since.
+    const sessions = head.isClosed ? {} : { holdMs: undefined, graceMs: sessionGraceMs }
+    const profile = head.profile && { ...head.profile, ...sessions }
+    const rest = { ...head, profile, pairing: undefined }
     const members = head.profile?.members ?? []
     if (members.length === 0 || this.place.database?.isMoveTarget === true)
       return { head: rest, version, inherited: { members: [] } }
-    const profile = head.profile && { ...head.profile, members: [] }
-    return { head: { ...rest, profile }, version, inherited: { members } }
+    const withoutMembers = profile && { ...profile, members: [] }
+    return { head: { ...rest, profile: withoutMembers }, version, inherited: { members } }
   }
 
   /**

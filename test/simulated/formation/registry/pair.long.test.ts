@@ -26,13 +26,14 @@ async function untilPair(deployment: Deployment, withinMs: number): Promise<Pair
 
 /** Freezes the follower until the leader has continued alone. No upload shows that the follower is behind. */
 async function leaveBehind(pair: Pair): Promise<void> {
-  const { world, bucket, service, other } = pair
+  const { world, bucket, leader, other } = pair
+  world.isWriting = false
+  await world.advance(500)
   bucket.uploadMs = 50_000
   // A frozen peer would still hear the leader's probes, and so learn of its demotion.
   pair.cutOff([other])
   other.replica.pause()
-  await world.advance(1_000)
-  await service.timeToWrite(3_000)
+  await world.until('the leader alone', () => statusOf(leader.replica).pair === undefined, 4_000)
 }
 
 describe('U12: one of two continues', () => {
@@ -57,7 +58,6 @@ describe('U12: one of two continues', () => {
     const pair = await paired()
     const { world, service, leader, other } = pair
     const epoch = epochIn(service)
-    pair.bucket.uploadMs = 50_000
     pair.cutOff([other])
 
     expect(await writes(pair.world, other, 8_000)).toBe(false)
@@ -187,6 +187,7 @@ describe('U12: a replica that has missed writes does not continue', () => {
     const { counter } = bucket.head!
     await world.until('a renewal', () => bucket.head!.counter > counter)
     service.crash(leader)
+    bucket.uploadMs = 0
     other.replica.resume()
 
     expect(await writes(pair.world, other, 6_000)).toBe(false)
@@ -194,14 +195,19 @@ describe('U12: a replica that has missed writes does not continue', () => {
 
   test('after the vote of a later pair has replaced the record', async () => {
     const pair = await paired()
-    const { world, service, leader, other } = pair
+    const { world, bucket, service, leader, other } = pair
     await leaveBehind(pair)
+    const [{ chain }, objects] = [bucket.head!, bucket.dump()]
+    bucket.uploadMs = 0
     const third = await service.add()
     pair.cutOff([other])
     await world.until('a vote', () => statusOf(leader.replica).pair !== undefined)
     service.lose(third)
-    expect(await writes(pair.world, leader, 2_000)).toBe(true)
+    expect(await writes(pair.world, leader, 8_000)).toBe(true)
     service.crash(leader)
+    // Only the record shows that the follower is behind.
+    for (const key of bucket.dump().keys()) if (!objects.has(key)) bucket.place.objects.delete(key)
+    bucket.setBack({ ...bucket.head!, chain })
     other.replica.resume()
 
     expect(await writes(pair.world, other, 6_000)).toBe(false)
@@ -268,7 +274,7 @@ describe('the votes of two replicas', () => {
     await world.until('a vote', () => bucket.head?.pairing?.vote !== undefined)
     pair.denyBucket(pair.pods, 'refuses')
     world.heal()
-    await world.until('the same leader', () => leader.replica.isReady && other.replica.isReady)
+    await world.until('the same leader', () => statusOf(other.replica).leader === leader.replica.id)
     const { configurationVersion } = statusOf(other.replica)
     pair.denyBucket([])
     await world.until(
@@ -345,7 +351,7 @@ describe('U13: a pair belongs to one head', () => {
     expect(await writes(pair.world, other, 6_000)).toBe(false)
     leader.replica.resume()
     await world.advance(8_000)
-    expect(statusOf(other.replica).pair?.failure).toContain('not known to share')
+    expect(statusOf(pair.pods[1]!.replica).pair?.failure).toContain('not known to share')
   })
 
   test('and a leader on a copy does not trust the alias in it', async () => {
@@ -355,7 +361,8 @@ describe('U13: a pair belongs to one head', () => {
     bucket.originOf = (pod) => (pod === leader ? 'copy' : `proxy${pod.port}`)
     pair.denyBucket(pair.pods, 'refuses')
     await pair.restart(leader)
-    await world.until('a leader', () => world.statuses.every(({ ready }) => ready))
+    await world.until('a leader', () => world.statuses.some(({ role }) => role === 'follower'))
+    await world.advance(500)
     if (world.leader !== leader.replica) await other.replica.peer.handOver()
     pair.denyBucket([])
     await world.advance(12_000)
@@ -404,11 +411,13 @@ describe('U14: a head that is set back', () => {
       const { world, bucket, service, leader, other } = pair
       const earlier = bucket.head!
       // An upload of the winner would prevent the second vote.
+      world.isWriting = false
+      await world.advance(500)
       bucket.uploadMs = 8_000
       pair.cutOff([leader])
       if (which === 'the same epoch') service.crash(leader)
       else leader.replica.pause()
-      expect(await writes(pair.world, other, 4_000)).toBe(true)
+      await world.until('a vote', () => statusOf(other.replica).role === 'leader', 4_000)
       await world.advance(1_000)
       pair.setHeadBack(earlier)
       if (which === 'the same epoch') await service.start(leader)
@@ -417,6 +426,7 @@ describe('U14: a head that is set back', () => {
       bucket.uploadMs = 0
       await world.advance(12_000)
       expect(world.statuses.filter(({ ready }) => ready)).toHaveLength(1)
+      world.isWriting = true
       world.heal()
       await pair.settleAfterFork(25_000)
 

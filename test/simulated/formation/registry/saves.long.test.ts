@@ -224,6 +224,22 @@ describe('the sessions', () => {
     expect(sessions.map(({ state }) => state)).not.toContain('connected')
   })
 
+  test('of a pair that a database has forgotten end before a successor serves', async () => {
+    const deployment = await onDatabase(1)
+    const { service, bucket } = deployment
+    const dump = bucket.dump()
+    await deployment.rollOut()
+    await deployment.becomePair()
+    const { pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    deployment.denyBucket(pods, 'refuses')
+    deployment.goBack(dump)
+    deployment.cutOff([await service.add()])
+    await replaced(deployment, 160_000)
+
+    expect(sessions.map(({ state }) => state)).not.toContain('connected')
+  })
+
   test('are not kept from a database that has lost commits, until it has them again', async () => {
     const deployment = await onDatabase(1)
     const { world, bucket, pods } = deployment

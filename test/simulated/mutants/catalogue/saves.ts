@@ -165,6 +165,15 @@ const rows: readonly Row[] = [
     'saves',
     'moves the lead',
   ],
+  [
+    'U15',
+    'an inherited head has the short hold',
+    'storage/src/archive/archive',
+    'head.isClosed ? {} : { holdMs',
+    'true ? {} : { holdMs',
+    'saves',
+    'a database has forgotten',
+  ],
 ]
 
 const earlyTail: Mutant = {

@@ -52,7 +52,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'head-missing':
       return `${label} has data, but its head was deleted: choose a time with \`conclave backups rewind\`. If that finds no data, empty the table or the prefix, and a replica that has the data continues with it. To begin without data, run \`conclave backups reset\``
     case 'in-use':
-      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or 15 to 40 s after a crash`
+      return `waits until the previous replicas have certainly stopped, because another ensemble uses ${label}, or has done so lately. It continues by itself when they have closed, or 15 to 40 s after a crash. If a database has restarted too, that takes 90 s`
     case 'empty':
       return `${label} has no data, so this replica is waiting, in case a running service rewrites it. That is normal for a first deploy, and takes 12 s, or at most 30`
     case 'inherited':

@@ -190,12 +190,11 @@ export class Claim {
 
   /** Returns how long the head must stay unchanged. */
   #holdMsOf(head: Head, claimant: Claimant): number {
-    const { state, options, access } = this.#parts
+    const { state, options } = this.#parts
     const { holdMs, graceMs = 0 } = profileOf(head) ?? {}
     const keepsSessions = mayKeepSessions(head, claimant)
-    const isInherited = access.reading?.head && access.reading.inherited !== undefined
     // In a later epoch, this peer's echo may have renewed the lease of a leader of 0.10.0.
-    const isCurrent = !isInherited && head.claimant === 0 && state.acceptedEpoch <= head.epoch
+    const isCurrent = head.claimant === 0 && state.acceptedEpoch <= head.epoch
     if (holdMs !== undefined && keepsSessions && isCurrent) return holdMs
     const lateMs = keepsSessions ? 0 : graceMs
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + lateMs + sessionMarginMs
