@@ -10,7 +10,7 @@ import { seconds } from './history.ts'
 import { block, run } from './procedures.ts'
 import type { StepsOf } from './program.ts'
 
-const moveCommand = block('docs/deployments/moving.md', 'backups move')
+export const moveCommand = block('docs/deployments/moving.md', 'backups move')
 
 /** Replaces the replicas with ones that have this URL. No call may fail. */
 async function rollTo(fleet: Fleet, url: string): Promise<string> {

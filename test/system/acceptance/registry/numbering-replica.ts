@@ -1,5 +1,5 @@
 /**
- * A replica with only the options of the README, for total-losses.ts. It takes numbers from a counter, stores a random value under
+ * A replica with only the options of the README, for total-losses.ts and broken-moves.ts. It takes numbers from a counter, stores a random value under
  * each, and reads the counter. Its only lock is a new one, because a lock outlasts its owner.
  */
 import { randomUUID } from 'node:crypto'
@@ -9,7 +9,7 @@ import { nowMs, sleep } from '../../../support/processes/waiting.ts'
 import type { Notice } from './replica.ts'
 
 /** `entries` returns all stored values, by their numbers. */
-export type Request = 'status' | 'entries'
+export type Request = 'status' | 'drain' | 'entries'
 
 const report: (notice: Notice) => void = tell
 const { ENSEMBLE = '', SECRET } = process.env
@@ -21,7 +21,9 @@ function reportError(type: 'failure' | 'warning', error: unknown): void {
 
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
-const app = await join({ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }, '/shop')
+const app = await join({ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }, '/shop', {
+  closeOnSignals: true,
+})
 const [counter, orders] = [app.counter('orders'), app.map<string>('orders')]
 
 async function order(): Promise<void> {
@@ -36,17 +38,23 @@ async function look(): Promise<void> {
   report({ type: 'seen', count: await counter.get(), atMs: nowMs() })
 }
 
-async function repeat(call: () => Promise<void>): Promise<never> {
-  for (;;) {
+let isDraining = false
+
+async function repeat(call: () => Promise<void>): Promise<void> {
+  while (!isDraining) {
     await call().catch((error: unknown) => reportError('failure', error))
     await sleep(Math.random() * 20)
   }
 }
 
-for (const call of [order, order, look]) void repeat(call)
+const calling = Promise.all([order, order, look].map(repeat))
 void app.lock(randomUUID(), ({ token }) => report({ type: 'lock', token, atMs: nowMs() }))
 answerRequests(async (request: Request) => {
   if (request === 'status') return app.peer.status().peer
+  if (request === 'drain') {
+    isDraining = true
+    return calling
+  }
   const entries = new Map<string, string>()
   for await (const [key, value] of orders.entries()) entries.set(key, value)
   return entries

@@ -6,6 +6,7 @@ import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { databaseEvents, type DatabaseEvent } from './database-events.ts'
 import { patienceMs, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
+import { moveCommand } from './moves.ts'
 import { block, run } from './procedures.ts'
 import type { StepsOf } from './program.ts'
 import type { Ownership } from './replica.ts'
@@ -56,7 +57,7 @@ export const interludes = {
   async move(fleet) {
     const { url } = await fleet.addServer('postgres')
     return async () => {
-      await run(fleet, block('docs/deployments/moving.md', 'backups move'), { NEW_ENSEMBLE: url })
+      await run(fleet, moveCommand, { NEW_ENSEMBLE: url })
       fleet.variables = { ENSEMBLE: url }
     }
   },

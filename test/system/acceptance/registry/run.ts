@@ -10,6 +10,7 @@ import { refusal } from '../bucket/tools.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { alerts } from './alerts.ts'
+import { brokenMoves } from './broken-moves.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
 import { eitherOfTwo, exits, kills, working } from './crashes.ts'
 import { databaseEvents, underEvent } from './database-events.ts'
@@ -294,9 +295,11 @@ for (const count of [1, 2, 3]) {
     databasePrograms[`${name}-${count}-kill`] = program('ipv4', underEvent(event, count, true))
   }
 }
-for (const count of [1, 2])
+for (const count of [1, 2]) {
+  databasePrograms[`broken-moves-${count}`] = brokenMoves(count)
   for (const [name, interlude] of Object.entries(interludes))
     databasePrograms[`owners-${count}-${name}`] = program('ipv4', cutOffOwners(count, interlude))
+}
 const runner = new Runner<Extent>(
   { ...programs, ...databasePrograms },
   { outageMs: 300_000, killCount: 5, lossCount: isDatabase(cloud) ? 100 : 20 },

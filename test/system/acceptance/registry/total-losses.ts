@@ -19,8 +19,12 @@ interface Outcome {
 const sizes = [1, 2, 3, 1, 2]
 const maxWorkMs = 2_000
 
+export const numberingReplica = withBuiltPackage(
+  'test/system/acceptance/registry/numbering-replica.ts',
+)
+
 /** Throws if the replicas that have started after that time lack something that earlier ones have answered. */
-async function assertKept(fleet: Fleet, lostMs: number): Promise<void> {
+export async function assertKept(fleet: Fleet, lostMs: number): Promise<void> {
   const { history, ids } = fleet
   const isEarlier = ({ id }: { readonly id: number }): boolean => !ids.includes(id)
   const first = Math.min(
@@ -75,12 +79,11 @@ async function loseOften(fleet: Fleet, size: number, lossCount: number): Promise
 
 export const totalLosses: ProgramOf<{ readonly lossCount: number }> = ({ lossCount }, say) =>
   Fleet.run('ipv4', async (first) => {
-    const program = withBuiltPackage('test/system/acceptance/registry/numbering-replica.ts')
     const used = sizes.slice(0, Math.max(3, lossCount / 5))
     const services = used.map(async (size, at) => {
       await sleep(at * 3_000)
       return first.runBeside(`shop-${at}`, (fleet) => {
-        fleet.program = program
+        fleet.program = numberingReplica
         return loseOften(fleet, size, lossCount / used.length)
       })
     })
