@@ -10,14 +10,12 @@ import { refusal } from '../bucket/tools.ts'
 import { DnsServer } from '../discovery/dns-server.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
 import { alerts } from './alerts.ts'
-import { brokenMoves } from './broken-moves.ts'
 import { clientAfterLoss, clientAfterUpgrade, floodingClients } from './clients.ts'
 import { eitherOfTwo, exits, kills, working } from './crashes.ts'
 import { databaseEvents, underEvent } from './database-events.ts'
 import { patienceMs, releasedReplica, type Fleet } from './fleet.ts'
 import { seconds } from './history.ts'
 import { moves, movesWithDump } from './moves.ts'
-import { cutOffOwners, interludes } from './owners.ts'
 import {
   bucketAccess,
   drill,
@@ -30,12 +28,10 @@ import {
 import { program, type StepsOf } from './program.ts'
 import type { Ownership } from './replica.ts'
 import { isolate } from './subnet.ts'
-import { totalLosses } from './total-losses.ts'
 
 interface Extent {
   readonly outageMs: number
   readonly killCount: number
-  readonly lossCount: number
 }
 
 type Steps = StepsOf<Extent>
@@ -265,7 +261,6 @@ const programs = {
   'kills-1-of-3': program('ipv4', kills(1, 3)),
   'kills-2-of-3': program('ipv4', kills(2, 3)),
   'kills-3-of-3': program('ipv4', kills(3, 3)),
-  'total-losses': totalLosses,
   'either-of-two': program('ipv4', eitherOfTwo),
   'exits-1-of-1': program('ipv4', exits(1)),
   'exits-1-of-2': program('ipv4', exits(2)),
@@ -295,15 +290,10 @@ for (const count of [1, 2, 3]) {
     databasePrograms[`${name}-${count}-kill`] = program('ipv4', underEvent(event, count, true))
   }
 }
-for (const count of [1, 2]) {
-  databasePrograms[`broken-moves-${count}`] = brokenMoves(count)
-  for (const [name, interlude] of Object.entries(interludes))
-    databasePrograms[`owners-${count}-${name}`] = program('ipv4', cutOffOwners(count, interlude))
-}
 const runner = new Runner<Extent>(
   { ...programs, ...databasePrograms },
-  { outageMs: 300_000, killCount: 5, lossCount: isDatabase(cloud) ? 100 : 20 },
-  { outageMs: 100_000, killCount: 1, lossCount: 3 },
+  { outageMs: 300_000, killCount: 5 },
+  { outageMs: 100_000, killCount: 1 },
 )
 const sample = [
   'isolated-majority',

@@ -5,9 +5,13 @@
 import assert from 'node:assert/strict'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
-import { Fleet, withBuiltPackage } from './fleet.ts'
-import { seconds } from './history.ts'
+import { Fleet, withBuiltPackage } from '../registry/fleet.ts'
+import { seconds } from '../registry/history.ts'
 import type { Request } from './numbering-replica.ts'
+
+export interface Extent {
+  readonly lossCount: number
+}
 
 interface Outcome {
   /** From each loss that no second one has followed, until a new replica has answered a write and got a free lock. */
@@ -20,7 +24,7 @@ const sizes = [1, 2, 3, 1, 2]
 const maxWorkMs = 2_000
 
 export const numberingReplica = withBuiltPackage(
-  'test/system/acceptance/registry/numbering-replica.ts',
+  'test/system/acceptance/losses/numbering-replica.ts',
 )
 
 /** Throws if the replicas that have started after that time lack something that earlier ones have answered. */
@@ -77,7 +81,7 @@ async function loseOften(fleet: Fleet, size: number, lossCount: number): Promise
   return { pausesMs, writeCount: history.of('count').length + history.of('result').length }
 }
 
-export const totalLosses: ProgramOf<{ readonly lossCount: number }> = ({ lossCount }, say) =>
+export const totalLosses: ProgramOf<Extent> = ({ lossCount }, say) =>
   Fleet.run('ipv4', async (first) => {
     const used = sizes.slice(0, Math.max(3, lossCount / 5))
     const services = used.map(async (size, at) => {

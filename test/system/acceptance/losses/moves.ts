@@ -4,11 +4,11 @@
  */
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import type { ProgramOf } from '../runner.ts'
-import { Fleet, patienceMs } from './fleet.ts'
-import { seconds } from './history.ts'
-import { moveCommand } from './moves.ts'
-import { run } from './procedures.ts'
-import { assertKept, numberingReplica } from './total-losses.ts'
+import { Fleet, patienceMs } from '../registry/fleet.ts'
+import { seconds } from '../registry/history.ts'
+import { moveCommand } from '../registry/moves.ts'
+import { run } from '../registry/procedures.ts'
+import { assertKept, numberingReplica } from './kills.ts'
 
 /** Resolves at the moment of the loss. `move` runs the command, and gives the next replicas the new URL. */
 type Stage = (fleet: Fleet, move: () => Promise<unknown>) => Promise<unknown>

@@ -3,13 +3,13 @@
  * service meanwhile, they give up both before the replacement gets them.
  */
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { databaseEvents, type DatabaseEvent } from './database-events.ts'
-import { patienceMs, type Fleet } from './fleet.ts'
-import { seconds } from './history.ts'
-import { moveCommand } from './moves.ts'
-import { block, run } from './procedures.ts'
-import type { StepsOf } from './program.ts'
-import type { Ownership } from './replica.ts'
+import { databaseEvents, type DatabaseEvent } from '../registry/database-events.ts'
+import { patienceMs, type Fleet } from '../registry/fleet.ts'
+import { seconds } from '../registry/history.ts'
+import { moveCommand } from '../registry/moves.ts'
+import { block, run } from '../registry/procedures.ts'
+import type { StepsOf } from '../registry/program.ts'
+import type { Ownership } from '../registry/replica.ts'
 
 /** Is called before anybody has the lock, and returns what happens after the cut. */
 type Interlude = (fleet: Fleet) => Promise<() => unknown> | (() => unknown)

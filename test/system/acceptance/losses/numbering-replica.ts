@@ -1,12 +1,12 @@
 /**
- * A replica with only the options of the README, for total-losses.ts and broken-moves.ts. It takes numbers from a counter, stores a random value under
+ * A replica with only the options of the README, for kills.ts and moves.ts. It takes numbers from a counter, stores a random value under
  * each, and reads the counter. Its only lock is a new one, because a lock outlasts its owner.
  */
 import { randomUUID } from 'node:crypto'
 import { join } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
-import type { Notice } from './replica.ts'
+import type { Notice } from '../registry/replica.ts'
 
 /** `entries` returns all stored values, by their numbers. */
 export type Request = 'status' | 'drain' | 'entries'
