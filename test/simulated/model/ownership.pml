@@ -45,6 +45,9 @@
 #ifndef HAS_LONG_SESSION
 #define HAS_LONG_SESSION 0
 #endif
+#ifndef LOSES_HEAD      /* The database can also go back to a closed head, or to none. */
+#define LOSES_HEAD 0
+#endif
 #ifndef IS_EMPTY        /* The claimants have no data. They wait as at a closed head, even if that is inherited or missing. */
 #define IS_EMPTY 0
 #endif
@@ -59,7 +62,7 @@ mtype = {
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN, WAIT_AFTER_CLOSE, OUTWAIT_AGAIN, SESSION_IN_HEAD, LEASE_COVERS_SESSION,
   GRACE_ONLY_SESSIONS, GRACE_NEEDS_ANSWER, GRACE_ENDS_AT_SENDING, EXPIRY_AFTER_GRACE,
   DUTY_IN_HEAD, DUTY_OUTLASTS_LEADER, DUTY_IN_CLOSED_HEAD, WAIT_ADDS_GRACE,
-  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_STAYS,
+  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_ADDS_GRACE, INHERITED_STAYS,
   HOLD_NEEDS_DATA, NO_HOLD_OUTWAITS, ONLY_ANCESTORS, DUMP_NEEDS_LEASE
 }
 #define KEEPS(rule) (WITHOUT != rule)
@@ -138,18 +141,17 @@ byte i, count                   /* 0 between two steps. */
 #define serves(e) (isOpen(e) && (hasLease(e) || (isInGrace(e) && !KEEPS(GRACE_ONLY_SESSIONS))))
 #define confirms(e) (isOpen(e) && (hasLease(e) || isInGrace(e)))
 
-/* A claimant of an ordinary head waits only for the lease (HOLD), and keeps the sessions. Any other outwaits them:
+/* A claimant of an ordinary head waits only for the lease (HOLD), and keeps the sessions. Any other outwaits them, and ends them:
    - WAIT_AFTER_CLOSE: a closed head has no lease, but may still have sessions. INHERITED_IS_OPEN: it may have been opened since.
-   - INHERITED_OUTWAITS, NO_HOLD_OUTWAITS: the chain may lack a lock.
+   - NO_HOLD_OUTWAITS: the chain may lack a lock.
    - OUTWAIT_AGAIN: an ensemble that has lost its claim may have ended or expired sessions that the owner still confirms.
-   It waits for the longest session (SESSION_IN_HEAD). Unless it keeps the sessions, it adds the head's grace (WAIT_ADDS_GRACE). */
+   It waits for the longest session (SESSION_IN_HEAD), and for the head's grace (WAIT_ADDS_GRACE). */
 #define isClosedNow (head.isClosed && head.claimant == NOBODY && (!isInherited || IS_EMPTY || !KEEPS(INHERITED_IS_OPEN)))
 #define mayKeepSessions (!head.isClosed && (head.hasHold || !KEEPS(NO_HOLD_OUTWAITS)) && (!me.isFounded || !KEEPS(OUTWAIT_AGAIN)))
-#define outwaits (!mayKeepSessions || (isInherited && KEEPS(INHERITED_OUTWAITS)))
-#define awaitsGrace (!mayKeepSessions && head.hasGrace && KEEPS(WAIT_ADDS_GRACE))
+#define awaitsGrace (head.hasGrace && KEEPS(WAIT_ADDS_GRACE))
 #define sessionWait (sessionTime(head.namesLongSession && KEEPS(SESSION_IN_HEAD)) + (awaitsGrace -> GRACE : 0))
 #define waitTime (isClosedNow -> (KEEPS(WAIT_AFTER_CLOSE) -> MARGIN + sessionWait : 0) \
-  : (KEEPS(HOLD) -> HOLD_TIME : 0) + (outwaits -> sessionWait : 0))
+  : (KEEPS(HOLD) -> HOLD_TIME : 0) + (mayKeepSessions -> 0 : sessionWait))
 
 /* KEEPS_SESSIONS: an inherited session has its whole timeout. EXPIRY_AFTER_GRACE: its former leader may confirm it for that much longer. */
 #define expiryTime ((KEEPS(KEEPS_SESSIONS) -> sessionTime(hasLongSession(me.data)) : 0) + (me.owesGrace && KEEPS(EXPIRY_AFTER_GRACE) -> GRACE : 0))
@@ -278,7 +280,7 @@ proctype ensemble(byte e) {
       printf("ensemble %d reads an open head, and opens the marker\n", e)
       me.isMarkerClosed = false; check() }
 
-  /* INHERITED_STAYS: a casting vote or an alias would make the head an ordinary one, and leave the rest of it as it is. */
+  /* INHERITED_STAYS: a casting vote or an alias would make a closed head an ordinary one. */
   :: d_step { !KEEPS(INHERITED_STAYS) && isInherited && head.owner == e && !me.isCutOff ->
       printf("a voter of ensemble %d swaps its vote into the head\n", e)
       isInherited = false; watched = 0; failSwaps() }
@@ -305,8 +307,14 @@ proctype storage(byte s) {
   od
 }
 
-/* VERSION_HAS_ORIGIN: every version is new, so no swap in flight lands, and no hold continues. */
-inline inherit() { isInherited = true; failSwaps(); watched = (KEEPS(VERSION_HAS_ORIGIN) -> 0 : MAX_WAIT) }
+/* VERSION_HAS_ORIGIN: every version is new, so no swap in flight lands, and no hold continues.
+   INHERITED_OUTWAITS: an open head is read without its hold, because its chain may lack a lock.
+   INHERITED_ADDS_GRACE: and with a grace, which a head that the database has forgotten may have had. */
+inline inherit() {
+  isInherited = true; failSwaps(); watched = (KEEPS(VERSION_HAS_ORIGIN) -> 0 : MAX_WAIT)
+  head.hasHold = head.hasHold && (head.isClosed || !KEEPS(INHERITED_OUTWAITS))
+  head.hasGrace = head.hasGrace || (GRACE > 0 && !head.isClosed && KEEPS(INHERITED_ADDS_GRACE))
+}
 
 /* A missing head is like a closed one. */
 inline goBack(to, closed, itsChain) {
@@ -322,7 +330,7 @@ end:
   if
   :: d_step { EVENT == RESTART -> printf("the database restarts\n"); inherit() }
   :: d_step { EVENT == GOES_BACK -> goBack(FIRST, false, 0) }
-  :: d_step { EVENT == GOES_BACK -> goBack(FIRST, true, 0) }
+  :: d_step { EVENT == GOES_BACK && LOSES_HEAD -> goBack(FIRST, true, 0) }
   :: d_step { EVENT == GOES_BACK -> goBack(FIRST, false, bit(FIRST)) }
   :: d_step { EVENT == DUMP -> goBack(FOREIGN, false, 0) }
   fi
