@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { entriesFolder, type ObjectStore, type StoredObject } from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
+import { unblocked } from './postgres-blockers.ts'
 import {
   adviceOnPublications,
   isLostCreation,
@@ -96,7 +97,9 @@ export class PostgresObjectStore implements ObjectStore {
   ): Promise<string | null> {
     const [row] = await (version === null
       ? this.#run('insert', newRow(key, bytes), 'brief', signal)
-      : this.#run('replace', [...newRow(key, bytes), version], 'brief', signal))
+      : unblocked(this.#lanes.bulk, this.#statements, signal, (limit) =>
+          this.#run('replace', [...newRow(key, bytes), version], 'brief', limit),
+        ))
     return row?.['version'] ?? null
   }
 

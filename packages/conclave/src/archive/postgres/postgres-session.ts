@@ -11,6 +11,7 @@ import {
   type PostgresTls,
 } from '../url/postgres-options.ts'
 import { savedText } from '../../options/saved-text.ts'
+import { applicationName } from './postgres-statements.ts'
 
 export type Driver = typeof Sdk
 /** Every value is text, as the server has sent it. */
@@ -59,7 +60,7 @@ export class PostgresSession {
       user,
       password,
       options,
-      application_name: 'conclave',
+      application_name: applicationName,
       ssl: tls !== null && tlsOptionsOf(tls),
       enableChannelBinding: this.#needsChannelBinding,
       types: asText,
