@@ -171,6 +171,14 @@ export class Archive {
     return this.place.checkRights?.() ?? this.probe()
   }
 
+  /** Rejects if a listing lags behind the write of `probe()`. A claimant would then miss the end of the tail (B12). */
+  async checkProbeIsListed(): Promise<void> {
+    if ((await this.place.list(probesFolder)).some(({ key }) => key === this.#probeKey)) return
+    throw new Error(
+      'its listing lacks an object that was just written, so a takeover could lose the last writes: use a service with strongly consistent listings, and no cache in front of it',
+    )
+  }
+
   removeProbe(): Promise<void> {
     return this.place.delete(this.#probeKey)
   }

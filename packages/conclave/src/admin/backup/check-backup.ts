@@ -9,7 +9,7 @@ import { usingArchive } from './using-archive.ts'
 
 /** One test of `checkBackup`. */
 export interface BackupCheck {
-  /** `read` includes that no object of the newest data is missing or archived. `write` includes the conditional writes that keep a second ensemble out. */
+  /** `read` includes that no object of the newest data is missing or archived. `write` includes the conditional writes that keep a second ensemble out, and that a listing shows an object as soon as it is written. */
   readonly access: 'list' | 'read' | 'write' | 'delete'
   /** What is wrong, such as the permission that is missing; `undefined` if nothing is. */
   readonly failure: string | undefined
@@ -31,7 +31,7 @@ export function checkBackup(backup: string, call?: Call): Promise<readonly Backu
     const attempts: [BackupCheck['access'], () => Promise<unknown>][] = [
       ['list', () => archive.hasChains()],
       ['read', () => checkData(archive)],
-      ['write', () => archive.probe()],
+      ['write', () => archive.probe().then(() => archive.checkProbeIsListed())],
       ['delete', () => archive.removeProbe()],
     ]
     const isUnverified = place.type === 'postgres' && skipsVerification(place.login)
