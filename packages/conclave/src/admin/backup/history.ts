@@ -267,10 +267,11 @@ export async function replaceHead(
   let chain: Chain | undefined
   let start: ChainStart | undefined
   let ahead: readonly StoredChain[] | undefined
+  let replaced: Head | undefined
   for (;;) {
     const found = await findHead(archive)
     // A conflict can be a retry that has met its own write.
-    if (found.head?.lineage.includes(operatorId) === true) return start
+    if (found.head?.lineage.includes(operatorId) === true) break
     if (!imported && found.version === null && !(await archive.hasChains()))
       throw new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
     const current = found.head ?? (await guessHead(archive, imported?.service))
@@ -278,11 +279,31 @@ export async function replaceHead(
     // Only once, because each request between the read and the write of the head makes a conflict more likely.
     ahead ??= await chainsAheadOf(archive, current)
     chain ??= typeof source === 'function' ? await source(head) : source
-    // A durable write since the read of the head makes the write below fail, so the start follows all of them.
+    replaced = current
     if (chain !== source) start = planStart(current, chain, Math.floor(machineClock.wallMs()))
     const starts = nextStarts(current, ahead, start ? [start] : [])
     const next = { ...rewoundHead(head, chain, operatorId), name: name ?? head.name, starts }
-    if ((await archive.writeHead(next, found.version)) !== null) return start
+    if ((await archive.writeHead(next, found.version)) !== null) break
+  }
+  return start && chain && replaced && followAppends(archive, replaced, chain, start)
+}
+
+/** An append leaves the head's version alone, so the last ones show only now. Moves the start of `chain` behind them. */
+async function followAppends(
+  archive: Archive,
+  replaced: Head,
+  chain: Chain,
+  start: ChainStart,
+): Promise<ChainStart> {
+  const { head } = await archive.withTail({ head: replaced, version: '' })
+  if (head === null || head.chain === replaced.chain) return start
+  const later = planStart(head, chain, Math.floor(machineClock.wallMs()))
+  for (;;) {
+    const found = await archive.readHead()
+    if (found.head === null) return start
+    const starts = nextStarts(found.head, [], [later])
+    const next = { ...found.head, counter: found.head.counter + 1, starts }
+    if ((await archive.writeHead(next, found.version)) !== null) return later
   }
 }
 
