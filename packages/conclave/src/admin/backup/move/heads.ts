@@ -7,7 +7,7 @@ export type FoundHead = Extract<HeadReading, { readonly version: string }>
 export async function findHead(archive: Archive): Promise<FoundHead> {
   const reading = await archive.readHead()
   if (reading.head === null) throw noData()
-  return { ...reading, head: headToWrite(reading) }
+  return reading
 }
 
 /** Returns the new version, or `null` after a conflict. The owner can append nothing more until it has written the head again. */
@@ -17,10 +17,4 @@ export function rewrite(archive: Archive, found: FoundHead, next: Head): Promise
 
 export function noData(): CoordinationError {
   return new CoordinationError('BAD_BACKUP', 'it has no data: check the prefix')
-}
-
-/** An inherited head may lack locks that are held (U16). A write would hide that, so a claimant must outwait them. */
-function headToWrite({ head, inherited }: FoundHead): Head {
-  if (inherited === undefined) return head
-  return { ...head, profile: head.profile && { ...head.profile, holdMs: undefined } }
 }

@@ -1,6 +1,6 @@
 /**
  * Prepares another bucket or database for a service, so that a rollout to its URL continues the service. The core's
- * formation/archive/ownership/move.ts has the rules (U21), and history.ts the operations on one place.
+ * formation/archive/head/move.ts has the rules (U21), and history.ts the operations on one place.
  *
  * The new head names the running members, so new replicas join them. The first of those that leads then completes the copy.
  */

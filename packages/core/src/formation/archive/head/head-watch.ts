@@ -149,6 +149,8 @@ export class HeadWatch {
     const before = this.head
     if (before === undefined || before?.counter === head.counter) return known
     if (before === null) return ownerOf(head)
+    // The command that completes a move writes the owner's head.
+    if (before.copiedFrom !== undefined || before.movedTo !== undefined) return known
     // A rewind puts an operator in the owner's place, and is no sign of life.
     if (before.generation !== head.generation) return this.hasSeenOwnerAlive ? ownerOf(head) : known
     const isOnlyClaimed =

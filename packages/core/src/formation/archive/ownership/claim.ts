@@ -38,7 +38,7 @@ import {
 } from '../head/own-data.ts'
 import { Polling } from '../head/polling.ts'
 import type { ArchiveBlocker } from '../reasons.ts'
-import { moveBlockerOf } from './move.ts'
+import { moveBlockerOf } from '../head/move.ts'
 import type { Roster } from './roster.ts'
 import {
   afterFailureMs,

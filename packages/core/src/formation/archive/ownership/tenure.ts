@@ -28,7 +28,7 @@ import { assertSaved } from '../invariants.ts'
 import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
 import { emptyStartWarning, replacedChainWarning } from '../notices.ts'
-import { completesCopy, isLeftBehind, moveBlockerOf } from './move.ts'
+import { completesCopy, isLeftBehind, moveBlockerOf } from '../head/move.ts'
 import { Overwrite } from './overwrite.ts'
 import {
   appliedData,

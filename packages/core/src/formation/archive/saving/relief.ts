@@ -11,7 +11,7 @@ import type { Zab } from '../../../zab/zab.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { MarkerAccess } from '../head/marker-access.ts'
 import { firstEpochAfter, ownerOf } from '../head/own-data.ts'
-import { isLeftBehind } from '../ownership/move.ts'
+import { isLeftBehind } from '../head/move.ts'
 import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from '../timing.ts'
 
 interface ReliefParts {
