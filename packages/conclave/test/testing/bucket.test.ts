@@ -107,18 +107,16 @@ test.each(['crash', 'close'])('a %s interrupts a peer that replaces its store', 
   await restarted?.ready()
 })
 
-test('a lone replica is replaced, and loses writes only by a crash, which the history shows', async () => {
+test('a lone replica is replaced, and loses no write, even by a crash', async () => {
   await using group = await ensemble({ peers: 1, discovery: true, backup: true })
   await (await counterAt(group, 1)).add(1)
   const orders = await counterAt(group, (await group.replace(1)).id)
   expect(await orders.add(1)).toBe(2)
-  await uploaded(group)
-  group.checkHistory()
 
   await orders.add(1)
   group.crash(1)
-  expect(await (await counterAt(group, (await group.replace(1)).id)).add(1)).toBe(3)
-  expect(() => group.checkHistory()).toThrow('not consistent')
+  expect(await (await counterAt(group, (await group.replace(1)).id)).add(1)).toBe(4)
+  group.checkHistory()
 })
 
 test('replicas of a bucket keep their data through scaling, a rollout and a full replacement', async () => {
