@@ -56,6 +56,6 @@ answerRequests(async (request: Request) => {
     return calling
   }
   const entries = new Map<string, string>()
-  for await (const [key, value] of orders.entries()) entries.set(key, value)
+  for await (const [key, value] of orders.entries({ timeoutMs: 50_000 })) entries.set(key, value)
   return entries
 })
