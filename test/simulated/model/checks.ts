@@ -130,6 +130,7 @@ const ofOwnership = checksOf('ownership.pml', {
     INHERITED_OUTWAITS: ['going-back', 'U1'],
     INHERITED_ADDS_GRACE: ['grace-and-going-back', 'U1'],
     INHERITED_STAYS: ['going-back', 'U1'],
+    INHERITED_CLAIM_LAPSES: ['restart', 'U1'],
     HOLD_NEEDS_DATA: ['going-back', 'U1'],
     NO_HOLD_OUTWAITS: ['upgrade', 'U1'],
     ONLY_ANCESTORS: ['going-back', 'U8'],

@@ -62,7 +62,7 @@ mtype = {
   MARKER_BEFORE_CLOSE, WRITE_BEFORE_REOPEN, WAIT_AFTER_CLOSE, OUTWAIT_AGAIN, SESSION_IN_HEAD, LEASE_COVERS_SESSION,
   GRACE_ONLY_SESSIONS, GRACE_NEEDS_ANSWER, GRACE_ENDS_AT_SENDING, EXPIRY_AFTER_GRACE,
   DUTY_IN_HEAD, DUTY_OUTLASTS_LEADER, DUTY_IN_CLOSED_HEAD, WAIT_ADDS_GRACE,
-  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_ADDS_GRACE, INHERITED_STAYS,
+  VERSION_HAS_ORIGIN, INHERITED_IS_OPEN, INHERITED_OUTWAITS, INHERITED_ADDS_GRACE, INHERITED_STAYS, INHERITED_CLAIM_LAPSES,
   HOLD_NEEDS_DATA, NO_HOLD_OUTWAITS, ONLY_ANCESTORS, DUMP_NEEDS_LEASE
 }
 #define KEEPS(rule) (WITHOUT != rule)
@@ -232,12 +232,14 @@ inline append(write) { me.data = me.data | write; chain = me.data; answered = me
 
 proctype ensemble(byte e) {
   do
-  /* A claimant judges only the content of the head, so it needs no answer. */
-  :: d_step { isFree && head.owner != e && head.owner != FOREIGN && head.claimant != e && watched >= waitTime ->
+  /* A claimant judges only the content of the head, so it needs no answer.
+     INHERITED_CLAIM_LAPSES: its claim may have followed the short hold, but an inherited head would make it end the sessions. */
+#define holdsClaim (head.claimant == e && (!isInherited || !KEEPS(INHERITED_CLAIM_LAPSES)))
+  :: d_step { isFree && head.owner != e && head.owner != FOREIGN && !holdsClaim && watched >= waitTime ->
       printf("ensemble %d sends a claim\n", e)
       swap[e].stage = IN_FLIGHT; copy(swap[e].next, head); swap[e].next.claimant = e }
   /* OWN_BEFORE_SERVING: a claim gives no lease, because the owner can still remove it. */
-  :: d_step { !me.isFounded && head.claimant == e ->
+  :: d_step { !me.isFounded && holdsClaim ->
       me.endsSessions = !mayKeepSessions; me.owesGrace = mayKeepSessions && head.hasGrace && chain != 0
       printf("ensemble %d is founded, and ends the old sessions: %d\n", e, me.endsSessions)
       me.isFounded = true; me.data = chain; me.leaseAge = (KEEPS(OWN_BEFORE_SERVING) -> EXPIRED : 0); check() }
