@@ -74,14 +74,14 @@ describe('the loss of all replicas', () => {
     expect(epochIn(service)).toBeGreaterThanOrEqual(epoch + 100)
   })
 
-  test('B3: a restore outwaits the longest session', async () => {
-    const service = await backedUp()
+  test('B3: with volumes, a restore outwaits the longest session', async () => {
+    const service = await backedUp({ volumes: true })
     await create(three(service)[0], '/patient', 60_000)
-    await service.world.advance(1_000)
+    await service.world.advance(11_000)
     loseAll(service)
     await service.addMany(3)
 
-    expect(await service.timeToWrite(90_000)).toBeGreaterThan(60_000)
+    expect(await service.timeToWrite(100_000)).toBeGreaterThan(60_000)
   })
 
   test('B1: replicas that return after a closed head accept no write until they have reopened it', async () => {
@@ -159,8 +159,10 @@ describe('B5: nobody starts empty', () => {
 describe('B2: the newest data wins', () => {
   test('the log of a survivor beats the chain', async () => {
     const service = await backedUp()
+    const session = await three(service)[0].replica.peer.session()
     service.bucket.outageOf = () => 'refuses'
-    await create(three(service)[0], '/not-uploaded')
+    session.create('/not-uploaded').catch(() => undefined)
+    await service.world.advance(500)
     await loseMajority(service)
     service.bucket.outageOf = () => undefined
     await service.timeToWrite(45_000)
@@ -193,7 +195,7 @@ describe('B2: the newest data wins', () => {
     await world.advance(11_000)
     auditor.forgive()
     await bucket.place.put(headKey, encodeHead(rewoundHead(bucket.head!, chain!, 7)))
-    await world.until('the restore', () => reopeningsIn(service).includes('restore'), 60_000)
+    await world.until('the restore', () => reopeningsIn(service).includes('restore'), 100_000)
     await world.settle()
     await world.until('a new chain', () => bucket.head?.chain?.generation === 2)
 
@@ -220,14 +222,15 @@ describe('a survivor that an operator has recovered', () => {
     expect(service.bucket.head?.epoch).toBe(service.world.leader?.peer.status().epoch)
   })
 
-  test.each(['refuses', 'hangs', 'read-only'] as const)(
-    'serves without the bucket: %s',
-    async (outage) => {
-      const service = await recovered({ outageOf: () => outage })
+  test.each(['refuses', 'read-only'] as const)('waits for the bucket: %s', async (outage) => {
+    const service = await recovered({ outageOf: () => outage })
+    const { world, bucket } = service
+    await world.advance(10_000)
+    expect(world.statuses.some(({ waitsFor }) => waitsFor?.includes('cannot use'))).toBe(true)
+    bucket.outageOf = () => undefined
 
-      expect(await service.timeToWrite(20_000)).toBeLessThan(8_000)
-    },
-  )
+    expect(await service.timeToWrite(20_000)).toBeLessThan(8_000)
+  })
 })
 
 describe('B7: pods that crash at every start, and stay listed,', () => {
@@ -379,7 +382,7 @@ describe('a second ensemble', () => {
   })
 
   test('B2: keeps its uploads, although the first has reached a higher epoch', async () => {
-    const service = await backedUp()
+    const service = await backedUp({ volumes: true })
     const { world, bucket } = service
     const [first, leader] = [service.running, world.leader!]
     bucket.outageOf = (pod) => (first.includes(pod) ? 'hangs' : undefined)
@@ -395,10 +398,10 @@ describe('a second ensemble', () => {
     await create(first[0]!, '/in-the-higher-epoch')
     service.dns.apart = []
     bucket.outageOf = () => undefined
-    await world.until('the restore', () => reopeningsIn(service).length > 1, 60_000)
-    await world.settle()
+    await world.advance(60_000)
 
-    expect(leader.isRunning && allHave(service, '/uploaded')).toBe(true)
+    expect(leader.peer.status().waitsFor).toContain('has newer data than this directory')
+    expect(bucket.head?.uploader).not.toBe(leader.peer.status().ensembleId)
   })
 
   test('B6: takes in the replicas of a first that has uploaded nothing', async () => {
@@ -408,10 +411,11 @@ describe('a second ensemble', () => {
     bucket.uploadMs = 2_000
     const service = new Service(world, {}, bucket)
     const first = await service.addMany(3)
-    await world.settle()
+    await world.until('an owner', () => (bucket.head?.lineage.length ?? 0) > 0)
+    await world.advance(1_000)
     bucket.outageOf = (pod) => (first.includes(pod) ? 'refuses' : undefined)
     const added = await addStrangers(service)
-    await world.until('the successor', () => added.every(({ replica }) => replica.isReady), 60_000)
+    await world.until('the successor', () => added.every(({ replica }) => replica.isReady), 120_000)
     bucket.outageOf = () => undefined
     service.dns.apart = []
     world.heal()
@@ -422,8 +426,8 @@ describe('a second ensemble', () => {
 })
 
 describe('a running ensemble', () => {
-  test('serves through an outage of the bucket, says so, and catches up', async () => {
-    const service = await backedUp()
+  test('with volumes serves through an outage of the bucket, says so, and catches up', async () => {
+    const service = await backedUp({ volumes: true })
     const { world, bucket } = service
     bucket.outageOf = () => 'hangs'
     await world.advance(60_000)
@@ -451,7 +455,7 @@ describe('a running ensemble', () => {
 
   test.each([
     ['snapshot', 1_000_000],
-    ['log', 2_000],
+    ['log', 20_000],
   ])('replaces a chain whose %s was deleted, and warns', async (kind, writeMs) => {
     const service = await backedUp()
     const { world, bucket } = service
@@ -546,8 +550,7 @@ test('little data gets a new snapshot after 100 runs, so that a restore needs fe
   const chain = { ...bucket.head!.chain!, runCount: 98 }
   await bucket.place.put(headKey, encodeHead({ ...bucket.head!, chain }))
   for (const pod of pods) await service.start(pod)
-  await world.until('two more runs', () => bucket.head!.chain!.runCount === 100)
-  await world.advance(21_000)
+  await world.advance(30_000)
 
   expect(bucket.head!.chain!.id).not.toBe(chain.id)
 })

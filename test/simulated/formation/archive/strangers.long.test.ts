@@ -131,7 +131,7 @@ describe('B11: data that an operator has put in place', () => {
       service.auditor.forgive(seed.ensembleId)
       service.dns.apart = [pod]
       await service.start(pod)
-      await service.timeToWrite(60_000)
+      await service.timeToWrite(120_000)
       expect(has(pod, '/spoilt')).toBe(false)
       await create(pod, '/spoilt')
       await world.advance(11_000)

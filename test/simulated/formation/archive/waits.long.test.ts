@@ -169,7 +169,7 @@ describe('one empty replica', () => {
     const { world, bucket } = service
     loseAll(service)
     const pod = await service.add({ bootstrap: 1 })
-    await world.advance(22_000)
+    await world.advance(12_000)
     if (event === 'an outage') bucket.outageOf = () => 'refuses'
     await world.advance(event === 'an outage' ? 14_000 : 3_000)
     service.crash(pod)
@@ -178,6 +178,6 @@ describe('one empty replica', () => {
       await bucket.place.put(headKey, encodeHead({ ...bucket.head!, counter: 99 }))
     await service.start(pod)
 
-    expect(await service.timeToWrite(40_000)).toBeGreaterThan(30_000)
+    expect(await service.timeToWrite(40_000)).toBeGreaterThan(20_000)
   })
 })

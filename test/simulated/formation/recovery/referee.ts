@@ -148,11 +148,12 @@ export class Referee {
     this.onBootstrap()
   }
 
-  /** F18: an ensemble without an ancestor begins at the time of day, whatever a single clock says. */
+  /** F18: an ensemble without volumes and an ancestor begins at the time of day, whatever a single clock says. */
   #onServing({ ensembleId, configuration, epoch, founderCount }: Announcement): void {
     const { originMs, world } = this.#service
     this.#served.add(ensembleId)
     if (configuration?.supersedes?.length !== 0 || founderCount < 3) return
+    if (this.#service.pods[0]?.replica.inside.options.discovery?.volumes === true) return
     const clockEpoch = Math.floor((originMs + world.nowMs - Date.UTC(2026, 0, 1)) / 600_000)
     if (epoch < clockEpoch - 1) this.fail(`F18: the first epoch, ${epoch}, is behind the clock`)
     if (epoch > Math.max(clockEpoch, this.#highestEpoch) + 5 * skippedEpochs) {

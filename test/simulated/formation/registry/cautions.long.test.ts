@@ -26,6 +26,8 @@ describe('U11', () => {
     '%i replicas warn of an emptied prefix, and bring their data back',
     async (count) => {
       const { world, bucket, service, first, countOf } = await started(count)
+      // A write would make the leader notice at once.
+      world.isWriting = false
       const { counter } = bucket.head!
       await world.until('a renewal', () => bucket.head!.counter > counter)
       bucket.place.objects.clear()

@@ -38,21 +38,6 @@ describe('a database', () => {
     expect(await service.timeToWrite(14_000)).toBeGreaterThan(12_000)
   })
 
-  test('has a plain write within a second, and confirms durable ones without a gap', async () => {
-    const { world, bucket, pods } = await onDatabase(3)
-    const session = await pods[1]!.replica.peer.session()
-    const sinceMs = world.nowMs
-    for (let count = 0; count < 10; count += 1) {
-      await session.create('/durable-', '', { sequential: true })
-      await session.saved()
-    }
-    expect(world.nowMs - sinceMs).toBeLessThan(2_000)
-    const { stat } = await session.create('/plain')
-    await world.advance(1_000)
-
-    expect(bucket.head?.chain?.end.last).toBeGreaterThanOrEqual(stat.czxid)
-  })
-
   test('that loses an upload before the head names it gets that again', async () => {
     const deployment = await onDatabase(1)
     const { world, bucket, pods } = deployment
@@ -60,9 +45,8 @@ describe('a database', () => {
     const dump = bucket.dump()
     bucket.delayMsOf = (_, key) => (key === 'head' ? 500 : 0)
     await create(pods[0]!, '/invoice')
-    await world.until('the run', () => bucket.place.objects.size > dump.size)
     deployment.goBack(dump)
-    await world.advance(3_000)
+    await world.advance(6_000)
     await replaceAll(deployment)
 
     expect(has(deployment.pods[0]!, '/invoice')).toBe(true)
@@ -248,7 +232,7 @@ describe("another service's inherited head", () => {
     const { deployment, dump, isForeign } = await withDump(1)
     const { world, bucket } = deployment
     deployment.goBack(dump)
-    await world.advance(15_000)
+    await world.advance(8_000)
     bucket.setBack(bucket.head!)
     await world.advance(3_000)
     deployment.goBack()

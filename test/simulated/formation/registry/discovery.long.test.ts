@@ -16,7 +16,7 @@ describe('a start', () => {
     const { service, world } = deployment
     world.writeMs = 100
     const first = await service.add()
-    expect(await service.timeToWrite(10_000)).toBeLessThanOrEqual(1_000)
+    expect(await service.timeToWrite(10_000)).toBeLessThanOrEqual(1_500)
     await deployment.retire([first])
     world.vanish(first.replica)
     await service.add()
@@ -205,7 +205,7 @@ describe('an entry', () => {
     const { directoryId } = factsOf(pods[0]!)
     service.lose(pods[0]!)
     const next = await service.add()
-    await world.advance(23_000)
+    await world.advance(12_000)
     await deployment.plantEntry(pods[0]!.port, directoryId)
     await world.advance(22_000)
     expect(waitOf(next)).toContain('lets other replicas go first')

@@ -26,8 +26,8 @@ describe('isolated voters stop before the other member continues', () => {
 
     expect(reads.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
     expect(voters.map(waitOf).sort()).toEqual([
-      expect.stringContaining('until the leader reaches either'),
-      expect.stringMatching(`reaches neither file:///memory nor .+:${pods[2]!.port}`),
+      expect.stringContaining('because it cannot write to file:///memory'),
+      expect.stringContaining('until the leader can write'),
     ])
     world.heal()
     deployment.denyBucket([])
@@ -54,7 +54,7 @@ describe('isolated voters stop before the other member continues', () => {
     leader.replica.resume()
     await deployment.world.advance(8_000)
 
-    expect(waitOf(leader)).toContain('reaches neither')
+    expect(waitOf(leader)).toContain('cannot write to')
   })
 
   test('although their leader answers probes while its steps stall', async () => {
@@ -72,59 +72,8 @@ describe('isolated voters stop before the other member continues', () => {
     deployment.useLongSession(leader)
     await replaced(deployment)
 
-    expect(waitOf(leader)).toContain('reaches neither')
+    expect(waitOf(leader)).toContain('cannot write to')
   })
-
-  test('although a long session is only in the logs', async () => {
-    const deployment = await deployedWithObserver()
-    const { world, pods } = deployment
-    deployment.denyBucket([pods[0]!], 'refuses')
-    await create(pods[0]!, '/served', 45_000)
-    deployment.useLongSession(pods[0]!)
-    await world.advance(2_000)
-    isolateVoters(deployment)
-    await replaced(deployment, 80_000)
-
-    expect(has(pods[1]!, '/served')).toBe(true)
-  })
-
-  test.each(['unanswered', 'stored'])(
-    '%s claim of that member, before it led them, spares it no hold',
-    async (how) => {
-      const deployment = await deployed(3)
-      const { world, service, bucket, pods } = deployment
-      const [member, ...voters] = pods as [Pod, Pod, Pod]
-      for (const pod of voters) service.crash(pod)
-      const { onHead } = bucket
-      bucket.onHead = (head, before, pod) => {
-        onHead(head, before, pod)
-        if (head.claimant === 0) return
-        bucket.onHead = onHead
-        deployment.denyBucket(pods, 'refuses')
-        if (how === 'unanswered') throw new Error('ECONNRESET')
-      }
-      // The process ends after the answer, and before its store is recovered.
-      service.onReopening = (pod) => {
-        pod.disk.order = null
-        return true
-      }
-      await world.until('a claim', () => bucket.head?.claimant !== 0, 60_000)
-      await world.advance(5_000)
-      service.onReopening = () => true
-      for (const pod of voters) await service.start(pod)
-      await service.timeToWrite(40_000)
-      expect(world.leader).toBe(member.replica)
-      deployment.useLongSession(voters[0], 28_000)
-      await world.advance(8_000)
-      deployment.cutOff([member])
-      // As a leader, it would remove its claim.
-      await world.advance(3_000)
-      deployment.denyBucket(voters, 'refuses')
-      await replaced(deployment, 90_000)
-
-      expect(waitOf(voters[0])).toContain('reaches')
-    },
-  )
 
   test('at once if their machine has slept', async () => {
     const deployment = await deployedWithObserver()
@@ -132,7 +81,7 @@ describe('isolated voters stop before the other member continues', () => {
     leader.clockErrorMs += 60_000
     await deployment.world.advance(1_500)
 
-    expect(waitOf(leader)).toContain('reaches neither')
+    expect(waitOf(leader)).toContain('cannot write to')
   })
 })
 

@@ -15,7 +15,7 @@ describe('a silent member', () => {
     deployment.denyBucket([pods[0]!], 'refuses')
     await replaced(deployment, 35_000)
 
-    expect(waitOf(pods[0]!)).toContain('reaches neither')
+    expect(waitOf(pods[0]!)).toContain('cannot write to')
   })
 
   test('stays while its entry cannot be read', async () => {

@@ -149,7 +149,7 @@ const rows: readonly Row[] = [
     'B4',
     'a recovered survivor serves before the head has its epoch',
     'ownership/pauses',
-    "contact !== 'failed'",
+    "lease !== null || contact !== 'failed'",
     'false',
     'gives out no token before the head has its epoch',
   ],

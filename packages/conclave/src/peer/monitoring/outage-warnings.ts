@@ -23,7 +23,7 @@ export function voterName(id: number, { members }: Status): string {
 
 export function pausedText(status: Status, sinceMs: number, isRewound: boolean): string {
   const cause = isRewound
-    ? `an operator has rewound or reset the data at ${String(status.backup?.url)}. The replicas restore it by themselves, in about 40 s`
+    ? `an operator has rewound or reset the data at ${String(status.backup?.url)}. The replicas restore it by themselves, in 40 to 90 s`
     : causeOf(status)
   return `writes have paused on this replica since ${timeOf(sinceMs)}: ${cause}`
 }

@@ -12,6 +12,7 @@ import type { ArchiveOptions } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import { rememberMs } from '../../support/timing.ts'
+import type { Lease } from '../ownership/lease.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
 import { paceOf } from '../timing.ts'
@@ -21,6 +22,7 @@ interface CheckParts {
   readonly zab: Zab
   readonly options: ArchiveOptions
   readonly access: HeadAccess
+  readonly lease: Lease | null
 }
 
 /** The interval between the checks of a leader that needs a proof. */
@@ -49,6 +51,12 @@ export class AccessCheck {
     return this.#parts.access.failure ?? this.#last?.failure
   }
 
+  /** True on an observer of three or more voters, until a check has proved its access. It checks only while its leader has no lease. */
+  get isUnproven(): boolean {
+    const { state, zab } = this.#parts
+    return zab.isFollowing && !state.isVoter && state.voters.length > 2 && this.#last === null
+  }
+
   /** When a request has last proved that this peer can use the head. */
   get provenMs(): number {
     return this.#parts.access.provenMs
@@ -74,7 +82,8 @@ export class AccessCheck {
   onProbed({ ensembleId, id, ownership }: Announcement): void {
     const { state } = this.#parts
     if (ensembleId !== state.ensembleId) return
-    if (ownership?.isHeadFailing === true) this.#failingMs.set(id, state.nowMs)
+    if (ownership?.isHeadFailing === true && state.voters.includes(id))
+      this.#failingMs.set(id, state.nowMs)
     else this.#failingMs.delete(id)
   }
 
@@ -85,7 +94,7 @@ export class AccessCheck {
 
   /** `isOwning` is true on a leader that serves, and has read its head. */
   step(isOwning: boolean): void {
-    const { state, zab, options, access } = this.#parts
+    const { state, zab, options, access, lease } = this.#parts
     const isPaired = state.voters.length === 2
     const needsProof = this.#needsProof
     this.#needsProof = false
@@ -98,7 +107,8 @@ export class AccessCheck {
       return
     }
     // One of two that has stalled is an observer for a while, and must not lose its connection meanwhile.
-    if (!state.isVoter && !(options.isDatabase && state.voters.length < 3)) {
+    const mayBeNeeded = (options.isDatabase && state.voters.length < 3) || lease?.hasLeaderNone
+    if (!state.isVoter && mayBeNeeded !== true) {
       this.#last = null
       return
     }
@@ -117,12 +127,12 @@ export class AccessCheck {
   }
 
   get #dueMs(): number {
-    const { state, options } = this.#parts
+    const { state, options, lease } = this.#parts
     const { committed } = state.configurations
     const { checkMs, retryMs } = paceOf(options)
     const last = this.#last
     if (last === null) return -Infinity
-    if (last.failure !== undefined) return last.atMs + retryMs
+    if (last.failure !== undefined || lease?.hasLeaderNone === true) return last.atMs + retryMs
     const isOutdated = last.version !== committed?.version && isPair(committed) && this.hasOtherHead
     return isOutdated
       ? -Infinity
