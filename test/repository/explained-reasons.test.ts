@@ -1,7 +1,7 @@
 /** What the package `conclave` tells an application about the core's reasons. waits.test.ts has those of Zab. */
 import { expect, test } from 'vitest'
 import { explainedReason } from '../../packages/conclave/src/peer/monitoring/explained-reason.ts'
-import { reasonOfBlocker } from '../../packages/core/src/formation/archive/reasons.ts'
+import { reasonOfBlocker } from '../../packages/core/src/formation/archive/support/reasons.ts'
 import { reasonOf } from '../../packages/core/src/formation/support/reasons.ts'
 import type { Reason } from '../../packages/core/src/step/reason.ts'
 

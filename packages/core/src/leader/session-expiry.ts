@@ -55,7 +55,7 @@ export class SessionExpiry {
     return this.#lastTickMs + this.#earliestMs - this.#clockMs
   }
 
-  /** Gives a session its full timeout from now, and `graceMs` more. */
+  /** Gives a session its full timeout from now, and `graceMs` more if a former owner may still confirm it (U15). */
   add(session: SessionRecord, graceMs = 0): void {
     const { id, timeoutMs } = session
     const atMs = this.#clockMs + timeoutMs + graceMs

@@ -1,6 +1,6 @@
 /** When a chain of small runs gets a new snapshot. */
 import { expect, test } from 'vitest'
-import { maxRunCountOf, paceOf } from '../../src/formation/archive/timing.ts'
+import { maxRunCountOf, paceOf } from '../../src/formation/archive/support/timing.ts'
 
 test.each([1e4, 24e6, 240e6, 2.4e9])(
   'in a database, snapshots of %d bytes add at most 1 KiB to each run',

@@ -1,6 +1,6 @@
 /**
- * Reads and writes the file `led-at`, which records when the peer last had a leader (F16), or with a registry when its
- * lease was last renewed (U7). The file is not synced, and errors are ignored, because an older or missing time is always
+ * Reads and writes the file `led-at`, which records when the peer last had a leader (F16).
+ * The file is not synced, and errors are ignored, because an older or missing time is always
  * safe. It is separate from `conclave.json`, because nodemon restarts a process that changes a JSON file.
  */
 import { constants, readFile, writeFile } from 'node:fs/promises'

@@ -30,7 +30,7 @@ test('a leader closes the head only once every lease has ended', async () => {
   // The last replicas give their leases back when they leave, so only a lost return would keep one noted.
   const isEmpty = vi.spyOn(NotedLeases.prototype, 'isEmpty', 'get').mockReturnValue(false)
   onTestFinished(() => isEmpty.mockRestore())
-  void service.close(pods[0]!)
+  service.close(pods[0]!).catch(() => undefined)
   await world.advance(1_500)
   expect(bucket.head?.isClosed).toBe(false)
 

@@ -1,4 +1,4 @@
-/** B12 and B15: writes wait for the shared storage, and survive the loss of all replicas. */
+/** B12, B15, B16 and U15: writes wait for the shared storage, and survive the loss of all replicas. */
 import type { Session } from 'conclave'
 import { describe, expect, test } from 'vitest'
 import { savedUpToIn } from '../../../../packages/core/src/formation/archive/head/own-data.ts'
@@ -235,6 +235,19 @@ describe('the sessions', () => {
     deployment.denyBucket(pods, 'refuses')
     deployment.goBack(dump)
     deployment.cutOff([await service.add()])
+    await replaced(deployment, 160_000)
+
+    expect(sessions.map(({ state }) => state)).not.toContain('connected')
+  })
+
+  test('of a pair that is cut off outlast a claim from before a restart of the database', async () => {
+    const deployment = await onDatabase(2)
+    const { world, service, bucket, pods } = deployment
+    const sessions = await Promise.all(pods.map(sessionOn))
+    deployment.denyBucket(pods, 'refuses')
+    deployment.cutOff([await service.add()])
+    while (bucket.head?.claimant === 0) await world.sleep(5)
+    deployment.goBack()
     await replaced(deployment, 160_000)
 
     expect(sessions.map(({ state }) => state)).not.toContain('connected')

@@ -1,5 +1,5 @@
 /**
- * Checks U1 and U15 of docs/internals/PROTOCOL.md: once an ensemble has written, no earlier one writes, or has a live session that the
+ * Checks U1, U8 and U15 of docs/internals/PROTOCOL.md: once an ensemble has written, no earlier one writes, or has a live session that the
  * later one lacks. Such a session could hold a lock beside another owner.
  */
 import type { SessionId } from '@conclave/core/internal'

@@ -41,7 +41,7 @@ const rows: readonly Row[] = [
   [
     'U9',
     'one failure resets the hold',
-    'core/src/formation/archive/timing',
+    'core/src/formation/archive/support/timing',
     'outageMs = 10_000',
     'outageMs = 0',
     'waits',
@@ -147,15 +147,6 @@ const rows: readonly Row[] = [
     'hands over only once',
   ],
   [
-    'B14',
-    'hand-overs use up the margin of epochs',
-    'core/src/formation/archive/saving/relief',
-    '< maxReliefEpochs',
-    '< Infinity',
-    'waits',
-    'many epochs behind',
-  ],
-  [
     'U9',
     'a long wait spares nothing',
     'core/src/formation/archive/head/polling',
@@ -226,15 +217,6 @@ const rows: readonly Row[] = [
     'if (false)',
     'waits',
     'one more leader',
-  ],
-  [
-    'U1',
-    'a leader that renews the lease keeps its stored claim',
-    'core/src/formation/archive/head/head-watch',
-    'this.#record.claimant !== 0',
-    'false',
-    'lease',
-    'stored claim of that member',
   ],
 ]
 

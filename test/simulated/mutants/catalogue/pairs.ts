@@ -150,7 +150,13 @@ const rows: readonly Row[] = [
     'U12',
     'the follower asks before the leader',
     'in a partition',
-    [['core/src/formation/archive/timing', 'leader: 250, other: 1_250', 'leader: 750, other: 250']],
+    [
+      [
+        'core/src/formation/archive/support/timing',
+        'leader: 250, other: 1_250',
+        'leader: 750, other: 250',
+      ],
+    ],
   ],
   [
     'U12',

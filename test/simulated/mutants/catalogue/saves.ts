@@ -159,7 +159,7 @@ const rows: readonly Row[] = [
   [
     'B14',
     'a leader without the database keeps the lead for 30 s',
-    'core/src/formation/archive/timing',
+    'core/src/formation/archive/support/timing',
     'urgentReliefMs = { afterMs: 2_000',
     'urgentReliefMs = { afterMs: 30_000',
     'saves',
@@ -173,6 +173,15 @@ const rows: readonly Row[] = [
     'true ? {} : { holdMs',
     'saves',
     'a database has forgotten',
+  ],
+  [
+    'U15',
+    'a claim outlasts a restart of the database',
+    'core/src/formation/archive/ownership/claim',
+    ' && (!isInherited || head.isClosed)',
+    '',
+    'saves',
+    'a claim from before a restart',
   ],
 ]
 

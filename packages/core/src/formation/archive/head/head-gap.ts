@@ -5,7 +5,7 @@
 import type { ArchiveOptions } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { HeadAccess } from './head-access.ts'
-import { paceOf } from '../timing.ts'
+import { paceOf } from '../support/timing.ts'
 
 interface GapParts {
   readonly state: ZabState

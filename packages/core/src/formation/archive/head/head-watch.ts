@@ -10,9 +10,9 @@
 import type { EnsembleId } from '../../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
-import { assertMayEcho } from '../invariants.ts'
+import { assertMayEcho } from '../support/invariants.ts'
 import { ownerOf } from './own-data.ts'
-import { maxPollGapMs, outageMs } from '../timing.ts'
+import { maxPollGapMs, outageMs } from '../support/timing.ts'
 import type { WatchFile } from './watch-file.ts'
 
 const blank: WatchRecord = {

@@ -10,7 +10,7 @@
 import type { ArchiveMarker } from '../../../state/archive-marker.ts'
 import type { Chain, Head } from '../../../step/archive.ts'
 import type { MarkerAccess } from './marker-access.ts'
-import type { ArchiveBlocker } from '../reasons.ts'
+import type { ArchiveBlocker } from '../support/reasons.ts'
 
 /** Returns why a move forbids a claim of this head, if it does. */
 export function moveBlockerOf({ movedTo, copiedFrom }: Head): ArchiveBlocker | null {

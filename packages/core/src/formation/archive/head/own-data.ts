@@ -12,7 +12,7 @@ import type { Head, OwnerProfile } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import { epochOf, type Zxid } from '../../../zxid.ts'
 import { maxSuperseded } from '../../recovery/manual.ts'
-import { epochsSkippedAfterCrash } from '../timing.ts'
+import { epochsSkippedAfterCrash } from '../support/timing.ts'
 
 export const firstGeneration = 1
 /** In the marker of an older copy of the owner's data, such as a restored volume. Every chain is newer. */

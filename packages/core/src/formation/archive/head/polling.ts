@@ -7,8 +7,8 @@ import type { ZabState } from '../../../zab/state.ts'
 import { longWaitMs } from '../../support/timing.ts'
 import type { HeadAccess } from './head-access.ts'
 import type { HeadWatch } from './head-watch.ts'
-import type { ArchiveBlocker } from '../reasons.ts'
-import { maxPollGapMs, overdueMs, paceOf, pollMs } from '../timing.ts'
+import type { ArchiveBlocker } from '../support/reasons.ts'
+import { maxPollGapMs, overdueMs, paceOf, pollMs } from '../support/timing.ts'
 
 interface PollingParts {
   readonly state: ZabState

@@ -2,7 +2,7 @@
 import type { EnsembleId } from '../../../ids.ts'
 import type { Chain, Head } from '../../../step/archive.ts'
 import { joinLineages, profileOf } from './own-data.ts'
-import { epochsSkippedAfterCrash } from '../timing.ts'
+import { epochsSkippedAfterCrash } from '../support/timing.ts'
 
 /**
  * Returns a head that makes `chain` the newest data. Its owner is `operatorId`, a random id that no ensemble has. So a

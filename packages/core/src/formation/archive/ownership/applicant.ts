@@ -24,8 +24,8 @@ import {
   replacesCorrupt,
   type OwnData,
 } from '../head/own-data.ts'
-import { reasonOfBlocker, type ArchiveBlocker } from '../reasons.ts'
-import { headHoldMs } from '../timing.ts'
+import { reasonOfBlocker, type ArchiveBlocker } from '../support/reasons.ts'
+import { headHoldMs } from '../support/timing.ts'
 
 interface ApplicantParts {
   readonly state: ZabState

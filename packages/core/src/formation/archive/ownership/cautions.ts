@@ -10,9 +10,9 @@ import type { Zab } from '../../../zab/zab.ts'
 import { maxEpoch } from '../../../zxid.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { MarkerAccess } from '../head/marker-access.ts'
-import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from '../notices.ts'
+import { copiedPrefixWarning, epochsWarning, takenPrefixWarning } from '../support/notices.ts'
 import type { Tenure } from './tenure.ts'
-import { copyCheckDelaysMs } from '../timing.ts'
+import { copyCheckDelaysMs } from '../support/timing.ts'
 
 interface CautionParts {
   readonly state: ZabState

@@ -16,7 +16,7 @@ import type { Claim, Claimant } from './claim.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadWatch } from '../head/head-watch.ts'
 import { firstEpochAfter, isFromOperator, ownerOf, type OwnData } from '../head/own-data.ts'
-import { claimAfterMs, sessionGraceMs, usualSessionMs } from '../timing.ts'
+import { claimAfterMs, sessionGraceMs, usualSessionMs } from '../support/timing.ts'
 
 interface RelayParts {
   readonly state: ZabState

@@ -18,8 +18,8 @@ import { recoveredIdOf } from '../../recovery/epochs.ts'
 import { sessionMarginMs } from '../../support/timing.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadWatch } from '../head/head-watch.ts'
-import { assertMayClaim } from '../invariants.ts'
-import { otherSecretWarning } from '../notices.ts'
+import { assertMayClaim } from '../support/invariants.ts'
+import { otherSecretWarning } from '../support/notices.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -37,7 +37,7 @@ import {
   type OwnData,
 } from '../head/own-data.ts'
 import { Polling } from '../head/polling.ts'
-import type { ArchiveBlocker } from '../reasons.ts'
+import type { ArchiveBlocker } from '../support/reasons.ts'
 import { moveBlockerOf } from '../head/move.ts'
 import type { Roster } from './roster.ts'
 import {
@@ -50,7 +50,7 @@ import {
   strangerHoldMs,
   strayHoldMs,
   usualSessionMs,
-} from '../timing.ts'
+} from '../support/timing.ts'
 
 interface ClaimParts {
   readonly state: ZabState
@@ -176,13 +176,14 @@ export class Claim {
     const { data, ensembleId, yields } = claimant
     const { watch, access } = this.#parts
     const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = watch.record
-    if (this.#hasOwnClaim(head, ensembleId)) return null
+    const isInherited = access.reading?.head && access.reading.inherited !== undefined
+    // An earlier claim may have had the short hold, which counts only with the sessions (U15).
+    if (this.#hasOwnClaim(head, ensembleId) && (!isInherited || head.isClosed)) return null
     if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
       return { type: 'other-secret' }
     const holdMs = this.#holdMsOf(head, claimant)
     const overMs = unchangedMs - holdMs
     if (overMs < 0) return occupantOf(head)
-    const isInherited = access.reading?.head && access.reading.inherited !== undefined
     if (isInherited && unchangedMs < this.#doubtMsOf(data)) return { type: 'inherited' }
     if (unchangedMs - failedAfterMs < Math.min(holdMs, afterFailureMs)) return occupantOf(head)
     return yields !== undefined && overMs < strayHoldMs ? { type: yields } : null

@@ -4,7 +4,7 @@
  *
  * Writes need no lease, because the head's version fences them (B12). Reads and sessions do.
  *
- * Invariants: U1 a leader serves only under a lease, which every claimant outwaits; U15 beyond that it confirms sessions only for
+ * Invariants: U1 a leader serves only under a lease, which every claimant outwaits; U8 so no two ensembles serve at once; U15 beyond that it confirms sessions only for
  * the grace in its head, for which a successor keeps them.
  */
 import type { Replica } from '../../../state/replica.ts'
@@ -15,7 +15,7 @@ import type { Zab } from '../../../zab/zab.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { ownerOf, profileOf } from '../head/own-data.ts'
 import { hasOlderMember } from './roster.ts'
-import { maxClockJumpMs, paceOf, usualSessionMs } from '../timing.ts'
+import { maxClockJumpMs, paceOf, usualSessionMs } from '../support/timing.ts'
 
 interface LeaseParts {
   readonly state: ZabState

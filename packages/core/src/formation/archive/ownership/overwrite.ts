@@ -9,9 +9,9 @@ import type { ArchiveOptions, Head } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { Lease } from './lease.ts'
-import { emptiedTableWarning, foreignDumpWarning } from '../notices.ts'
+import { emptiedTableWarning, foreignDumpWarning } from '../support/notices.ts'
 import type { TenureState } from './tenure-states.ts'
-import { overdueMs } from '../timing.ts'
+import { overdueMs } from '../support/timing.ts'
 
 interface OverwriteParts {
   readonly state: ZabState

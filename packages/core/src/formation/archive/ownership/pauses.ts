@@ -12,7 +12,7 @@ import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
 import { isPristine } from '../head/own-data.ts'
 import type { Tenure } from './tenure.ts'
-import { firstLookMs } from '../timing.ts'
+import { firstLookMs } from '../support/timing.ts'
 
 interface PauseParts {
   readonly state: ZabState

@@ -24,10 +24,10 @@ import { sessionMarginMs } from '../../support/timing.ts'
 import type { Claim } from './claim.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadGap } from '../head/head-gap.ts'
-import { assertSaved } from '../invariants.ts'
+import { assertSaved } from '../support/invariants.ts'
 import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
-import { emptyStartWarning, replacedChainWarning } from '../notices.ts'
+import { emptyStartWarning, replacedChainWarning } from '../support/notices.ts'
 import { completesCopy, isLeftBehind, moveBlockerOf } from '../head/move.ts'
 import { Overwrite } from './overwrite.ts'
 import {
@@ -49,7 +49,7 @@ import {
   savedUpToIn,
   type OwnData,
 } from '../head/own-data.ts'
-import type { ArchiveBlocker } from '../reasons.ts'
+import type { ArchiveBlocker } from '../support/reasons.ts'
 import { hasOlderMember, type Roster } from './roster.ts'
 import { SaveRequests } from '../saving/save-requests.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
@@ -62,7 +62,7 @@ import {
   renewMs,
   retryMs,
   sessionGraceMs,
-} from '../timing.ts'
+} from '../support/timing.ts'
 import type { Uploads } from '../saving/uploads.ts'
 
 export interface TenureParts {

@@ -15,7 +15,7 @@ import { rememberMs } from '../../support/timing.ts'
 import type { Lease } from '../ownership/lease.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { paceOf } from '../timing.ts'
+import { paceOf } from '../support/timing.ts'
 
 interface CheckParts {
   readonly state: ZabState

@@ -15,8 +15,8 @@ import type { Zab } from '../../../zab/zab.ts'
 import type { Zxid } from '../../../zxid.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { assertNamesHead, assertOneHolder } from '../invariants.ts'
-import { afterStallMs, askAfterMs, busyMs, firstAskMs, headGapMs } from '../timing.ts'
+import { assertNamesHead, assertOneHolder } from '../support/invariants.ts'
+import { afterStallMs, askAfterMs, busyMs, firstAskMs, headGapMs } from '../support/timing.ts'
 
 interface VoteParts {
   readonly state: ZabState

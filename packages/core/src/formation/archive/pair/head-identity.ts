@@ -14,7 +14,7 @@ import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { ownerOf } from '../head/own-data.ts'
-import { backoffMs, pollMs } from '../timing.ts'
+import { backoffMs, pollMs } from '../support/timing.ts'
 
 interface IdentityParts {
   readonly state: ZabState

@@ -13,7 +13,7 @@ import { freshRequestMs } from '../../support/timing.ts'
 import { isAhead, isFree, reachOf } from './casting-vote.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
-import { assertOneHolder } from '../invariants.ts'
+import { assertOneHolder } from '../support/invariants.ts'
 
 interface RelayParts {
   readonly state: ZabState

@@ -12,7 +12,7 @@ import type { HeadAccess } from '../head/head-access.ts'
 import type { MarkerAccess } from '../head/marker-access.ts'
 import { firstEpochAfter, ownerOf } from '../head/own-data.ts'
 import { isLeftBehind } from '../head/move.ts'
-import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from '../timing.ts'
+import { maxReliefEpochs, pollMs, reliefMs, renewMs, urgentReliefMs } from '../support/timing.ts'
 
 interface ReliefParts {
   readonly state: ZabState

@@ -7,7 +7,7 @@ import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import type { Zxid } from '../../../zxid.ts'
 import type { SaveReply } from './save-requests.ts'
-import { rewarnMs } from '../timing.ts'
+import { rewarnMs } from '../support/timing.ts'
 
 interface SaveParts {
   readonly state: ZabState

@@ -23,7 +23,7 @@ import {
   minLogBytes,
   paceOf,
   renewMs,
-} from '../timing.ts'
+} from '../support/timing.ts'
 
 interface UploadParts {
   readonly state: ZabState

@@ -1,7 +1,7 @@
 /** The warnings of a leader that becomes the owner of the archive, and those of cautions.ts. Status texts are in reasons.ts. */
-import type { ArchiveOptions, Chain } from '../../step/archive.ts'
-import { maxEpoch } from '../../zxid.ts'
-import type { Warning } from '../support/notices.ts'
+import type { ArchiveOptions, Chain } from '../../../step/archive.ts'
+import { maxEpoch } from '../../../zxid.ts'
+import type { Warning } from '../../support/notices.ts'
 
 export function emptyStartWarning(label: string): Warning {
   const message = `this service begins empty, because ${label} has no data. That is right for a first deploy. Otherwise check that URL`

@@ -1,7 +1,7 @@
 /** The times and sizes of the archive's rules, and the inequalities between them. */
-import { assert } from '../../assert.ts'
-import { readLeaseMs } from '../../limits.ts'
-import { sessionMarginMs } from '../support/timing.ts'
+import { assert } from '../../../assert.ts'
+import { readLeaseMs } from '../../../limits.ts'
+import { sessionMarginMs } from '../../support/timing.ts'
 
 /** The interval of uploads in the background, and of the renewals of a claim, or of a head in a bucket. */
 export const renewMs = 10_000

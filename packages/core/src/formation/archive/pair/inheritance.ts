@@ -6,7 +6,7 @@
  */
 import type { Announcement } from '../../../step/announcement.ts'
 import type { Head, Inheritance } from '../../../step/archive.ts'
-import { isAhead, reachOf } from '../pair/casting-vote.ts'
+import { isAhead, reachOf } from './casting-vote.ts'
 import { ownerOf } from '../head/own-data.ts'
 
 export function judgeMembers(

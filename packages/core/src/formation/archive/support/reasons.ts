@@ -1,5 +1,5 @@
 /** Why the archive keeps an ensemble from starting or serving, as data, and as sentences for the status. */
-import type { Reason, RoutineStep } from '../../step/reason.ts'
+import type { Reason, RoutineStep } from '../../../step/reason.ts'
 
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }

@@ -6,11 +6,11 @@
  * lease, which every claimant outwaits; U9 an echo follows no hold;
  * U12 a version has one holder of the casting vote; U13 that vote is from the pair's own head.
  */
-import { assert } from '../../assert.ts'
-import type { Configurations } from '../../ensemble/configurations.ts'
-import { countsIn, type CastingVote } from '../../ensemble/pair.ts'
-import type { EnsembleId } from '../../ids.ts'
-import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../step/archive.ts'
+import { assert } from '../../../assert.ts'
+import type { Configurations } from '../../../ensemble/configurations.ts'
+import { countsIn, type CastingVote } from '../../../ensemble/pair.ts'
+import type { EnsembleId } from '../../../ids.ts'
+import type { ArchiveOptions, Head, HeadReading, WatchRecord } from '../../../step/archive.ts'
 import { headHoldMs, leaseMs, paceOf, usualSessionMs } from './timing.ts'
 
 /** For a claim of a head that has no claim of this peer yet. `own.sessionMs` is the longest timeout in the peer's log. */
