@@ -9,8 +9,6 @@ async function counterAt(group: TestEnsemble, id: number) {
 }
 
 const idsOf = (group: TestEnsemble): number[] => group.peers.map(({ id }) => id)
-const uploaded = (group: TestEnsemble) =>
-  group.until(() => group.leader?.status().backup?.ageMs === 0)
 
 test('with discovery and backup, two crashed replicas of three stop writes until they restart, and keep ids and data', async () => {
   await using group = await ensemble({ discovery: true, backup: true })

@@ -75,17 +75,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
         AND d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid
         AND n.refclassid = 'pg_namespace'::regclass AND n.refobjid = to_regnamespace('"${schema}"')))
       ORDER BY pubname`,
-    // The backends for which statements of Conclave wait. One that waits itself, for a lock or a standby, is not the cause.
-    blockers: `SELECT pid, usename, application_name, extract(epoch FROM xact_start) AS began,
-        extract(epoch FROM now() - xact_start) * 1000 AS age_ms
-      FROM pg_stat_activity
-      WHERE pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity JOIN pg_locks USING (pid)
-          WHERE application_name = '${applicationName}' AND datname = current_database() AND relation = to_regclass('${name}'))
-        AND cardinality(pg_blocking_pids(pid)) = 0 AND wait_event IS DISTINCT FROM 'SyncRep'
-      ORDER BY pid`,
-    // A pooler may have given the backend to another client since.
-    endBackend: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-      WHERE pid = $1 AND extract(epoch FROM xact_start)::text = $2`,
+    ...onBackends(name),
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,
     put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
@@ -121,5 +111,21 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
       SELECT split_part(rest, '/', 1) AS name FROM found WHERE rest LIKE '%/%'`,
     delete: `DELETE FROM ${name} WHERE ${atKey}`,
     deleteBelow: `DELETE FROM ${name} WHERE ${inFolder}`,
+  }
+}
+
+function onBackends(name: string): Pick<Statements, 'blockers' | 'endBackend'> {
+  return {
+    // The backends for which statements of Conclave wait. One that waits itself, for a lock or a standby, is not the cause.
+    blockers: `SELECT pid, usename, application_name, extract(epoch FROM xact_start) AS began,
+        extract(epoch FROM now() - xact_start) * 1000 AS age_ms
+      FROM pg_stat_activity
+      WHERE pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity JOIN pg_locks USING (pid)
+          WHERE application_name = '${applicationName}' AND datname = current_database() AND relation = to_regclass('${name}'))
+        AND cardinality(pg_blocking_pids(pid)) = 0 AND wait_event IS DISTINCT FROM 'SyncRep'
+      ORDER BY pid`,
+    // A pooler may have given the backend to another client since.
+    endBackend: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+      WHERE pid = $1 AND extract(epoch FROM xact_start)::text = $2`,
   }
 }

@@ -67,7 +67,11 @@ test.each([
   const heard: string[] = []
   await second.edits.subscribe('doc', (text) => void heard.push(text))
   for (const { prices, limiter, edits } of both)
-    await Promise.all([prices.set('tea', 3), limiter.ready(), edits.subscriberCount('doc')])
+    await Promise.all([
+      prices.set('tea', 3, { timeoutMs: patience.timeout }),
+      limiter.ready(),
+      edits.subscriberCount('doc'),
+    ])
   await expect.poll(() => first.peer.status().failuresTolerated, patience).toBe(1)
   const [failed, paused] = [warningsOf('CONCLAVE_BACKUP_FAILED'), warningsOf('CONCLAVE_PAUSED')]
   const restore = await begin()
