@@ -147,6 +147,8 @@ const rows: Readonly<Record<string, Row>> = {
     },
     expected: {
       call: 'paid; told: was lost',
+      // Its function may have stopped early, so it runs again.
+      once: '',
       run: 'interrupted; told: not repeated; failing',
       lasting: '',
     },
@@ -159,7 +161,7 @@ const rows: Readonly<Record<string, Row>> = {
     happens: endAfterClose,
     expected: {
       call: 'paid; closed',
-      once: 'paid; closed; told: conclave rm',
+      once: 'ABORTED; closed',
       run: 'interrupted; closed; told: not repeated',
       lasting: 'closed',
     },
@@ -177,7 +179,11 @@ const rows: Readonly<Record<string, Row>> = {
     options: { maxRunMs: 5_000 },
     sorts: ['call', 'run'],
     happens: ({ group }) => group.advance(6_000),
-    expected: { call: 'paid; told: maxRunMs)', run: 'done; told: maxRunMs)' },
+    expected: {
+      call: 'paid; told: maxRunMs)',
+      once: 'TIMEOUT; told: maxRunMs)',
+      run: 'failed; told: maxRunMs); failing',
+    },
   },
   throws: {
     fn: declining,

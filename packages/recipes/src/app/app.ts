@@ -180,10 +180,10 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Aborts when the shutdown begins, before the drain and the grace period. End event streams and WebSockets then.
-   * Jobs and locks must use their own signals: a run that returns because of this one counts as finished.
+   * A job or a `once` that has used this signal, and ends after its abort, counts as interrupted.
    */
   get shutdownSignal(): AbortSignal {
-    return this.#closer.signal
+    return this.#reconnecting.interruptions.shutdownSignal
   }
 
   /** Applications may attach a `shutdownSignal` of their own. The app does not use it. */

@@ -2,14 +2,7 @@
  * Announces a shutdown, and decides which options it gets when `close()` is called several times, or after a stop
  * signal. shutdown.ts has the steps.
  */
-import { CoordinationError } from '@conclave/core'
-import {
-  callKeys,
-  checkCallOptions,
-  createController,
-  defaultWorkMs,
-  durationOption,
-} from '@conclave/runtime'
+import { callKeys, checkCallOptions, defaultWorkMs, durationOption } from '@conclave/runtime'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import { shutDown, type CloseOptions, type DrainStep, type OwnedPeer } from './shutdown.ts'
 
@@ -18,7 +11,6 @@ export class Closer {
   onClosed: (() => void) | undefined
   readonly #app: ReconnectingSession
   readonly #owned: OwnedPeer | undefined
-  readonly #begun = createController()
   /** The limits of `closeOnSignals`, from the stop signal on. */
   #defaults: CloseOptions | undefined
   #drain: DrainStep | undefined
@@ -33,15 +25,9 @@ export class Closer {
     this.#owned = owned
   }
 
-  /** Implements `App.shutdownSignal`. */
-  get signal(): AbortSignal {
-    return this.#begun.signal
-  }
-
-  /** Aborts `signal`, and closes nothing. Its listeners run at once, and may call `close()`. */
+  /** Aborts `shutdownSignal`, and closes nothing. Its listeners run at once, and may call `close()`. */
   announce(): void {
-    if (this.signal.aborted) return
-    this.#begun.abort(new CoordinationError('ABORTED', 'the app is shutting down'))
+    this.#app.interruptions.announce()
   }
 
   /** Notes a stop signal. It closes nothing yet, so that the application's own listeners can still use the app. */

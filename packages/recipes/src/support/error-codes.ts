@@ -37,14 +37,18 @@ export function isEnding(error: unknown): boolean {
 
 /** Returns true if the signal has aborted, and the error results from that abort. */
 export function isCausedBy(signal: Abortable, error: unknown): boolean {
-  if (!signal.aborted) return false
+  return signal.aborted && isAbortFor(signal.reason, error)
+}
+
+/** Like `isCausedBy`, for a signal that has aborted with this reason. */
+export function isAbortFor(reason: unknown, error: unknown): boolean {
   // axios uses `CanceledError`.
   const isAbort = ['AbortError', 'CanceledError'].includes(textPropertyOf(error, 'name') ?? '')
-  if (error === signal.reason || isAbort) return true
+  if (error === reason || isAbort) return true
   if (!isCoordinationError(error)) return false
   // Recipes wrap the caller's abort reason in their own `ABORTED` error, so follow the chain of causes.
   const isNested = error.code === 'ABORTED' && isCoordinationError(error.cause)
-  return error.cause === signal.reason || (isNested && isCausedBy(signal, error.cause))
+  return error.cause === reason || (isNested && isAbortFor(reason, error.cause))
 }
 
 function isCoordinationError(error: unknown): error is CoordinationError {

@@ -88,7 +88,7 @@ export class Topics {
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
     const { closing, interruptions } = this.#shared.sessions
     const over = call.signal === undefined ? link(closing) : link(closing, call.signal)
-    interruptions?.onSubscribed(over)
+    interruptions?.onBackgroundStarted(over)
     over.throwIfAborted()
     const tail = this.#tails.get(path) ?? new Tail(path, retention, this.#shared)
     this.#tails.set(path, tail)

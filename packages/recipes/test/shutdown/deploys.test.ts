@@ -120,23 +120,89 @@ test.each([
   expect(attempts).toEqual(expected)
 })
 
-test.each([
-  ['reads its signal is reported, with the way to run it again', true],
-  ['never reads it is not reported', false],
-])('a function of once that returns during close() and %s', async (_, reads) => {
-  await using group = await ensemble({ peers: 1 })
-  const { app, errors } = await memberOf(group)
-  const result = app.once('a', (owner) =>
-    (reads ? serve(owner) : group.clock.sleep(2_000)).then(() => 7),
-  )
-  await group.advance(1_000)
-  await app.close()
+describe('a function of once that returns during close()', () => {
+  type Body = (app: App, owner: Owner, work: () => Promise<void>) => Promise<unknown>
 
-  expect(await result).toBe(7)
-  expect(errors.map(String)).toEqual(
-    reads ? [expect.stringContaining('conclave rm /shop/once/a')] : [],
-  )
+  test.each<[string, string, Body]>([
+    ['never reads a signal', 'first', (_, __, work) => work()],
+    ['reads its signal', 'second', (_, owner) => serve(owner)],
+    ['reads shutdownSignal', 'second', (app) => serve({ signal: app.shutdownSignal })],
+  ])('and %s leaves the result of the %s run', async (_, expected, body) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app, errors }, other] = [await memberOf(group), await memberOf(group)]
+    const result = app
+      .once('a', (owner) => body(app, owner, () => group.clock.sleep(5_000)).then(() => 'first'))
+      .catch((error: { code: string }) => error.code)
+    await group.advance(1_000)
+    await app.close({ graceMs: 2_000 })
+
+    expect(await result).toBe(expected === 'first' ? 'first' : 'ABORTED')
+    expect([await other.app.once('a', () => 'second'), errors]).toEqual([expected, []])
+  })
+
+  test('has finished if only a call was refused, and that is reported', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const result = app.once('a', () => group.clock.sleep(2_000).then(() => 7))
+    app.barrier('a', 2).catch(ignore)
+    await group.advance(1_000)
+    await app.close()
+
+    expect(await result).toBe(7)
+    expect(errors.map(String)).toEqual([expect.stringContaining('conclave rm /shop/once/a')])
+  })
 })
+
+describe('a run that ends within the grace', () => {
+  type Body = (
+    signal: AbortSignal,
+    work: (signal?: AbortSignal) => Promise<void>,
+  ) => Promise<unknown>
+
+  test.each<[string, 'done' | 'interrupted', Body]>([
+    ['ignores', 'done', (_, work) => work()],
+    ['polls', 'interrupted', (signal, work) => work().then(() => signal.aborted)],
+    [
+      'listens to',
+      'interrupted',
+      (signal) => new Promise((end) => signal.addEventListener('abort', end)),
+    ],
+    ['throws the reason of', 'interrupted', (signal, work) => work(signal)],
+  ])('and %s shutdownSignal is %s', async (_, state, body) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    const { shutdownSignal } = app
+    const at = soon(group)
+    app.schedule('a', at, () => body(shutdownSignal, (signal) => group.clock.sleep(3_000, signal)))
+    await group.advance(2_000)
+    // A request that uses the signal meanwhile is none of the run's business.
+    expect(app.shutdownSignal.aborted).toBe(false)
+    await app.close({ graceMs: 20_000 })
+
+    expect(await other.app.schedule('a', at, ignore).lastRun()).toMatchObject({ state })
+  })
+})
+
+test.each([
+  ['a leader', { attempts: 3 }, 'interrupted'],
+  ['a partition', { attempts: 3 }, 'interrupted'],
+  ['a leader', undefined, 'done'],
+  ['nothing', { attempts: 3 }, 'done'],
+])(
+  'a run that returns after close() has aborted %s, with retry %o, is %s',
+  async (beside, retry, state) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    if (beside === 'a leader') app.lead('a', serve)
+    if (beside === 'a partition') app.partitions('a', { count: 1 }, serve)
+    const at = new Date(group.clock.now() + 9_000)
+    app.schedule('a', at, () => group.clock.sleep(3_000), { retry })
+    await group.advance(11_000)
+    await app.close()
+
+    expect(await other.app.schedule('a', at, ignore).lastRun()).toMatchObject({ state })
+  },
+)
 
 describe('the grace', () => {
   test('ends early if calls only wait for another process', async () => {

@@ -115,8 +115,10 @@ async function call(ledger: Ledger, { clock, random, isBlocked }: Member, app: A
   const key = String((ledger.callCount += 1))
   const settled = new AbortController()
   let wasLost = false
-  const fn = async (owner: Pick<Owner, 'signal'>): Promise<void> => {
+  const fn = async (owner: Pick<Owner, 'signal'>, isOnce = false): Promise<void> => {
     await clock.sleep(random.pick([10, 1_000, 4_000]))
+    // A `once` that has seen an abort is interrupted, and its call continues.
+    if (isOnce && owner.signal.aborted) return
     wasLost = owner.signal.aborted
     requireSettling().catch(() => undefined)
   }
@@ -134,7 +136,7 @@ async function call(ledger: Ledger, { clock, random, isBlocked }: Member, app: A
     () => app.lock([name, 'shared'], fn, options),
     () => app.tryLock(name, fn, options),
     () => app.semaphore(name, 2, fn, options),
-    () => app.once(name, fn, options),
+    () => app.once(name, (owner) => fn(owner, true), options),
     async () => {
       await using held = await app.acquire(name, options)
       await fn(held)

@@ -22,7 +22,7 @@ import {
   type LinkedSignal,
 } from '../../support/abort-signals.ts'
 import { decodeJson, jsonFields } from '../../support/encoding/json-text.ts'
-import { attempt } from '../../support/ownership/attempt.ts'
+import { attempt, type Ending } from '../../support/ownership/attempt.ts'
 import { caughtUp } from '../../support/ownership/copies.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
@@ -344,10 +344,7 @@ export class OnceRun<T> {
     const ended =
       ending.state === 'done'
         ? this.#success(ending.value, stored)
-        : {
-            stored,
-            outcome: ending.state === 'failed' ? { error: ending.error } : this.#interruption(run),
-          }
+        : { stored, outcome: this.#failure(run, ending) }
     const isFinal =
       ending.state === 'done' || (ending.state === 'failed' && this.#call.failed === 'keep')
     const saving = this.#call.durable && isFinal ? this.#saveWait() : undefined
@@ -381,6 +378,16 @@ export class OnceRun<T> {
     const certain = session.certain()
     if (certain.aborted) returnEarly()
     else storing.onRelease(listen(certain, returnEarly))
+  }
+
+  /** Returns the call's outcome after a run that has not finished; `undefined` if the call should try again. */
+  #failure(
+    run: Run,
+    { state, abort, error }: Ending<T> & { readonly error: unknown },
+  ): Outcome<T> | undefined {
+    if (state === 'failed') return { error }
+    // After `app.shutdownSignal` has stopped the function, another try in this process would stop too.
+    return this.#interruption(run) ?? (abort === 'stopped' ? { error } : undefined)
   }
 
   /** Returns the call's outcome after an interrupted run; `undefined` if the call should try again. */

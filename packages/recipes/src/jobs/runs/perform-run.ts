@@ -105,6 +105,7 @@ export async function performRun(
     stopping,
     reasonOf,
     rerun,
+    isRepeatable: rules.attempts > 1,
   } as const
   const ending = await attempt(
     supervisor,
@@ -157,6 +158,6 @@ async function saveClaim(
 /** Returns the error for a run that was interrupted, and that no attempt follows. */
 export function lossError(subject: string, stored: StoredRun, cause?: unknown): CoordinationError {
   const plannedAt = new Date(stored.requestedMs ?? stored.plannedMs ?? 0).toISOString()
-  const message = `${subject} ${describeFailure(stored)}: its work for ${plannedAt} may be incomplete; call runNow(), set retry, or let close() wait with graceMs`
+  const message = `${subject} ${describeFailure(stored)}: its work for ${plannedAt} may be incomplete; call runNow(), set retry, or give the shutdown a longer graceMs`
   return new CoordinationError('ABORTED', message, { cause, outcome: 'unknown' })
 }

@@ -3,11 +3,14 @@
  * job that stopped early must count as interrupted, so that it can be retried.
  *
  * A callback that never reads its abort signal can still notice the shutdown: a call rejects, or a subscription or a
- * task ends. This file records such events. If there was none, the callback has finished its work.
+ * task ends, or it reads `app.shutdownSignal`. This file records such events. If there was none, the callback has
+ * finished its work.
  *
  * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a
  * lost one.
  */
+import { CoordinationError } from '@conclave/core'
+import { createController } from '@conclave/runtime'
 import type { Abortable, LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
 
@@ -17,10 +20,17 @@ export interface InterruptionWatch {
   readonly startedCount: number
   /** True if the callback has read the end of a subscription that the shutdown has ended. */
   hasReadEnd: boolean
+  /** True if the callback has used `app.shutdownSignal`. */
+  hasTakenShutdownSignal: boolean
 }
 
 export class CloseInterruptions {
+  /** Why `shutdownSignal` has aborted. Unlike a look at that signal, reading this counts for no callback. */
+  shutdownReason: CoordinationError | undefined
+  /** True once the shutdown has aborted a leader or a partition. */
+  hasEndedLasting = false
   readonly #closing: Abortable
+  readonly #shutdown = createController()
   /** The watches of the calling callback, and of the callbacks around it. */
   readonly #callers = new CallerValue<readonly InterruptionWatch[]>()
   /** The signals of locks and `once` that the shutdown has aborted. */
@@ -30,10 +40,26 @@ export class CloseInterruptions {
   #startedCount = 0
   /** The highest number among those that the shutdown has ended. */
   #newestInterrupted = 0
-  #subscriptionCount = 0
 
   constructor(closing: Abortable) {
     this.#closing = closing
+    // A program may have put the signal into a variable long before its callback begins.
+    observeUse(this.#shutdown.signal, () => this.#onShutdownSignalUsed())
+  }
+
+  /** Implements `App.shutdownSignal`. */
+  get shutdownSignal(): AbortSignal {
+    this.#onShutdownSignalUsed()
+    return this.#shutdown.signal
+  }
+
+  /** Aborts `shutdownSignal`. Its listeners run at once. */
+  announce(): void {
+    if (this.shutdownReason !== undefined) return
+    this.shutdownReason = new CoordinationError('ABORTED', 'the app is shutting down')
+    // Its listeners belong to no callback, even if one has called `close()`.
+    this.#callers.begin([], () => this.#shutdown.abort(this.shutdownReason))
+    this.#callers.end()
   }
 
   /** Notes a call that was refused or has failed. */
@@ -44,6 +70,11 @@ export class CloseInterruptions {
   /** Notes that the signal of a call's callback was aborted. */
   onAborted(signal: LinkedSignal): void {
     if (this.#closing.aborted) this.#signals.push(signal)
+  }
+
+  /** Notes that the signal of a leader or a partition was aborted. */
+  onLastingAborted(): void {
+    this.hasEndedLasting ||= this.#closing.aborted
   }
 
   /**
@@ -58,16 +89,6 @@ export class CloseInterruptions {
   }
 
   /**
-   * Records the start of a subscription. Open subscriptions are counted, because callbacks that start later can read
-   * them too.
-   */
-  onSubscribed(over: LinkedSignal): void {
-    this.onBackgroundStarted(over)
-    this.#subscriptionCount += 1
-    over.onRelease(() => (this.#subscriptionCount -= 1))
-  }
-
-  /**
    * Notes that `next()` of a subscription reports the end to its caller. `reason` is what has ended the subscription.
    */
   onEndRead(reason: unknown): void {
@@ -77,12 +98,11 @@ export class CloseInterruptions {
 
   /** Begins to watch a callback. Pass the result to `call`, together with the callback. */
   watch(): InterruptionWatch {
-    return { startedCount: this.#startedCount, hasReadEnd: false }
+    return { startedCount: this.#startedCount, hasReadEnd: false, hasTakenShutdownSignal: false }
   }
 
-  /** Invokes the callback, which runs until `over` aborts. Only an app with open subscriptions pays for tracing it. */
+  /** Invokes the callback, which runs until `over` aborts. */
   call<T>(watch: InterruptionWatch, over: LinkedSignal, fn: () => T): T {
-    if (this.#subscriptionCount === 0) return fn()
     over.onRelease(() => this.#callers.end())
     return this.#callers.begin([...(this.#callers.get() ?? []), watch], fn)
   }
@@ -101,5 +121,24 @@ export class CloseInterruptions {
       this.#newestInterrupted > startedCount ||
       this.#signals.some(({ isExposed }) => isExposed)
     )
+  }
+
+  #onShutdownSignalUsed(): void {
+    for (const watch of this.#callers.get() ?? []) watch.hasTakenShutdownSignal = true
+  }
+}
+
+/** Calls `onUse` whenever code asks the signal whether it has aborted, or adds a listener. */
+function observeUse(signal: AbortSignal, onUse: () => void): void {
+  const prototype = Object.getPrototypeOf(signal) as object
+  for (const key of ['aborted', 'throwIfAborted', 'addEventListener']) {
+    Object.defineProperty(signal, key, {
+      get(): unknown {
+        onUse()
+        return Reflect.get(prototype, key, signal)
+      },
+      set: (value: unknown) => Object.defineProperty(signal, key, { value, writable: true }),
+      configurable: true,
+    })
   }
 }

@@ -15,7 +15,7 @@ import {
   type LinkedSignal,
 } from '../abort-signals.ts'
 import type { InterruptionWatch } from '../calls/close-interruptions.ts'
-import { codeOf, isCausedBy, isEnding } from '../error-codes.ts'
+import { codeOf, isAbortFor, isCausedBy, isEnding } from '../error-codes.ts'
 import type { Supervisor } from './supervisor.ts'
 
 /** Time limits for a callback that hangs. */
@@ -65,10 +65,12 @@ export interface Invocation {
   readonly reasonOf?: (cause: unknown) => unknown
   readonly limits?: TimeLimits
   /**
-   * Set for a callback whose result is stored even after an abort, as in `once`. Tells the user, in error messages, how
-   * to run it again.
+   * Set for a callback whose end is recorded, as in `once` and jobs. Tells the user, in error messages, how to run it
+   * again.
    */
   readonly rerun?: string
+  /** True for a job with `retry`, which is safe to repeat. */
+  readonly isRepeatable?: boolean
   /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
   readonly onError?: (error: unknown) => void
 }
@@ -134,9 +136,8 @@ export class Attempt {
   constructor(supervisor: Supervisor, invocation: Invocation) {
     this.#supervisor = supervisor
     this.invocation = invocation
-    const { kind, rerun, signal, stopping, limits } = invocation
-    if (kind === 'run' || rerun !== undefined)
-      this.#interruptionWatch = supervisor.interruptions?.watch()
+    const { rerun, signal, stopping, limits } = invocation
+    if (rerun !== undefined) this.#interruptionWatch = supervisor.interruptions?.watch()
     if (limits?.abandonAfterMs !== undefined) {
       this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
     }
@@ -160,12 +161,14 @@ export class Attempt {
   }
 
   /**
-   * Classifies a callback that has returned. It is `done`, except for a job's run that has lost its ownership or may
-   * have noticed a stop, which is `interrupted`. For other callbacks, such doubts are at most reported.
+   * Classifies a callback that has returned. It is `done`, except for a job's run that has lost its ownership, and for a
+   * run or a `once` that may have stopped early because of an abort.
    */
   returned<T>(value: T): Ending<T> {
     const { name, kind, signal, rerun } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
+    const cutShort = this.#cutShort(abort)
+    if (cutShort !== undefined) return cutShort
     if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
       const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#resultKeptNote}`
       const cause: unknown = signal.reason
@@ -173,16 +176,10 @@ export class Attempt {
         new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
       )
     }
-    // A callback that returns after it could have noticed the stop may have left its work unfinished.
-    // `isExposed` means that the callback has accessed its signal.
-    const mayHaveSeenStop =
-      abort === 'stopped' && (signal.isExposed || this.#mayHaveNoticedShutdown())
-    if (mayHaveSeenStop && kind === 'call' && rerun !== undefined) {
-      const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
+    if (abort === 'stopped' && rerun !== undefined && this.#mayHaveNoticedShutdown()) {
+      const message = `${name} has returned after the shutdown made calls of its app fail, and counts as finished; if it has stopped early, ${rerun}, and let it throw such errors`
       this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
     }
-    const isCutShort = kind === 'run' && (abort === 'lost' || mayHaveSeenStop)
-    if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
     return { state: 'done', abort, value }
   }
 
@@ -193,6 +190,9 @@ export class Attempt {
   threw(error: unknown): Ending<never> {
     const { kind, signal } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
+    const shutdownReason = this.#noticedShutdownReason
+    if (abort === undefined && shutdownReason !== undefined && isAbortFor(shutdownReason, error))
+      return { state: 'interrupted', abort: 'stopped', error: shutdownReason, hasReturned: false }
     const isExpected =
       abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
     // Report errors that nobody else receives. If a `lasting` callback fails without an abort, its recipe reports that
@@ -211,6 +211,39 @@ export class Attempt {
     const { rerun } = this.invocation
     if (rerun === undefined) return ''
     return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
+  }
+
+  /** The reason of `app.shutdownSignal`, if that has aborted, and the callback has used it. */
+  get #noticedShutdownReason(): Error | undefined {
+    if (this.#interruptionWatch?.hasTakenShutdownSignal !== true) return undefined
+    return this.#supervisor.interruptions?.shutdownReason
+  }
+
+  /** Returns the ending of a run or a `once` that has returned, if it may have left its work unfinished. */
+  #cutShort(abort: Abort | undefined): Ending<never> | undefined {
+    const { kind, signal, rerun } = this.invocation
+    if (rerun === undefined || abort === 'asked') return undefined
+    // `isExposed` means that the callback has accessed its signal.
+    if (abort === 'timeout' && signal.isExposed)
+      return { state: 'failed', abort, error: signal.reason }
+    const isCutShort =
+      abort === 'lost'
+        ? kind === 'run' || signal.isExposed
+        : abort === 'stopped' && (signal.isExposed || this.#hasIndirectNotice())
+    if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
+    const error = this.#noticedShutdownReason
+    return error && { state: 'interrupted', abort: 'stopped', error, hasReturned: true }
+  }
+
+  /**
+   * Returns true if the shutdown has ended something that the callback may depend on. A `once` repeats by default, so
+   * only what it has surely seen counts for it.
+   */
+  #hasIndirectNotice(): boolean {
+    const { kind, isRepeatable } = this.invocation
+    if (kind !== 'run') return this.#interruptionWatch?.hasReadEnd === true
+    const hasEndedLasting = this.#supervisor.interruptions?.hasEndedLasting === true
+    return this.#mayHaveNoticedShutdown() || (isRepeatable === true && hasEndedLasting)
   }
 
   #mayHaveNoticedShutdown(): boolean {
@@ -242,7 +275,7 @@ export class Attempt {
   #onTimeout(maxRunMs: number): void {
     const { name, signal } = this.invocation
     if (signal.aborted) return
-    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#resultKeptNote}`
+    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that`
     const timeout = new CoordinationError('TIMEOUT', message)
     signal.abort(timeout, 'timeout')
     this.#report(timeout)
@@ -251,6 +284,7 @@ export class Attempt {
   #onAborted(): void {
     const { name, signal, limits } = this.invocation
     this.#abort ??= signal.why
+    if (this.invocation.kind === 'lasting') this.#supervisor.interruptions?.onLastingAborted()
     // A callback that has called `release()` blocks nobody, so it cannot be stuck.
     if (
       this.#abort === 'asked' &&
