@@ -13,10 +13,9 @@ import { fastify } from 'fastify'
 const { DIR = '.conclave', ENSEMBLE = 'standalone', SECRET, COOKIE_SECRET = '' } = process.env
 const { HOST = '127.0.0.1', PORT = '3000', PROBE_PORT = '8080' } = process.env
 
-const server = fastify({ return503OnClosing: false })
+const server = fastify()
 const source = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-const join = { closeOnSignals: { drain: () => server.close() } }
-await server.register(conclave, { path: '/shop', source, join })
+await server.register(conclave, { path: '/shop', source })
 const app = server.conclave
 
 await server.register(rateLimit, {

@@ -24,7 +24,7 @@ const followUpMs = Number(process.env['FOLLOW_UP_MS'] ?? 7 * 86_400_000)
 
 const server = fastify({ return503OnClosing: false })
 const source = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-const join = { closeOnSignals: { drain: stop, drainMs: 20_000, graceMs: 20_000 } }
+const join = { closeOnSignals: { drain: stop, drainMs: 20_000 } }
 await server.register(conclave, { path: '/shop', source, join })
 const app = server.conclave
 

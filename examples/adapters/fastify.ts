@@ -2,9 +2,8 @@ import { conclave } from 'conclave/fastify'
 import { fastify } from 'fastify'
 import { source } from './peer.ts'
 
-const server = fastify({ return503OnClosing: false })
-const join = { closeOnSignals: { drain: () => server.close() } }
-await server.register(conclave, { path: '/billing', source, join })
+const server = fastify()
+await server.register(conclave, { path: '/billing', source })
 server.conclave.schedule('report', '0 3 * * *', ({ plannedAt }) => {
   console.log('report', plannedAt.toISOString())
 })

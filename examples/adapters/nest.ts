@@ -12,10 +12,8 @@ class Reports {
   }
 }
 
-const join = { closeOnSignals: { drain: 'listener' } } as const
-
 @Module({
-  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', source, join })],
+  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', source })],
   providers: [Reports],
 })
 class Billing {}

@@ -3,7 +3,6 @@ import { join } from 'conclave/recipes'
 import cron from 'node-cron'
 import { source } from './peer.ts'
 
-const closeOnSignals = { drain: () => cron.shutdown(5_000) } // lets running tasks end
-const app = await join(source, '/billing', { closeOnSignals })
+const app = await join(source, '/billing')
 cron.setRunCoordinator(runCoordinator(app)) // before the first task
 cron.schedule('0 3 * * *', () => console.log('report'), { name: 'report', distributed: true })

@@ -21,9 +21,7 @@ const {
   PORT = '3000',
 } = process.env
 const options = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
-const app = await join(options, '/chat', {
-  closeOnSignals: { drain: () => io.close(), drainMs: 5_000 },
-})
+const app = await join(options, '/chat')
 const limiter = app.limiter('messages', { limit: 5, perMs: 10_000 })
 
 const page = await readFile(new URL('index.html', import.meta.url))
@@ -35,6 +33,7 @@ const io = new Server<FromClient, ToClient, { presenceChanged(): void }, { name:
   // Long polling would need sticky sessions.
   transports: ['websocket'],
 })
+app.shutdownSignal.addEventListener('abort', () => void io.close())
 
 // A real service takes the name from its login. The rate limit is only as good as that name.
 io.use((socket, next) => {

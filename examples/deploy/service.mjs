@@ -8,7 +8,7 @@ const { ENSEMBLE, SECRET, BACKUP, DATA_DIR = '/data', PROBE_PORT = '8080' } = pr
 // ENSEMBLE is the URL of shared storage: postgres:// or s3://. Only its other forms, such as dns://, need BACKUP to name it.
 const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 // It does not wait for the ensemble, so that the probes answer meanwhile. /readyz says what is missing.
-const app = await join(options, '/shop', { closeOnSignals: true, waitForSession: false })
+const app = await join(options, '/shop', { waitForSession: false })
 
 // Other pods reach this port, and the other routes show paths and session ids without a login.
 const routes = ['/livez', '/readyz', '/metrics']

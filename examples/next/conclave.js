@@ -4,8 +4,7 @@ import { join } from 'conclave/recipes'
 async function start() {
   const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
   const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
-  // On a signal, Next.js finishes its requests and exits. The app closes in between.
-  const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
+  const app = await join(options, '/shop')
   return { app, pages: dashboard(app.peer) }
 }
 

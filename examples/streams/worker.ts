@@ -32,7 +32,11 @@ const onWait = (line: string): unknown => process.send?.(line)
 // A worker that is killed comes back with its directory.
 const source = { dir, ensemble: { ...ensemble, volumes: true }, onWait }
 // A short timeout, so that the others soon take over from a worker that stalls.
-const app = await join(source, '/demo', { id: `worker ${id}`, sessionTimeoutMs: 3_000 })
+const app = await join(source, '/demo', {
+  id: `worker ${id}`,
+  sessionTimeoutMs: 3_000,
+  closeOnSignals: false,
+})
 const settings = await app.value('settings', { initial })
 
 app.partitions<number, Total>('streams', { count: streamCount, weight }, (owner) =>

@@ -17,7 +17,6 @@ if (!COOKIE_SECRET) throw new Error('COOKIE_SECRET is not set: create it with op
 const web = express().set('trust proxy', 1)
 const server = createServer(web)
 const app = await join(options, '/shop', {
-  closeOnSignals: { drain: () => server.close() },
   waitForSession: false, // so that /livez answers while this replica looks for the others
 })
 const users = app.channels('users', { direct: true })

@@ -2,9 +2,7 @@
 import { join } from 'conclave/recipes'
 import { database, options } from './service.mjs'
 
-const app = await join({ ...options, replica: false }, '/shop', {
-  closeOnSignals: { graceMs: 20_000 },
-})
+const app = await join({ ...options, replica: false }, '/shop')
 
 async function sendStatements() {
   const { rows } = await database.query('SELECT buyer, count(*)::int FROM orders GROUP BY buyer')

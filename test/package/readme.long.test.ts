@@ -51,7 +51,9 @@ test('the examples of the README and the manual are the programs that run here',
 /** Starts the README's job in this folder, every second in place of every fifth. */
 function startJob(cwd: string, reports: Reports, env: NodeJS.ProcessEnv = {}): ChildProcess {
   // On a busy machine, a process can wait so long for the others that it says so. A bootstrap is always announced.
-  const quiet = ['--disable-warning=CONCLAVE_WAITING', '--disable-warning=CONCLAVE_BOOTSTRAP']
+  const quiet = ['WAITING', 'STOPPING', 'BOOTSTRAP'].map(
+    (code) => `--disable-warning=CONCLAVE_${code}`,
+  )
   const args = [...flags, ...quiet, 'job.mjs']
   const one = execFile(process.execPath, args, { cwd, env: { PATH: process.env['PATH'], ...env } })
   onTestFinished(() => void one.kill('SIGKILL'))
@@ -96,7 +98,7 @@ test('with ENSEMBLE and SECRET, replicas run the job once, and continue after on
   await reports.more(3)
   const last = reports.lastAmong(replicas)
   last?.kill('SIGTERM')
-  expect(await once(last!, 'exit')).toEqual([0, null])
+  expect(await once(last!, 'exit')).toEqual([null, 'SIGTERM'])
   await reports.more(3)
 
   reports.expectEachTimeOnce()

@@ -55,6 +55,7 @@ export { shortAscii } from './short-ascii.ts'
 export {
   briefStepMs,
   defaultDrainMs,
+  defaultGraceMs,
   defaultWorkMs,
   planPeerClose,
   planPeerStep,

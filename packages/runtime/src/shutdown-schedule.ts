@@ -6,6 +6,8 @@ import { defaultCloseMs } from '@conclave/core/internal'
 
 /** How long the application gets by default to drain its requests. */
 export const defaultDrainMs = 10_000
+/** How long running work gets by default to finish in a deploy. */
+const deployGraceMs = 20_000
 /** How long callbacks and handles get by default to finish after their signals abort. */
 export const defaultWorkMs = 10_000
 /**
@@ -22,6 +24,11 @@ const flushMs = 2_000
  * The timeout of a step that should be instant: a release, closing files, or a callback's reaction to a closing peer.
  */
 export const briefStepMs = 1_000
+
+/** Returns the default `graceMs` of a deploy. Within a `timeoutMs`, it leaves the later steps their time. */
+export function defaultGraceMs(timeoutMs = Infinity): number {
+  return Math.max(0, Math.min(deployGraceMs, timeoutMs - 2 * peerMs))
+}
 
 /** The progress of the shutdown so far. A step that ends early moves later ones forward, so plan again after each. */
 export interface ShutdownFacts {

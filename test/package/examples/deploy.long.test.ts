@@ -120,7 +120,7 @@ test('service.mjs says what it waits for, runs its job, and closes on SIGTERM at
   await until('it waits', async () => /^503 .*must answer/.test(await readiness(firstPort)))
   expect((await fetch(`http://127.0.0.1:${firstPort}/v1/sessions`)).status).toBe(404)
   alone.signal('SIGTERM')
-  expect(await alone.ended, alone.text).toBe(0)
+  expect(await alone.ended, alone.text).toBe('SIGTERM')
 
   const replicas = probePorts.map((port) => startedReplica(program, peerPorts, port))
   for (const port of probePorts) {
@@ -128,7 +128,7 @@ test('service.mjs says what it waits for, runs its job, and closes on SIGTERM at
   }
   await until('the job has run', () => replicas.some(({ text }) => text.includes('the report')))
   for (const replica of replicas) replica.signal('SIGTERM')
-  expect(await Promise.all(replicas.map(({ ended }) => ended))).toEqual([0, 0, 0])
+  expect(await Promise.all(replicas.map(({ ended }) => ended))).toEqual(Array(3).fill('SIGTERM'))
 })
 
 test('conclave.service is a valid unit', () => {

@@ -28,5 +28,5 @@ test('the service keeps a session, limits, locks, answers probes, and ends on SI
   expect([await first.text(), await second.text()]).toEqual(['1', '2'])
   expect(second.headers.get('x-ratelimit-limit')).toBe('100')
   service.signal('SIGTERM')
-  expect(await service.ended).toBe(0)
+  expect(await service.ended).toBe('SIGTERM')
 })

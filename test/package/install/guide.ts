@@ -13,8 +13,8 @@ import { clean, replaced } from './project.ts'
 const page = 'docs/start/getting-started.md'
 const port = /\b800\d\b/g
 const invoice = /invoice \d+/g
-/** The first start is announced, a busy machine makes calls wait, and the crash can interrupt a report. */
-const expectedWarning = /\[CONCLAVE_(BOOTSTRAP|WAITING)\]|was interrupted in/
+/** The first start is announced, a busy machine makes calls wait, a stop waits for a request, and the crash can interrupt a report. */
+const expectedWarning = /\[CONCLAVE_(BOOTSTRAP|WAITING|STOPPING)\]|was interrupted in/
 const lastStop = 'kill $first $second'
 
 interface Guide {

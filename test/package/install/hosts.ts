@@ -64,6 +64,9 @@ assert.ok(resourceMetrics.scopeMetrics[0].metrics.some((metric) => metric.dataPo
 await peer.close()
 `
 
+/** The exit code and the signal of a process. */
+type End = readonly [number | null, string | null]
+
 /** A process of a service, with everything that it prints. */
 interface Service {
   readonly process: ChildProcess
@@ -79,8 +82,13 @@ export async function checkHosts(project: Project, node: string, read = readText
   project.write('metrics.mjs', ofMetrics)
   // The examples of earlier versions list their peers.
   const isListed = read('examples/adapters/peer.ts').includes('PORTS')
+  // With `closeOnSignals`, as in earlier versions, a process exits with 0. NestJS always raises the signal again.
+  const endOf = (name: string): End =>
+    name !== 'nest' && read(`examples/adapters/${name}.ts`).includes('closeOnSignals')
+      ? [0, null]
+      : [null, 'SIGTERM']
   await Promise.all([
-    ...examples.map((name) => checkHost(project, node, name, isListed)),
+    ...examples.map((name) => checkHost(project, node, name, isListed, endOf(name))),
     project.runFresh(node, 'metrics.mjs'),
   ])
 }
@@ -137,6 +145,7 @@ async function checkHost(
   node: string,
   name: string,
   isListed: boolean,
+  expectedEnd: End,
 ): Promise<void> {
   const newFolder = (): string => mkdtempSync(join(project.folder, `${name}-`))
   const ports = await freePorts(3)
@@ -161,8 +170,7 @@ async function checkHost(
     const errors = services.map((service) => service.errors).join('')
     // On a busy machine, the hosts also warn that a fire is late.
     assert.doesNotMatch(errors, /error/i, `${name} has printed ${errors}`)
-    // NestJS ends its process by the same signal.
-    for (const end of ends) assert.deepEqual(end, name === 'nest' ? [null, 'SIGTERM'] : [0, null])
+    for (const end of ends) assert.deepEqual(end, expectedEnd)
     // Without an orderly end, they would stay until their sessions expire.
     assert.deepEqual(await childrenOf(session, '/billing/members'), [], `${name}: members`)
     checkRuns(name, linesOf(), await childrenOf(session, '/billing/fires'))

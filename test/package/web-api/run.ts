@@ -175,7 +175,7 @@ try {
   )
   for (const one of [worker, third.process]) {
     one.signal('SIGTERM')
-    assert.equal(await one.ended, 0)
+    assert.equal(await one.ended, 'SIGTERM')
   }
   assert.doesNotMatch(third.process.text, /drain/)
   console.log('ok: the limit holds, and the processes stop in order beside an open stream')

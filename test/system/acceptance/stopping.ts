@@ -3,12 +3,12 @@
  * minutes, and needs a build and the right to use `unshare`.
  *
  * - As process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
- *   to a running job. It must end in time with 0, and the other replicas must continue.
+ *   to a running job. It must end in time, by that signal, and the other replicas must continue.
  * - With a function of 9 s and a stale address in discovery, it must end within 30 s. With nothing running, within 2 s.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
@@ -22,9 +22,9 @@ const readme = (readCode('README.md', 'ts')[0] ?? '').replace('*/5', '*')
 /** Printed when the program first awaits, which is in its call of `join`. Before that call, process 1 ignores every signal. */
 const firstLine = `queueMicrotask(() => console.log('first line'))`
 const slowFunction = `
-await app.lock(String(process.pid), async (held) => {
+await app.lock(String(process.pid), async () => {
   console.log('paying')
-  await new Promise((resolve) => held.signal.addEventListener('abort', () => setTimeout(resolve, 9_000)))
+  await new Promise((resolve) => app.shutdownSignal.addEventListener('abort', () => setTimeout(resolve, 9_000)))
   console.log('paid')
 })`
 
@@ -40,7 +40,7 @@ async function newEnsemble(count: number): Promise<string> {
   return `${(await freePorts(count)).map((port) => `127.0.0.1:${port}`).join()}?volumes=false`
 }
 
-/** Sends the signal, and returns the time until the process has ended with 0. */
+/** Sends the signal, and returns the time until it has ended the process. */
 async function stop(
   service: ServiceProcess,
   signal: NodeJS.Signals,
@@ -49,7 +49,9 @@ async function stop(
   const beganMs = nowMs()
   process.kill(pid, signal)
   const late = setTimeout(() => void service.kill(), 2 * deadlineMs)
-  assert.equal(await service.ended, 0, service.text)
+  // Process 1 cannot end by a signal, and exits with the code that stands for it.
+  const expected = pid === service.pid ? signal : 128 + constants.signals[signal]
+  assert.equal(await service.ended, expected, service.text)
   clearTimeout(late)
   return Math.round(nowMs() - beganMs)
 }

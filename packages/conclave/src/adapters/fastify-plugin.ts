@@ -5,7 +5,13 @@ import { machineClock, warn } from '@conclave/runtime'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
-import { hostedAppKeys, startApp, type AdapterOptions, type HostedApp } from './hosted-app.ts'
+import {
+  hostedAppKeys,
+  startApp,
+  type AdapterOptions,
+  type HostedApp,
+  type Lifecycle,
+} from './hosted-app.ts'
 
 /** Options of the plugin. */
 export interface FastifyAdapterOptions extends AdapterOptions {
@@ -27,7 +33,8 @@ declare module 'fastify' {
 /**
  * Joins the other processes and decorates Fastify with the `App`: `await fastify.register(conclave, { path, source })`.
  *
- * Closes after all requests, and after the plugins that were registered later.
+ * At the shutdown, running jobs finish before any `onClose` hook. The app closes after the plugins that were registered
+ * later.
  */
 export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastify, options) => {
   const { name = 'conclave' } = options
@@ -39,15 +46,23 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
   const { pluginTimeout = 0 } = fastify.initialConfig
-  const starting = startWithin(pluginTimeout, given as unknown as AdapterOptions, closing.signal)
+  const lifecycle = { closing: closing.signal, close: () => fastify.close() }
+  const starting = startWithin(pluginTimeout, given as unknown as AdapterOptions, lifecycle)
   // Add the hook before awaiting the start, because Fastify abandons a plugin after its `pluginTimeout`.
   fastify.addHook('onClose', async () => {
     closing.abort()
     await (await starting.catch(() => undefined))?.close()
   })
-  const { app } = await starting
-  fastify.decorate(name, app)
-  if (hasPreClose(fastify.version)) fastify.addHook('preClose', async () => app.closer().announce())
+  const hosted = await starting
+  fastify.decorate(name, hosted.app)
+  if (!hasPreClose(fastify.version)) return
+  fastify.addHook('preClose', async () => {
+    hosted.begin()
+    // Waiting here would answer requests with 503 meanwhile. The last hook to be added runs first, after the requests.
+    // By now `addHook` refuses, but the method of avvio behind it does not.
+    const avvio = fastify as unknown as { onClose(hook: () => Promise<void>): void }
+    avvio.onClose(() => hosted.finishRuns())
+  })
 }
 
 /**
@@ -57,15 +72,15 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
 function startWithin(
   timeoutMs: number,
   options: AdapterOptions,
-  closing: AbortSignal,
+  lifecycle: Lifecycle,
 ): Promise<HostedApp> {
-  if (!(timeoutMs > 0)) return startApp(options, closing)
+  if (!(timeoutMs > 0)) return startApp(options, lifecycle)
   const message = `the plugin conclave is slow to start, and Fastify gives up on a plugin after ${String(timeoutMs)} ms. If that happens, raise the option pluginTimeout of fastify()`
   const timers = [machineClock.after(0.7 * timeoutMs, () => warn('CONCLAVE_WAITING', message))]
   const due = new Promise<void>((resolve) => {
     timers.push(machineClock.after(0.9 * timeoutMs, resolve))
   })
-  return startApp(options, closing, due).finally(() => {
+  return startApp(options, { ...lifecycle, due }).finally(() => {
     for (const cancel of timers) cancel()
   })
 }

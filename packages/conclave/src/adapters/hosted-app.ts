@@ -1,7 +1,7 @@
 /** Ties an `App` and its peer to the lifecycle of a web framework. The Fastify plugin and the NestJS module use it. */
 import { CoordinationError } from '@conclave/core'
 import type { App, CloseOptions } from '@conclave/recipes'
-import { checkCall, isRecord, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
@@ -31,7 +31,7 @@ export interface AdapterOptions {
    * }`.
    */
   readonly join?: JoinOptions | undefined
-  /** The limits of `app.close()` at the shutdown, such as `{ graceMs: 20_000 }`. Default: those of `close()`. */
+  /** The limits of the shutdown, such as `{ graceMs: 60_000 }`. Default: those of `close()`. */
   readonly close?: Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
 
@@ -53,17 +53,29 @@ export class HostedApp {
     this.#peer = peer
   }
 
+  /** Aborts `shutdownSignal`, and starts the grace period. */
+  begin(): void {
+    this.app.closer().beginWithHost(this.#closing)
+  }
+
+  /** Resolves when no job runs any more. Requests can still use the app. */
+  finishRuns(): Promise<void> {
+    this.begin()
+    return this.app.closer().finishRuns()
+  }
+
   /** Stops the app's tasks, then closes its peer. The peer closes even if a callback does not finish in time. */
   close(): Promise<void> {
+    this.begin()
     // The framework has finished its requests, and a `drain` that closes the framework is waiting for this call.
     this.app.closer().endDrain()
-    if (this.#peer === undefined) return this.app.close(this.#closing)
-    return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), this.#closing)
+    if (this.#peer === undefined) return this.app.close()
+    return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), {})
   }
 
   /** NestJS calls this before it waits for the requests. */
-  onModuleDestroy(): void {
-    this.app.closer().announce()
+  onModuleDestroy(): Promise<void> {
+    return this.finishRuns()
   }
 
   /** NestJS calls this after all requests have ended. */
@@ -72,15 +84,20 @@ export class HostedApp {
   }
 }
 
-/**
- * Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open.
- * `closing` ends the wait for a session, and `due` the wait for the peer of `source`, which then starts in the
- * background.
- */
+/** What a framework tells about its own start and end. */
+export interface Lifecycle {
+  /** Ends the wait for a session. */
+  readonly closing?: AbortSignal
+  /** Ends the wait for the peer of `source`, which then starts in the background. */
+  readonly due?: Promise<void>
+  /** Closes the framework after a stop signal that it does not handle itself. */
+  readonly close?: () => PromiseLike<unknown>
+}
+
+/** Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open. */
 export async function startApp(
   options: AdapterOptions,
-  closing?: AbortSignal,
-  due?: Promise<void>,
+  { closing, due, close: closeHost }: Lifecycle = {},
 ): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining, close = {} } = options
@@ -93,24 +110,12 @@ export async function startApp(
     checkCall(joining)
     const own = joining?.signal
     const signal = own && closing ? AbortSignal.any([own, closing]) : (own ?? closing)
-    const joinOptions = {
-      waitForSession: false,
-      ...joining,
-      closeOnSignals: withLimits(joining?.closeOnSignals, limits),
-      signal,
-    }
-    const app = await joinBy(peer ?? (source as JoinSource), path, joinOptions, due)
+    const joinOptions = { waitForSession: false, ...joining, signal }
+    const host = { limits, close: closeHost }
+    const app = await joinBy(peer ?? (source as JoinSource), path, joinOptions, due, host)
     return new HostedApp(app, peer, limits)
   } catch (error) {
     await peer?.close()
     throw error
   }
-}
-
-/** Lets the limits of the option `close` also hold if a drain runs out of time, and so begins the close itself. */
-function withLimits(
-  given: JoinOptions['closeOnSignals'],
-  limits: CloseOptions,
-): JoinOptions['closeOnSignals'] {
-  return isRecord(given) && given['drain'] !== undefined ? { ...limits, ...given } : given
 }

@@ -1,6 +1,12 @@
 /** The NestJS module. hosted-app.ts opens and closes its app, and once-jobs.ts implements `@Once()`. */
-import { Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
-import { DiscoveryModule, DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
+import { Inject, Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
+import {
+  DiscoveryModule,
+  DiscoveryService,
+  MetadataScanner,
+  ModuleRef,
+  ModulesContainer,
+} from '@nestjs/core'
 import {
   App,
   checkHostVersion,
@@ -78,11 +84,32 @@ export class ConclaveJobs {
 const optionsToken = Symbol('options of ConclaveModule')
 
 /**
+ * Finishes the jobs before other modules close their databases. Since version 11, NestJS stops modules in the order of
+ * their distance from the root, and global ones last. So this one claims to be the nearest.
+ */
+class JobsFirst {
+  readonly #hosted: HostedApp
+
+  constructor(hosted: HostedApp, modules: ModulesContainer) {
+    this.#hosted = hosted
+    for (const one of modules.values()) if (one.metatype === JobsFirst) one.distance = -1
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.#hosted.finishRuns()
+  }
+}
+
+Inject(HostedApp)(JobsFirst, undefined, 0)
+Inject(ModulesContainer)(JobsFirst, undefined, 1)
+Module({})(JobsFirst)
+
+/**
  * A global module: joins the other processes, and provides the `App`, `ConclaveHealth` and `ConclaveJobs` to all
  * modules.
  *
- * Leaves in `onApplicationShutdown`, after all requests. Call `enableShutdownHooks()`, or signals end the process
- * without running that hook.
+ * At the shutdown, running jobs finish in `onModuleDestroy`. The app closes in `onApplicationShutdown`, after all
+ * requests.
  */
 // NestJS needs a class.
 // oxlint-disable-next-line typescript/no-extraneous-class
@@ -104,7 +131,7 @@ export class ConclaveModule {
     return {
       module: ConclaveModule,
       global: true,
-      imports: [...imports, DiscoveryModule],
+      imports: [...imports, DiscoveryModule, JobsFirst],
       providers: [
         { provide: optionsToken, useFactory, inject },
         { provide: HostedApp, useFactory: startApp, inject: [optionsToken] },
@@ -125,7 +152,7 @@ export class ConclaveModule {
           inject: [OnceJobs],
         },
       ],
-      exports: [App, ConclaveHealth, ConclaveJobs],
+      exports: [App, ConclaveHealth, ConclaveJobs, HostedApp],
     }
   }
 }

@@ -155,9 +155,9 @@ export class OnceJobs {
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
-  /** Calls the method if this process wins the job's current fire. The grace period of `close()` covers the call. */
+  /** Calls the method if this process wins the job's current fire. The grace period of a shutdown covers the call. */
   fire(name: string, method: () => unknown): Promise<unknown> {
-    return this.#app.duringGrace(async () =>
+    return this.#app.duringGrace(`job ${name}`, async () =>
       (await this.#claimCurrentFire(name)) ? method() : undefined,
     )
   }

@@ -31,7 +31,8 @@ const minKeepMs = 30_000
 
 /**
  * Returns a coordinator for `setRunCoordinator` of node-cron: each fire of a task with `distributed: true` runs in one
- * process, at most once. Pass the `App` of this process: a session does not last as long as the process.
+ * process, at most once. Pass the `App` of this process: a session does not last as long as the process. The app's
+ * shutdown then lets running tasks finish.
  *
  * Set it before the tasks are created. All processes need the same path.
  */
@@ -48,14 +49,25 @@ export function runCoordinator(
   const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
   const durable = flagOption(options.durable, 'durable') ? new DurableFires(source) : undefined
   const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(source, fire)
+  /** Ends the grace period's wait for each fire that runs here. */
+  const running = new Map<string, () => void>()
   return {
-    // There is no `onComplete`: a process that asks late must still find the znode.
-    shouldRun: (key, ttlMs) =>
-      claim({
-        parent: path,
-        key,
-        keepMs: Math.max(ttlMs, minKeepMs),
-        timeoutMs,
-      }),
+    shouldRun(key, ttlMs) {
+      const fire = { parent: path, key, keepMs: Math.max(ttlMs, minKeepMs), timeoutMs }
+      if (!('eachSession' in source)) return claim(fire)
+      return new Promise((resolve, reject) => {
+        const run = async (): Promise<void> => {
+          if (!(await claim(fire))) return
+          resolve(true)
+          await new Promise<void>((end) => running.set(key, end))
+        }
+        source.duringGrace(`task ${key}`, run).then(() => resolve(false), reject)
+      })
+    },
+    // The znode stays: a process that asks late must still find it.
+    onComplete(key) {
+      running.get(key)?.()
+      running.delete(key)
+    },
   }
 }

@@ -1,11 +1,11 @@
 /**
- * The option `drain` of `closeOnSignals`: the first step of a shutdown, in which the application finishes its requests
+ * The first step of a shutdown after a stop signal, in which the application finishes its requests
  * while the app still works.
  */
 import { CoordinationError } from '@conclave/core'
 import { startTimer, type Clock, type DrainStep } from '@conclave/recipes'
 import { briefStepMs } from '@conclave/runtime'
-import type { HttpConnections } from './http-servers.ts'
+import type { HttpServers } from './http-servers.ts'
 import { holdExit } from './stop-signals.ts'
 
 /** The times of the step, and who learns of its failure. */
@@ -13,8 +13,10 @@ export interface DrainOptions {
   readonly clock: Clock
   readonly startMs: number
   readonly untilMs: number
+  /** The limit after `extend`. */
+  readonly latestMs: number
   readonly drainMs: number
-  readonly connections: HttpConnections
+  readonly servers: HttpServers
   readonly onError: (error: unknown) => void
 }
 
@@ -28,33 +30,37 @@ export class Drain implements DrainStep {
   readonly #options: DrainOptions
   /** The application's function, unless it has used up its time. */
   #running: Promise<void> | undefined
+  #untilMs: number
+  /** `undefined` once the step has ended. */
+  #cancelTimer: (() => void) | undefined
 
   /** Begins the step. Follow with `run` or `awaitListener`. */
   constructor(options: DrainOptions) {
-    const { clock, startMs, untilMs, drainMs, connections, onError } = options
     this.#options = options
-    this.startMs = startMs
-    this.drainMs = drainMs
+    this.startMs = options.startMs
+    this.drainMs = options.drainMs
+    this.#untilMs = options.untilMs
     let resolve: () => void
     this.over = new Promise((given) => (resolve = given))
-    const cancelTimer = startTimer(clock, untilMs - startMs, () => {
-      this.#running = undefined
-      const message = `the drain has not ended within ${String(untilMs - startMs)} ms, so the app closes now; a client may be silent, or a request may need a longer drainMs; end event streams and WebSockets when app.shutdownSignal aborts${this.endsAtClose ? '' : '; do not await app.close() in the function'}`
-      onError(new CoordinationError('TIMEOUT', message))
-      this.end()
-    })
-    const keepIdle = connections.endIdle()
     this.end = () => {
-      cancelTimer()
-      keepIdle()
+      this.#cancelTimer?.()
+      this.#cancelTimer = undefined
       resolve()
     }
+    this.#startTimer()
+    options.servers.endIdle()
   }
 
-  /** Calls `fn` after the application's own signal listeners. The step ends with it, and with the servers it closes. */
-  run(fn: () => unknown): void {
-    const drained = Promise.resolve().then(() => this.#options.connections.drain(fn))
-    this.#running = drained.catch(this.#options.onError).finally(this.end)
+  /** Calls `fn` after the application's own signal listeners. The step ends with it. */
+  run(fn: () => Promise<void>): void {
+    this.#running = Promise.resolve().then(fn).catch(this.#options.onError).finally(this.end)
+  }
+
+  extend(): void {
+    if (this.#cancelTimer === undefined) return
+    this.#cancelTimer()
+    this.#untilMs = Math.max(this.#untilMs, this.#options.latestMs)
+    this.#startTimer()
   }
 
   /** Leaves the draining to the application's listener for the signal, until that closes the app or exits. */
@@ -68,11 +74,21 @@ export class Drain implements DrainStep {
 
   /** Waits for the rest of a function that has closed the app itself, such as the later hooks of a framework. */
   async finish(): Promise<void> {
-    const [{ clock, untilMs }, running] = [this.#options, this.#running]
+    const [{ clock }, untilMs, running] = [this.#options, this.#untilMs, this.#running]
     if (running === undefined) return
     await new Promise<void>((resolve) => {
       const cancel = startTimer(clock, Math.max(briefStepMs, untilMs - clock.now()), resolve)
       void running.finally(cancel).finally(resolve)
+    })
+  }
+
+  #startTimer(): void {
+    const { clock, startMs, onError } = this.#options
+    this.#cancelTimer = startTimer(clock, this.#untilMs - clock.now(), () => {
+      this.#running = undefined
+      const message = `the drain has not ended within ${String(Math.round(this.#untilMs - startMs))} ms, so the app closes now; a client may be silent, or a request may need a longer closeOnSignals.drainMs; end event streams and WebSockets when app.shutdownSignal aborts, and do not await app.close() in a request or a drain`
+      onError(new CoordinationError('TIMEOUT', message))
+      this.end()
     })
   }
 }

@@ -1,16 +1,21 @@
-/** What Node's servers need for a drain: their `close()` returns no promise, and leaves busy connections open. */
+/**
+ * Finds the application's HTTP servers, and drains them. Node's `close()` returns no promise, and leaves busy connections
+ * open.
+ */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { nextTick } from 'node:process'
-import { setImmediate } from 'node:timers'
 import { machineClock, type CancelTimer } from '@conclave/runtime'
+import { ownServers } from '../platform/own-servers.ts'
 import { Http2Sessions, isHttp2Server } from './http2-sessions.ts'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
 const lingerMs = 250
-/** The listeners with which the apps of this process wait for a server's `close`. */
-const ownListeners = new WeakSet<object>()
+/** No event tells when the last request has ended beside an open WebSocket. */
+const pollMs = 10
+/** The connections that ignore `end()` in this tick. */
+const halfOpen = new WeakSet<Socket>()
 
 interface Exchange {
   readonly server: HttpServer
@@ -18,38 +23,74 @@ interface Exchange {
   readonly response: ServerResponse
 }
 
-/** The connections that the HTTP servers of this process accept, until `stop` is called. */
-export class HttpConnections {
-  readonly #servers = new Map<Socket, Server>()
+/** The HTTP servers of this process that begin to listen or accept a connection, until `stop` is called. */
+export class HttpServers {
+  readonly #servers = new Set<Server>()
+  readonly #connections = new Map<Socket, Server>()
+  /** The TLS sockets, by the sockets that carry them. */
+  readonly #secured = new WeakMap<object, Socket>()
   readonly #http2 = new Http2Sessions()
+  #isClosingAll = false
+  #isStopped = false
+  /** Set while idle connections are being ended. */
+  #keepIdle: (() => void) | undefined
 
   constructor() {
+    subscribe('tracing:net.server.listen:asyncEnd', this.#onListening)
     subscribe('net.server.socket', this.#onAccepted)
   }
 
+  /** The number of connections on which closed servers may still have a request. WebSockets have none. */
+  get busyCount(): number {
+    const isBusy = (socket: Socket): boolean =>
+      !socket.destroyed && !isUpgraded(this.#secured.get(socket) ?? socket)
+    return this.#ofClosedServers().filter(([socket]) => isBusy(socket)).length
+  }
+
   stop(): void {
+    this.#isStopped = true
+    unsubscribe('tracing:net.server.listen:asyncEnd', this.#onListening)
     unsubscribe('net.server.socket', this.#onAccepted)
+    for (const server of this.#servers) this.#forget(server)
+    this.#keepIdle?.()
   }
 
   /**
-   * Ends the idle connections of all HTTP servers that have stopped listening, until the returned function is called.
-   * `close()` ends only those that are between two requests at that moment. A proxy would go on using the others, and
-   * a browser opens some in advance.
+   * Ends the idle connections of all servers that stop listening, from now on. `close()` ends only those that are between
+   * two requests at that moment. A proxy would go on using the others, and a browser opens some in advance.
+   *
+   * Calls `onClosed` regularly once one of the servers that listen now has stopped. Only the first call counts.
    */
-  endIdle(): () => void {
+  endIdle(onClosed?: () => void): void {
+    if (this.#keepIdle !== undefined || this.#isStopped) return
+    const listening = [...this.#servers].filter((server) => server.listening)
     let cancelSweep: CancelTimer
     const sweep = (unused: readonly Socket[]): void => {
       for (const socket of unused) if (socket.bytesRead === 0) socket.destroy()
       this.#http2.closeOfClosedServers()
       const next = this.#ofClosedServers().map(([socket]) => socket)
       cancelSweep = machineClock.after(lingerMs, () => sweep(next))
+      if (listening.some((server) => !server.listening)) onClosed?.()
     }
     sweep([])
     const restoreKeepAlive = endKeepAlive()
-    return () => {
+    this.#keepIdle = () => {
       cancelSweep()
       restoreKeepAlive()
     }
+  }
+
+  /** Closes all servers, and those that appear later. */
+  closeAll(): void {
+    this.#isClosingAll = true
+    for (const server of this.#servers) if (server.listening) server.close()
+    this.#http2.closeOfClosedServers()
+  }
+
+  /** Resolves when the closed servers have answered their requests. */
+  async requestsEnded(): Promise<void> {
+    while (this.busyCount > 0 && !this.#isStopped)
+      await new Promise<void>((resolve) => machineClock.after(pollMs, resolve))
   }
 
   /**
@@ -58,34 +99,58 @@ export class HttpConnections {
    * 4.8.1.
    */
   async drain(fn: () => unknown): Promise<void> {
-    const earlier = [...new Set(this.#servers.values())].flatMap((one) => one.listeners('close'))
-    let hasWaited = false
-    setImmediate(() => (hasWaited = true))
     const result = await fn()
-    // If `fn` has itself waited for an HTTP/2 server, it has given up on the remaining streams, which may be endless.
-    const isGivenUp = (server: Server): boolean =>
-      hasWaited &&
-      isHttp2Server(server) &&
-      server.listeners('close').some((one) => !earlier.includes(one) && !ownListeners.has(one))
-    const servers = this.#ofClosedServers().map(([, server]) => server)
-    const all = new Set([result, servers.filter((one) => !isGivenUp(one))].flat())
+    const all = new Set([result, this.#ofClosedServers().map(([, server]) => server)].flat())
     await Promise.all([...all].map((one) => (isServer(one) ? closed(one) : one)))
   }
 
   #ofClosedServers(): [Socket, Server][] {
-    return [...this.#servers].filter(([, server]) => !server.listening)
+    return [...this.#connections].filter(([, server]) => !server.listening)
+  }
+
+  /** Follows the server, and returns true, if it is one of the application's HTTP servers. */
+  #follow(server: Server): boolean {
+    if (this.#servers.has(server)) return true
+    // Servers of both node:http and node:https have `keepAliveTimeout`.
+    if (ownServers.has(server) || !(isHttp2Server(server) || 'keepAliveTimeout' in server))
+      return false
+    this.#servers.add(server)
+    server.on('secureConnection', this.#onSecured).on('close', this.#forgetClosed)
+    if (this.#isClosingAll) nextTick(() => this.closeAll())
+    return true
+  }
+
+  #forget(server: Server): void {
+    this.#servers.delete(server)
+    server.off('secureConnection', this.#onSecured).off('close', this.#forgetClosed)
+  }
+
+  readonly #forgetClosed = (): void => {
+    for (const server of this.#servers) if (!server.listening) this.#forget(server)
+  }
+
+  readonly #onSecured = (socket: Socket): void => {
+    const carrier: unknown = Reflect.get(socket, '_parent')
+    if (carrier instanceof Object) this.#secured.set(carrier, socket)
+  }
+
+  readonly #onListening = (message: unknown): void => {
+    this.#follow((message as { readonly server: Server }).server)
   }
 
   readonly #onAccepted = (message: unknown): void => {
     const { socket } = message as { readonly socket: Socket & { readonly server?: Server } }
     const { server } = socket
-    if (server === undefined) return
+    if (server === undefined || !this.#follow(server)) return
     if (isHttp2Server(server)) this.#http2.onAccepted(server, socket)
-    // Servers of both node:http and node:https have this property.
-    else if (!('keepAliveTimeout' in server)) return
-    this.#servers.set(socket, server)
-    socket.once('close', () => this.#servers.delete(socket))
+    this.#connections.set(socket, server)
+    socket.once('close', () => this.#connections.delete(socket))
   }
+}
+
+/** Node takes its parser off a connection that has switched to another protocol. */
+function isUpgraded(socket: Socket): boolean {
+  return Reflect.get(socket, 'parser') === null
 }
 
 /** Makes closed servers end each connection after its response, until the returned function is called. */
@@ -115,9 +180,15 @@ function endKeepAlive(): () => void {
  * call right after a keep-alive response. The client's next request would then still run, but could not be answered.
  */
 function ignoreHalfClose(socket: Socket): void {
+  // Each app of the process gets here.
+  if (halfOpen.has(socket)) return
+  halfOpen.add(socket)
   const end = socket.end.bind(socket)
   socket.end = (...args: unknown[]) => (args.length === 0 ? socket : end(...(args as [])))
-  nextTick(() => (socket.end = end))
+  nextTick(() => {
+    socket.end = end
+    halfOpen.delete(socket)
+  })
 }
 
 /** The HTTP server of Bun is no `net.Server`. */
@@ -128,7 +199,6 @@ function isServer(value: unknown): value is Server {
 
 function closed(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    ownListeners.add(resolve)
     server.once('close', resolve)
     // Without connections, the event may have passed.
     server.getConnections((_, count) => count === 0 && resolve())

@@ -40,6 +40,7 @@ import {
   closeOnSignalsOption,
   closingOnSignals,
   type CloseOnSignalsOptions,
+  type SignalHost,
 } from './close-on-signals.ts'
 import { relayOf } from './direct-channels.ts'
 import { isPeerOptions, sharePeer } from './owned-peer.ts'
@@ -58,9 +59,10 @@ export interface JoinOptions extends AppOptions {
   /** Connects with TLS, as for `connect`. Only if the source is an address. Default: no TLS. */
   readonly tls?: ConnectOptions['tls']
   /**
-   * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application
-   * listens for that signal too. A second signal from outside ends the process at once. Pass an object to drain
-   * requests first, or to set the limits of `close()`. Default: false.
+   * What SIGTERM and SIGINT do. `true` closes the app even if the application listens for the signal too, and otherwise
+   * exits with 0. An object does the same, with its own drain or limits. `false` leaves signals alone. Default: unless the
+   * source is a peer or a function, the app closes, and the signal then ends the process. If the application listens for
+   * the signal, the app closes only when it calls `close()` or `process.exit()`.
    */
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }
@@ -119,20 +121,24 @@ export function join(
   path: string,
   options: JoinOptions = {},
 ): Promise<App> {
-  return joinBy(source, path, options, undefined)
+  return joinBy(source, path, options)
 }
 
-/** Like `join`, but stops waiting for the start of its own peer when `due` resolves. */
+/** Like `join`, for a framework. It stops waiting for the start of its own peer when `due` resolves. */
 export async function joinBy(
   source: JoinSource | ClientOptions,
   path: string,
   options: JoinOptions,
-  due: Promise<void> | undefined,
+  due?: Promise<void>,
+  host?: SignalHost,
 ): Promise<App> {
   checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals'], 'join()')
   const { closeOnSignals, clock } = options
-  const onSignals = closeOnSignalsOption(closeOnSignals)
-  if (onSignals === undefined) return start(source, path, options, due)
+  const given = closeOnSignalsOption(closeOnSignals)
+  // Whoever has opened the peer or the sessions must close them, and so decides what a signal does.
+  const ownsSource = isPeerOptions(source) || typeof source === 'string'
+  if (given === false || (given === undefined && !ownsSource))
+    return start(source, path, options, due)
   const ownsPeer = isPeerOptions(source) && !isClient(source)
   if (typeof source === 'object' && !isPeerOptions(source)) {
     const advice =
@@ -141,7 +147,7 @@ export async function joinBy(
   }
   const startUntil = (stopping: AbortSignal): Promise<App> =>
     start(source, path, options, due, stopping)
-  return closingOnSignals(startUntil, onSignals, { clock, ownsPeer })
+  return closingOnSignals(startUntil, { given, host, clock, ownsPeer })
 }
 
 /** Opens a peer if `source` is peer options, and joins. Aborting `stopping` cancels the start cleanly. */

@@ -1,6 +1,9 @@
 /**
- * Closes the apps that have `closeOnSignals` on SIGTERM and SIGINT, and then ends the process. One pair of listeners
- * serves all apps of the process, and exists only while one of them is open.
+ * Closes the apps of this process on SIGTERM and SIGINT, and then ends the process. One pair of listeners serves all
+ * apps, and exists only while one of them is open.
+ *
+ * Without the option `closeOnSignals`, the process ends as it would without Conclave, only later: by the signal, or when
+ * the application's own listener says so. With it, the apps close at the signal in any case, and the exit code is 0.
  */
 import { constants } from 'node:os'
 import process from 'node:process'
@@ -22,12 +25,26 @@ const maxTimerMs = 2 ** 31 - 1
 /** The error codes with which a shutdown rejects pending calls. */
 const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
-/** Closes one app. `hasListener` is true if the application listens for the signal too. */
-type Close = (hasListener: boolean) => Promise<void>
+/** How long a signal that the process has raised gets to end it. */
+const raisedSignalMs = 100
+/** Marks the listeners of all copies of this module. Two copies must not leave the signal to each other. */
+const listenerMark = Symbol.for('conclave.stop-signals')
 
-/** The open apps, each with its explicit `timeoutMs`, or 0. */
-const closers = new Map<Close, number>()
+/** An open app. */
+export interface StoppingApp {
+  /** True if it has the option `closeOnSignals`. */
+  readonly isExplicit: boolean
+  /** The `timeoutMs` of that option, or 0. */
+  readonly timeoutMs: number
+  /** Notes a signal that is left to the application's own listener. */
+  notice(signal: NodeJS.Signals): void
+  /** Closes it. `hasListener` is true if the application listens for the signal too. */
+  close(signal: NodeJS.Signals, hasListener: boolean): Promise<void>
+}
+
+const apps = new Set<StoppingApp>()
 let exitAfterMs = otherListenersMs
+/** When the apps have begun to close. */
 let signalledMs: number | undefined
 /** True during the turn of the event loop that has the first signal. A throttled container can stall in it. */
 let isFirstTurn = true
@@ -44,18 +61,23 @@ let exitRequest: { readonly code: typeof process.exitCode } | undefined
 /** The signals that the process has sent to itself, and has not received yet. */
 const raised: NodeJS.Signals[] = []
 
-/** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
-export function onStopSignal(close: Close, timeoutMs = 0): () => void {
+/** Lets stop signals close the app. Returns a function that unregisters it. */
+export function onStopSignal(app: StoppingApp): () => void {
   // Run first: the application's `once` listeners would otherwise be removed before `ownListenerCount` counts them.
-  if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
-  closers.set(close, timeoutMs)
+  if (apps.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
+  apps.add(app)
   return () => {
-    if (!closers.delete(close) || closers.size > 0) return
+    if (!apps.delete(app) || apps.size > 0) return
     // After a signal, stay for a second one. But a listener that has drained and closed the app may raise the signal
     // again, as NestJS does, and then expects its default action.
     if (signalledMs !== undefined && heldExit === undefined) return
-    for (const signal of signals) process.off(signal, onSignal)
+    stopListening()
+    if (signalledMs === undefined) releaseExit()
   }
+}
+
+function stopListening(): void {
+  for (const signal of signals) process.off(signal, onSignal)
 }
 
 /**
@@ -74,6 +96,7 @@ export function holdExit(onExit: () => void): void {
 
 function releaseExit(): void {
   if (heldExit !== undefined) Reflect.set(process, 'exit', heldExit.original)
+  heldExit = undefined
 }
 
 /**
@@ -118,14 +141,14 @@ async function exitLater(): Promise<void> {
   exitRequest ??= { code: undefined }
 }
 
-/** Closes all apps at the first signal, and exits at once at a second one from outside. */
+/** Closes the apps at a signal, unless the application is in charge. A signal from outside during that exits at once. */
 function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
-    signalledMs = machineClock.nowMs()
-    void nextTurn().then(() => (isFirstTurn = false))
-    exitAfterMs = Math.max(otherListenersMs, ...closers.values())
-    unfinishedCount = ownListenerCount(signal)
-    void closeAll(unfinishedCount > 0)
+    const listenerCount = ownListenerCount(signal)
+    const closing = [...apps].filter(({ isExplicit }) => isExplicit || listenerCount === 0)
+    if (closing.length === 0) return leaveToApplication(signal)
+    unfinishedCount = listenerCount
+    void closeAll(closing, signal, listenerCount > 0)
   } else if (raised.includes(signal)) {
     raised.splice(raised.indexOf(signal), 1)
     if (hasClosed && exitRequest !== undefined) exit(exitRequest.code ?? process.exitCode)
@@ -133,6 +156,20 @@ function onSignal(signal: NodeJS.Signals): void {
     process.off('exit', onEarlyExit)
     exit(exitCodeOf(signal))
   }
+}
+
+Object.assign(onSignal, { [listenerMark]: true })
+
+/**
+ * Waits until the application closes its apps or exits. If it removes its listener and raises the signal again, that
+ * counts as a first signal.
+ */
+function leaveToApplication(signal: NodeJS.Signals): void {
+  for (const app of apps) app.notice(signal)
+  releaseExit()
+  holdExit(() => {
+    if (signalledMs === undefined) void closeAll([...apps], signal, true)
+  })
 }
 
 function isDuplicate(): boolean {
@@ -144,7 +181,14 @@ function exitCodeOf(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal]
 }
 
-async function closeAll(hasListener: boolean): Promise<void> {
+async function closeAll(
+  closing: readonly StoppingApp[],
+  signal: NodeJS.Signals,
+  hasListener: boolean,
+): Promise<void> {
+  signalledMs = machineClock.nowMs()
+  void nextTurn().then(() => (isFirstTurn = false))
+  exitAfterMs = Math.max(otherListenersMs, ...closing.map(({ timeoutMs }) => timeoutMs))
   // Shutdown rejects pending calls. An unhandled rejection must not end the process before its peer has left the
   // ensemble cleanly.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
@@ -153,9 +197,8 @@ async function closeAll(hasListener: boolean): Promise<void> {
     process.once('exit', onEarlyExit)
     observeRaisedSignals()
   }
-  for (const result of await Promise.allSettled(
-    Array.from(closers.keys(), (close) => close(hasListener)),
-  )) {
+  const results = await Promise.allSettled(closing.map((app) => app.close(signal, hasListener)))
+  for (const result of results) {
     if (result.status === 'fulfilled') continue
     warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))
     process.exitCode ??= 1
@@ -165,19 +208,34 @@ async function closeAll(hasListener: boolean): Promise<void> {
   process.off('uncaughtException', onUncaught)
   hasClosed = true
   if (hasFailed) exit(1)
+  const isByDefault = !hasListener && !closing.some(({ isExplicit }) => isExplicit)
+  if (isByDefault && exitRequest === undefined) await endBy(signal)
   if (!hasListener || exitRequest !== undefined) exit(exitRequest?.code ?? process.exitCode)
   releaseExit()
 }
 
+/** Ends the process by the signal's default action, so that its parent can tell that it was interrupted. */
+async function endBy(signal: NodeJS.Signals): Promise<never> {
+  stopListening()
+  releaseExit()
+  // Process 1 of a container ignores a signal without a listener.
+  if (process.pid !== 1) {
+    process.kill(process.pid, signal)
+    // `signal-exit` gets it first, and raises it once more.
+    await sleep(raisedSignalMs)
+  }
+  exit(exitCodeOf(signal))
+}
+
 function exit(code: typeof process.exitCode): never {
   releaseExit()
-  // The application has asked for this with `closeOnSignals`.
+  // A stop signal, or the application itself, has asked for this.
   // oxlint-disable-next-line no-restricted-properties
   process.exit(code)
 }
 
 function onEarlyExit(): void {
-  if (closers.size === 0) return
+  if (apps.size === 0) return
   const message =
     'the process exits before its app has closed, so others take over only when its session expires; await app.close() before process.exit()'
   warnAtExit('CONCLAVE_CLOSE_FAILED', message)
@@ -204,5 +262,5 @@ function ownListenerCount(signal: NodeJS.Signals): number {
     (sum, one) => sum + ((one as { readonly count?: number } | undefined)?.count ?? 0),
     0,
   )
-  return process.listenerCount(signal) - 1 - passiveCount
+  return process.listeners(signal).filter((one) => !(listenerMark in one)).length - passiveCount
 }

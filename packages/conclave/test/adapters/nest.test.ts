@@ -138,7 +138,7 @@ describe('@Once()', () => {
       }
     }
     const join = { clock: group.clock, onError: () => undefined }
-    const options = { path: '/billing', source: group.peer(1), join, close: { graceMs: 5_000 } }
+    const options = { path: '/billing', source: group.peer(1), join }
     const nest = await startNest({ options, providers: [Reports] })
     await nest.get(Reports).run()
     await group.advance(105_000)
@@ -166,7 +166,6 @@ describe('@Once()', () => {
       path: '/billing',
       source: group.peer(1),
       join: { clock: group.clock },
-      close: { graceMs: 5_000 },
     }
     const nest = await startNest({ options, providers: [Reports] })
     void nest.get(Reports).run()

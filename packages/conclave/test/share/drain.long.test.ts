@@ -16,7 +16,7 @@ async function started(kind: string, isRemote = false): Promise<ServiceProcess> 
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
   if (isRemote) await (await openPeer(options)).ready()
   const source = JSON.stringify(isRemote ? `unix:${options.dir}` : options)
-  const command = [process.execPath, program, source, kind]
+  const command = [process.execPath, '--disable-warning=CONCLAVE_STOPPING', program, source, kind]
   const service = new ServiceProcess({ command, channel: 'text' })
   onTestFinished(() => service.kill())
   await until('it listens', () => service.text.includes('port'))

@@ -149,7 +149,14 @@ describe('with closeOnSignals, a process', () => {
     line: string,
     discovery = 'standalone',
   ): Promise<ServiceProcess> {
-    const command = [process.execPath, program, await temporaryFolder(), discovery, kind]
+    const command = [
+      process.execPath,
+      '--disable-warning=CONCLAVE_STOPPING',
+      program,
+      await temporaryFolder(),
+      discovery,
+      kind,
+    ]
     const service = new ServiceProcess({ command, channel: 'text' })
     onTestFinished(() => service.kill())
     await until(`it prints ${line}`, () => service.text.includes(line))

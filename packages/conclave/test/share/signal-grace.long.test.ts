@@ -11,7 +11,12 @@ test.each(['its own', 'a remote'])('the callback finishes in an app with %s peer
   if (kind === 'a remote') await (await openPeer(options)).ready()
   const source = kind === 'a remote' ? `unix:${options.dir}` : options
 
-  const command = [process.execPath, program, JSON.stringify(source)]
+  const command = [
+    process.execPath,
+    '--disable-warning=CONCLAVE_STOPPING',
+    program,
+    JSON.stringify(source),
+  ]
   const service = new ServiceProcess({ command, channel: 'text' })
   onTestFinished(() => service.kill())
 

@@ -16,8 +16,9 @@ describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
     if (peer === 'a remote') await (await openPeer(options)).ready()
     const source = JSON.stringify(peer === 'a remote' ? `unix:${options.dir}` : options)
 
-    // A start that takes over 5 s warns, which is right on a busy machine.
-    const command = [process.execPath, '--disable-warning=CONCLAVE_WAITING', program, source, kind]
+    // A slow start or stop warns, which is right on a busy machine.
+    const quiet = ['WAITING', 'STOPPING'].map((code) => `--disable-warning=CONCLAVE_${code}`)
+    const command = [process.execPath, ...quiet, program, source, kind]
     const service = new ServiceProcess({ command, channel: 'text' })
     onTestFinished(() => service.kill())
 
@@ -25,12 +26,14 @@ describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
   })
 })
 
-test('a listener whose call finds the app closed is told of the option drain', async () => {
+test('a listener whose call finds the app closed is told the remedy', async () => {
   const source = JSON.stringify({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
   const command = [process.execPath, program, source, 'comes too late']
   const service = new ServiceProcess({ command, channel: 'text' })
   onTestFinished(() => service.kill())
   await service.ended
 
-  expect(service.text).toMatch(/CONCLAVE_NO_DRAIN.* lock a was refused.* drain: 'listener'/)
+  expect(service.text).toMatch(
+    /CONCLAVE_NO_DRAIN.* lock a was refused.* remove the option closeOnSignals/,
+  )
 })

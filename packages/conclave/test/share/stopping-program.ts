@@ -92,9 +92,9 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
       }),
     ),
   http: () => serve(http2.createServer(onRequest)),
-  'gives up on a stream': () => ({
-    ...serve(http2.createServer((_, response) => response.write('endless'))),
-    drain: () => Promise.race([new Promise((resolve) => server!.close(resolve)), sleep(100)]),
+  'has a callback, and awaits other work': () => ({
+    ...serve(http2.createServer(onRequest)),
+    drain: () => (server!.close(() => undefined), sleep(50)),
   }),
   'awaits other work': () => ({
     ...serve(http2.createServer(onRequest).on('close', () => undefined)),
@@ -112,7 +112,9 @@ const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, '/shop
   onWait: () => undefined,
   onError: (error, work) => say(`${work}: ${String(error)}`),
 })
-process.removeAllListeners('warning').on('warning', ({ message }) => say(message.split(',')[0]!))
+process.removeAllListeners('warning').on('warning', ({ message }) => {
+  if (!message.startsWith('the app stops')) say(message.split(',')[0]!)
+})
 const shutdown = once(app.shutdownSignal, 'abort')
 // As a database pool would.
 setInterval(() => undefined, 1_000)

@@ -112,10 +112,10 @@ test.each(['http', 'https'])(
 )
 
 test.each([
-  ['gives up on a stream', 'endless'],
-  ['awaits other work', 'begun, paid'],
-  ['does not await its callback', 'begun, paid'],
-])('an HTTP/2 drain that %s ends without an error, after "%s"', async (kind, expected) => {
+  'has a callback, and awaits other work',
+  'awaits other work',
+  'does not await its callback',
+])('an HTTP/2 drain that %s waits for the request', async (kind) => {
   const { service, port } = await started(kind)
   const session = connect(`http://127.0.0.1:${port}`).on('error', () => undefined)
   onTestFinished(() => session.destroy())
@@ -126,6 +126,6 @@ test.each([
   service.signal('SIGTERM')
   await new Promise((resolve) => stream.once('close', resolve))
 
-  expect([await service.ended, received]).toEqual([0, expected])
+  expect([await service.ended, received]).toEqual([0, 'begun, paid'])
   expect(service.text).toBe(`ready ${port}\nresigned\n`)
 })

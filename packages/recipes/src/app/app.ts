@@ -630,9 +630,13 @@ export class App<Peer = any> implements AsyncDisposable {
     )
   }
 
-  /** @internal Lets `graceMs` of `close()` cover a function that a framework calls, and that has no signal. */
-  duringGrace<T>(fn: () => Promise<T>): Promise<T> {
-    return this.#reconnecting.grace.during(fn)
+  /**
+   * @internal Lets the grace period cover a job that a framework calls, and that has no signal. Returns `undefined`
+   * without calling it once that period has begun.
+   */
+  async duringGrace<T>(name: string, fn: () => Promise<T>): Promise<T | undefined> {
+    const { grace } = this.#reconnecting
+    return grace.hasBegun ? undefined : grace.duringRun(name, fn)
   }
 
   /**
@@ -692,6 +696,9 @@ export class App<Peer = any> implements AsyncDisposable {
    * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
    * owns; the session is closed when it ends. A handle that is not released by then is freed, and reported.
    *
+   * After a stop signal, the limits of `closeOnSignals` are the defaults, and the requests of closed HTTP servers finish
+   * first.
+   *
    * If `join` has opened the peer, this closes it too, and `timeoutMs` limits all of it. Default: 28,000.
    */
   async close(call: CloseOptions = {}): Promise<void> {
@@ -703,7 +710,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#closer.closeWith(peer, options)
   }
 
-  /** @internal For `closeOnSignals`. */
+  /** @internal For stop signals and the adapters of frameworks. */
   closer(): Closer {
     return this.#closer
   }

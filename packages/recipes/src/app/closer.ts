@@ -1,18 +1,40 @@
 /**
- * Announces a shutdown, and decides which options it gets when `close()` is called several times, or after a stop
- * signal. shutdown.ts has the steps.
+ * Announces a shutdown, and decides which options it gets when `close()` is called several times, after a stop
+ * signal, or by a framework. shutdown.ts has the steps.
  */
-import { callKeys, checkCallOptions, defaultWorkMs, durationOption } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  defaultGraceMs,
+  defaultWorkMs,
+  durationOption,
+} from '@conclave/runtime'
 import type { ReconnectingSession } from './reconnecting-session.ts'
-import { shutDown, type CloseOptions, type DrainStep, type OwnedPeer } from './shutdown.ts'
+import {
+  finishRuns,
+  shutDown,
+  type CloseOptions,
+  type DrainStep,
+  type OwnedPeer,
+} from './shutdown.ts'
+
+/** What a stop signal means for the app's shutdown. */
+export interface StopSignal {
+  readonly limits: CloseOptions
+  /** True for Ctrl-C, which has no grace period by default. */
+  readonly isInterrupt: boolean
+  /** Returns the drain step, and begins it at the first call. */
+  readonly drain: () => DrainStep
+}
 
 export class Closer {
   /** Called whenever a shutdown has ended. */
   onClosed: (() => void) | undefined
   readonly #app: ReconnectingSession
   readonly #owned: OwnedPeer | undefined
-  /** The limits of `closeOnSignals`, from the stop signal on. */
-  #defaults: CloseOptions | undefined
+  #stopSignal: StopSignal | undefined
+  /** The limits of a framework's adapter, once that framework shuts down. */
+  #hostLimits: CloseOptions | undefined
   #drain: DrainStep | undefined
   /** Without a peer, each call has its own shutdown. The first one since the signal, and the one with the defaults. */
   #firstSinceSignal: Promise<void> | undefined
@@ -25,17 +47,41 @@ export class Closer {
     this.#owned = owned
   }
 
-  /** Aborts `shutdownSignal`, and closes nothing. Its listeners run at once, and may call `close()`. */
-  announce(): void {
+  /** The names of the calls and runs that a shutdown waits for. */
+  get awaited(): string[] {
+    const { invocations, grace, isClosing } = this.#app
+    const running = invocations.filter(({ kind }) => isClosing || kind !== 'lasting')
+    return [...running.map(({ name }) => name), ...grace.runs.values()]
+  }
+
+  /** Starts the grace period, aborts `shutdownSignal`, and closes nothing. Listeners run at once, and may call `close()`. */
+  begin(): void {
+    this.#app.grace.begin()
     this.#app.interruptions.announce()
   }
 
-  /** Notes a stop signal. It closes nothing yet, so that the application's own listeners can still use the app. */
-  onStopSignal(defaults: CloseOptions, drain: DrainStep | undefined): void {
-    this.#defaults = defaults
-    this.#drain = drain
-    if (drain !== undefined) this.#app.grace.begin()
-    this.announce()
+  /** Notes a stop signal. It changes nothing yet, so that the application's own listeners can still use the app. */
+  onStopSignal(stopSignal: StopSignal): void {
+    this.#stopSignal = stopSignal
+  }
+
+  /** Begins the shutdown with the drain step of the stop signal. */
+  beginDrain(): void {
+    this.#drain = this.#stopSignal?.drain()
+    this.begin()
+  }
+
+  /** Begins the shutdown because a framework does. Its limits become the defaults of `close()`. */
+  beginWithHost(limits: CloseOptions): void {
+    this.#hostLimits = limits
+    this.begin()
+  }
+
+  /** Waits for the runs of jobs, so that a framework closes their database only afterwards. */
+  async finishRuns(): Promise<void> {
+    if (this.#app.grace.runs.size === 0) return
+    this.#drain?.extend()
+    await finishRuns(this.#app, this.#limitsOf({}).graceMs ?? 0)
   }
 
   /** Calls `listener` with the name of each call that is refused from now on, because the app has begun to close. */
@@ -55,35 +101,43 @@ export class Closer {
       'graceMs',
     ])
     if (graceMs !== undefined) durationOption(graceMs, 'graceMs')
+    this.#drain = this.#stopSignal?.drain()
     if (this.#drain?.endsAtClose === true) this.#drain.end()
-    const defaults = this.#defaults
-    if (this.#owned !== undefined) {
-      return this.closeWith(this.#owned, {
-        signal,
-        graceMs: graceMs ?? defaults?.graceMs,
-        timeoutMs: timeoutMs ?? defaults?.timeoutMs,
-      })
-    }
-    if (defaults === undefined) return this.#closeAlone(given)
+    if (this.#owned !== undefined)
+      return this.closeWith(this.#owned, { signal, graceMs, timeoutMs })
+    if ((this.#stopSignal ?? this.#hostLimits) === undefined) return this.#closeAlone(given)
     if (Object.keys(given).length > 0) {
       const closed = this.#closeAlone(given)
       this.#firstSinceSignal ??= closed
       return closed
     }
     // A shutdown without `graceMs` would end the grace period that a listener has asked for, so wait for that one.
-    const close = (): Promise<void> => this.#closeAlone(defaults)
+    const close = (): Promise<void> => this.#closeAlone(this.#limitsOf({}))
     return (this.#withDefaults ??= this.#firstSinceSignal?.then(close, close) ?? close())
   }
 
   /** Closes the app and this peer under one deadline. Only the options of the first call count. */
   closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
-    this.#firstOptions ??= options
-    this.announce()
+    this.#firstOptions ??= this.#limitsOf(options)
+    this.#app.interruptions.announce()
     return (this.#withPeer ??= this.#shutDown(this.#firstOptions, peer))
   }
 
+  /** Adds the defaults that a stop signal or a framework has set. */
+  #limitsOf({ signal, ...given }: CloseOptions): CloseOptions {
+    const [stop, host] = [this.#stopSignal, this.#hostLimits]
+    const timeoutMs = given.timeoutMs ?? host?.timeoutMs ?? stop?.limits.timeoutMs
+    const isDeploy = stop === undefined ? host !== undefined : !stop.isInterrupt
+    const graceMs =
+      given.graceMs ??
+      host?.graceMs ??
+      stop?.limits.graceMs ??
+      (isDeploy ? defaultGraceMs(timeoutMs) : 0)
+    return { signal, graceMs, ...(timeoutMs !== undefined && { timeoutMs }) }
+  }
+
   #closeAlone(given: CloseOptions): Promise<void> {
-    this.announce()
+    this.#app.interruptions.announce()
     const { signal, graceMs } = given
     // An explicit `undefined` means no limit.
     const timeoutMs = given.timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)

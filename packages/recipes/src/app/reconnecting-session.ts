@@ -279,6 +279,13 @@ export class ReconnectingSession {
     return Promise.all(this.#supervisors().map((one) => one.ended()))
   }
 
+  /** Stops the jobs that are running. Resolves when their runs have ended. */
+  stopRuns(): Promise<unknown> {
+    const isRunning = ({ supervisor }: RepeatedWork): boolean =>
+      supervisor.invocations.some(({ kind }) => kind === 'run')
+    return Promise.all(this.#allWorks().flatMap((work) => (isRunning(work) ? work.stop() : [])))
+  }
+
   /** Aborts all work, and frees handles after `handleMs`. Resolves when all has ended, and the session is closed. */
   abort(flushMs: number, handleMs: number): Promise<void> {
     for (const callback of this.beforeClosing) {

@@ -13,7 +13,8 @@ export interface CloseOptions extends Call {
    * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. During this grace
    * period the process starts no job runs; everything else continues. The period ends early if all remaining calls are
    * waiting for other processes and have no timeout. The `timeoutMs` of `close` starts after the grace period, unless
-   * the app owns its peer: then it limits the whole close. Default: 0.
+   * the app owns its peer: then it limits the whole close. Default: 0, but 20,000 after SIGTERM and in the shutdown of a
+   * framework.
    */
   readonly graceMs?: number | undefined
 }
@@ -34,6 +35,8 @@ export interface DrainStep {
   /** True if a call of `close()` means that the application has drained. Otherwise that call waits for the step. */
   readonly endsAtClose: boolean
   end(): void
+  /** Moves its time limit as far back as the deadline allows, because it now includes the wait for runs of jobs. */
+  extend(): void
 }
 
 /**
@@ -64,7 +67,9 @@ export async function shutDown(
     const cannotFinish = (): boolean =>
       app.currentSession?.state !== 'connected' &&
       app.invocations.every(({ kind }) => kind === 'lasting')
-    const over = app.grace.give(planShutdown(options, facts).grace, cannotFinish)
+    // A framework begins the period before it closes the app.
+    const untilMs = Math.min(planShutdown(options, facts).grace, app.grace.begin() + graceMs)
+    const over = app.grace.give(untilMs, cannotFinish)
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
 
@@ -88,6 +93,13 @@ export async function shutDown(
     return ended
   if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return
   app.leaveUnanswered(listOf(app.pending), 'a function has ended only after the peer had to close')
+}
+
+/** Gives the runs of jobs the grace period, and aborts those that outlast it. Everything else continues. */
+export async function finishRuns(app: ReconnectingSession, graceMs: number): Promise<void> {
+  const timeoutMs = Math.max(1, Math.round(app.grace.begin() + graceMs - app.clock.now()))
+  if (await resolves(app, Promise.allSettled(app.grace.runs.keys()), { timeoutMs })) return
+  await resolves(app, app.stopRuns(), { timeoutMs: briefStepMs })
 }
 
 /**

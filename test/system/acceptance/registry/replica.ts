@@ -64,7 +64,8 @@ const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: 
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
 const source = CLIENT === undefined ? options : { ...options, replica: false }
-export const app = await join(source, '/shop', { closeOnSignals: true })
+// The lock of `hold` never ends by itself, so a grace period would only delay each stop.
+export const app = await join(source, '/shop', { closeOnSignals: { graceMs: 0 } })
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined

@@ -15,7 +15,7 @@ import { root } from '../../../support/source-files.ts'
 import { Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
 
-/** Docker's limit, and the default of `drainMs`. The longest request takes 3 s, and the drain of Socket.IO 5 s. */
+/** Docker's limit, and the default of `drainMs`. The longest request takes 3 s. */
 const maxStopMs = 10_000
 
 /** Returns the time from the signal to the end of the process. */

@@ -79,16 +79,11 @@ function express(
   addition = '',
   packages: readonly string[] = [],
 ): Promise<string> {
-  const option = 'closeOnSignals: { drain: () => server.close() }'
-  assert.ok(
-    readText('docs/production/stopping.md').includes(option),
-    `the page no longer has ${option}`,
-  )
   const program = `
     import express from 'express'
     import { join } from 'conclave/recipes'
     const web = express().get('/pay', async ({ url }, response) => response.send(await pay(app, url)))
-    const app = await join(options, '/shop', { ${option} })
+    const app = await join(options, '/shop')
     const server = web.listen(port, '127.0.0.1')
     ${addition}`
   return written(project, ['express', ...packages], program)
@@ -113,7 +108,7 @@ function http2(project: Project): Promise<string> {
   const program = `
     import { createServer } from 'node:http2'
     import { join } from 'conclave/recipes'
-    const app = await join(options, '/shop', { closeOnSignals: { drain: () => server.close() } })
+    const app = await join(options, '/shop')
     const server = createServer(async ({ url }, response) => {
       console.log('begun', url) // Node 20 has no diagnostics channel for HTTP/2.
       response.end(await pay(app, url))
@@ -126,7 +121,7 @@ function apollo(project: Project): Promise<string> {
     import { ApolloServer } from '@apollo/server'
     import { startStandaloneServer } from '@apollo/server/standalone'
     import { join } from 'conclave/recipes'
-    const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
+    const app = await join(options, '/shop')
     const server = new ApolloServer({
       typeDefs: 'type Query { unused: Int } type Mutation { pay(url: String!): String! }',
       resolvers: { Mutation: { pay: (_, { url }) => pay(app, url) } },
@@ -140,7 +135,7 @@ function terminus(project: Project): Promise<string> {
     import { createServer } from 'node:http'
     import { createTerminus } from '@godaddy/terminus'
     import { join } from 'conclave/recipes'
-    const app = await join(options, '/shop', { closeOnSignals: { drain: 'listener' } })
+    const app = await join(options, '/shop')
     const server = createServer(async ({ url }, response) => response.end(await pay(app, url)))
     createTerminus(server, { timeout: 10_000 }).listen(port, '127.0.0.1')`
   return written(project, ['@godaddy/terminus'], program)
@@ -172,7 +167,7 @@ function socketIo(project: Project): Promise<string> {
   const program = `
     import { createServer } from 'node:http'
     const httpServer = createServer(async ({ url }, response) => response.end(await pay(app, url)))
-    ${replaced(codeWith('drain', 'docs/frameworks/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
+    ${replaced(codeWith('shutdownSignal', 'docs/frameworks/socket-io.md', 'ts'), 'createAdapter(app)', recovering)}
     io.on('connection', (socket) => socket.emit('welcome'))
     httpServer.listen(port, '127.0.0.1')`
   return written(project, ['socket.io'], program)
@@ -194,14 +189,14 @@ async function next(project: Project): Promise<string> {
 }
 
 export const services: Readonly<Record<string, Service>> = {
-  express: { prepare: express, ending: 0 },
-  fastify: { prepare: fastify, ending: 0 },
+  express: { prepare: express, ending: 'SIGTERM' },
+  fastify: { prepare: fastify, ending: 'SIGTERM' },
   nest: { prepare: nest, ending: 'SIGTERM' },
-  'socket.io': { prepare: socketIo, ending: 0, openStreams: withSocketIo },
+  'socket.io': { prepare: socketIo, ending: 'SIGTERM', openStreams: withSocketIo },
   next: { prepare: next, ending: 143 },
-  apollo: { prepare: apollo, ending: 143, clientOf: graphqlClient, alsoAlone: true },
-  terminus: { prepare: terminus, ending: 143, alsoAlone: true },
-  http2: { prepare: http2, ending: 0, clientOf: http2Client },
-  sse: { prepare: serverSentEvents, ending: 0, openStreams: withEventStream },
-  ws: { prepare: ws, ending: 0, openStreams: withWebSockets },
+  apollo: { prepare: apollo, ending: 'SIGTERM', clientOf: graphqlClient, alsoAlone: true },
+  terminus: { prepare: terminus, ending: 'SIGTERM', alsoAlone: true },
+  http2: { prepare: http2, ending: 'SIGTERM', clientOf: http2Client },
+  sse: { prepare: serverSentEvents, ending: 'SIGTERM', openStreams: withEventStream },
+  ws: { prepare: ws, ending: 'SIGTERM', openStreams: withWebSockets },
 }

@@ -14,6 +14,7 @@ import { messageOf } from '@conclave/core/internal'
 import type { Relay } from '@conclave/net'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
 import type { ClientSessions } from '../driver/client-sessions.ts'
+import { ownServers } from '../../platform/own-servers.ts'
 import { acceptRelayClients } from '../../platform/relay-socket.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../../platform/socket-file.ts'
 
@@ -29,6 +30,7 @@ export async function openSocketFiles(
   relay: Relay,
 ): Promise<void> {
   const admin = createServer(answerAdmin)
+  ownServers.add(admin)
   acceptRelayClients(admin, (stream) => relay.serve(stream))
   const connections = new Set<Socket>()
   admin.on('connection', (socket) => {

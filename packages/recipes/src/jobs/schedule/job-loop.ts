@@ -213,7 +213,7 @@ export class JobLoop {
         throw error
       })
     }
-    const wrongClock = await (grace?.during(perform) ?? perform())
+    const wrongClock = await (grace?.duringRun(name, perform) ?? perform())
     if (wrongClock === undefined) return
     // The local clock is far off, so the claim was rolled back. Leave the job to other members for a while.
     monitor.onRecord(record.stored)

@@ -105,7 +105,9 @@ export class ScheduleRuns {
     if (certain.aborted) return
     if (version === undefined) return this.#createRecord(reading)
     if (step.type === 'run') {
-      return grace.during(() => this.#run(path, { ...state, version }, step, certain))
+      return grace.duringRun(this.#schedules.nameOf(keyAt(path)), () =>
+        this.#run(path, { ...state, version }, step, certain),
+      )
     }
     // Report before writing: the write's reply can be lost, and afterwards no member would report this.
     const znode = this.#znodeOf(reading)

@@ -16,7 +16,9 @@ export class Grace {
   /** The number of times that a call or a run has ended, or has begun to wait. */
   #changeCount = 0
   #over: Promise<void> | undefined
-  #hasBegun = false
+  #sinceMs: number | undefined
+  /** The runs of jobs among the running calls, with their names. */
+  readonly #runs = new Map<Promise<unknown>, string>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -25,15 +27,20 @@ export class Grace {
 
   /** True once the grace period has started. No job run may start after that. */
   get hasBegun(): boolean {
-    return this.#hasBegun
+    return this.#sinceMs !== undefined
   }
 
-  /** Stops new job runs already, before `give` waits for the running ones. */
-  begin(): void {
-    this.#hasBegun = true
+  /** The runs of jobs in progress, with their names. */
+  get runs(): ReadonlyMap<Promise<unknown>, string> {
+    return this.#runs
   }
 
-  /** Runs a call or a job run, and counts it as in progress. `run` must span its first write to its last. */
+  /** Stops new job runs already, before `give` waits for the running ones. Returns the time of the first call. */
+  begin(): number {
+    return (this.#sinceMs ??= this.#clock.now())
+  }
+
+  /** Runs a call, and counts it as in progress. `run` must span its first write to its last. */
   async during<T>(run: () => Promise<T>): Promise<T> {
     this.#runningCount += 1
     try {
@@ -42,6 +49,17 @@ export class Grace {
       this.#runningCount -= 1
       this.#changeCount += 1
       if (this.hasBegun && this.#runningCount === 0) this.#wakeup.wake()
+    }
+  }
+
+  /** Like `during`, for the run of a job. */
+  async duringRun<T>(name: string, run: () => Promise<T>): Promise<T> {
+    const running = this.during(run)
+    this.#runs.set(running, name)
+    try {
+      return await running
+    } finally {
+      this.#runs.delete(running)
     }
   }
 

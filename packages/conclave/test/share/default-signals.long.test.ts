@@ -1,0 +1,93 @@
+/** What a stop signal does to a service with a request and a job in progress, if `join` has no `closeOnSignals`. */
+import { once } from 'node:events'
+import { get } from 'node:http'
+import { expect, onTestFinished, test } from 'vitest'
+import { bundled } from '../../../../test/support/processes/one-file.ts'
+import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
+import { until } from '../../../../test/support/processes/waiting.ts'
+import { openPeer, temporaryFolder } from '../workspace.ts'
+
+const program = await bundled('packages/conclave/test/share/default-program.ts')
+
+async function started(kind: string, peer = 'inline', env = {}) {
+  const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
+  if (peer === 'remote') await (await openPeer(options)).ready()
+  const source = peer === 'remote' ? `unix:${options.dir}` : { ...options, thread: 'inline' }
+  const command = [process.execPath, program, JSON.stringify(source), kind]
+  const service = new ServiceProcess({ command, channel: 'text', env: { ...process.env, ...env } })
+  onTestFinished(() => service.kill())
+  await until('its job runs', () => service.text.includes('port'))
+  const url = `http://127.0.0.1:${/port (\d+)/.exec(service.text)?.[1]}`
+  /** The program's own lines after the first. */
+  const said = (): string[] =>
+    service.text
+      .split('\n')
+      .slice(1)
+      .filter((line) => /^[a-z]/.test(line))
+  return { service, url, said }
+}
+
+test.each([
+  ['no listener', 'inline', 'SIGTERM'],
+  ['no listener', 'remote', 'SIGTERM'],
+  ['closes its server, and exits', 'inline', 5],
+  ['exits at once', 'inline', 5],
+  ['closes its server and the app', 'remote', 5],
+  ['closes its server, and raises the signal', 'inline', 'SIGTERM'],
+])('after SIGTERM, the request and the job finish: %s, %s', async (kind, peer, end) => {
+  const { service, url, said } = await started(kind, peer)
+  const response = await fetch(url)
+  service.signal('SIGTERM')
+
+  expect(await response.text()).toBe('paid')
+  expect([await service.ended, said()]).toEqual([end, ['finished']])
+})
+
+test.each([
+  ['at a terminal aborts the job', {}, 'aborted'],
+  ['from PM2 lets the job finish', { pm_id: '0' }, 'finished'],
+])('SIGINT %s, and no WebSocket delays the end', async (_, env, outcome) => {
+  const { service, url, said } = await started('no listener', 'inline', env)
+  const upgrade = get(url, { headers: { connection: 'upgrade', upgrade: 'chat' } })
+  const [, socket] = (await once(upgrade, 'upgrade')) as [unknown, NodeJS.Socket]
+  socket.on('error', () => undefined)
+  service.signal('SIGINT')
+
+  expect([await service.ended, said()]).toEqual(['SIGINT', [outcome]])
+})
+
+test('a shutdown names the job that it waits for, and a second signal ends it', async () => {
+  const { service, url } = await started('long job')
+  service.signal('SIGTERM')
+  await until('it says why', () => /CONCLAVE_STOPPING.*SIGTERM.*schedule report/.test(service.text))
+  await expect(fetch(url)).rejects.toThrow('fetch failed')
+  service.signal('SIGTERM')
+
+  expect(await service.ended).toBe(143)
+})
+
+test('a listener that never closes the app is named', async () => {
+  const { service, said } = await started('only closes its server')
+  service.signal('SIGTERM')
+  await until('it says why', () => /CONCLAVE_STOPPING.*your listener/.test(service.text))
+
+  expect([service.isUp, said()]).toEqual([true, ['finished']])
+})
+
+test('a listener that continues keeps the app and the server, until a signal without a listener', async () => {
+  const { service, url, said } = await started('continues')
+  service.signal('SIGTERM')
+  await until('it has taken a lock', () => said().length > 0)
+  const response = await fetch(url)
+  service.signal('SIGTERM')
+
+  expect(await response.text()).toBe('paid')
+  expect([await service.ended, said()]).toEqual(['SIGTERM', ['paid, false', 'finished']])
+})
+
+test('with closeOnSignals: false, the signal ends the process at once', async () => {
+  const { service, said } = await started('off')
+  service.signal('SIGTERM')
+
+  expect([await service.ended, said()]).toEqual(['SIGTERM', []])
+})
