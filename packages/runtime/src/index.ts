@@ -57,6 +57,7 @@ export {
   defaultDrainMs,
   defaultGraceMs,
   defaultWorkMs,
+  keepVoteMs,
   planPeerClose,
   planPeerStep,
   planShutdown,

@@ -14,6 +14,8 @@ export const defaultWorkMs = 10_000
  * Replaces `defaultWorkMs` for a peer with discovery, so that it hands over its vote within Docker's 10 s stop timeout.
  */
 export const voterWorkMs = 7_000
+/** A shutdown that lasts this long hands over the peer's vote beside its other steps, because Docker kills after 10 s. */
+export const keepVoteMs = 2_000
 /** The default time of a shutdown with a peer, within the 30 s that Kubernetes gives a pod. */
 const defaultTotalMs = 28_000
 /** The time reserved for closing the peer. After a long grace period, callbacks get the same amount. */

@@ -123,6 +123,11 @@ export class ApplicationPeer implements Peer, InspectedPeer {
     await this.#reported('handOver()', this.#admit('handOver()', checked).handOver(to, checked))
   }
 
+  /** Lets another replica take this peer's vote while its sessions continue, because the process is shutting down. */
+  announceStop(): void {
+    if (this.#lifecycle.refusal === undefined) this.#backend.announceStop()
+  }
+
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
     const options = checkReconfigureOptions(given, this.#options)
     const backend = this.#admit('reconfigure()', options)

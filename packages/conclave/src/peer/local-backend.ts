@@ -228,6 +228,12 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return answerQuery(query, this, this.#requireParts().driver, this.refusal)
   }
 
+  announceStop(): void {
+    const { driver } = this.#requireParts()
+    // A process that stands by would continue this peer, with its vote.
+    if (!driver.clients.hasStandbys()) driver.request({ type: 'stop-announced' })
+  }
+
   async handOver(to: number | undefined, call: Call): Promise<void> {
     const status = this.status()
     if (status.role !== 'leader') return

@@ -28,6 +28,8 @@ export interface PeerBackend
   readonly readHost: ReadHost
   ready(call: Call): Promise<void>
   handOver(to: number | undefined, call: Call): Promise<void>
+  /** See `ApplicationPeer.announceStop`. */
+  announceStop(): void
   backup(call: Call): BackupChunks
   /** Connects to the relay for direct channels. */
   dialRelay(signal: AbortSignal): Promise<Stream>

@@ -20,7 +20,7 @@
  * "introduced" if the discovery of either lists the other.
  *
  * The committed configuration maps the id of each data directory to a server id.
- * Invariants F1 to F21: docs/internals/PROTOCOL.md.
+ * Invariants F1 to F22: docs/internals/PROTOCOL.md.
  */
 import {
   isBound,
@@ -113,6 +113,7 @@ export class Formation {
   readonly #pairBackoff = new PairBackoff()
   readonly #voteTimes = new VoteTimes()
   #isInOvertime = false
+  #isStopping = false
   #bootstrappedAtMs = 0
 
   /** `archiver` exists only with the option `backup`. */
@@ -187,7 +188,10 @@ export class Formation {
       name,
       sightings: this.#discovered.sightings,
       reached: this.#reconciler?.reached ?? [],
-      isNearDeadline: phase.type === 'leaving' && phase.departure.isNearDeadline(nowMs),
+      isNearDeadline:
+        phase.type === 'leaving'
+          ? phase.departure.isNearDeadline(nowMs)
+          : this.#isStopping && !this.isLeaving,
       healing: this.#autoRecovery?.announcedState(this.#hasData),
       isDiskHung,
       isDamaged: this.#state.damaged !== null,
@@ -246,6 +250,9 @@ export class Formation {
         return this.#onProbed(event.address, event.result)
       case 'announced':
         return this.#hear(event.announcement, undefined)
+      case 'stop-announced':
+        this.#isStopping = true
+        return
       case 'directory-marked':
         this.#marks.set(event.mark, true)
     }
@@ -564,6 +571,7 @@ export class Formation {
     const targets = probeTargetsOf(parts, this.#chosen, {
       leader,
       phase: phase.type === 'leaving' && phase.departure.isCommitted ? 'released' : phase.type,
+      isStopping: this.#isStopping,
       address: this.#address,
       zone: this.#options.zone,
       addressToCheck: this.#addressToCheck,

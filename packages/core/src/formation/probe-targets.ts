@@ -18,6 +18,7 @@ interface Prober {
   readonly leader: Member | undefined
   /** `released` is the part of `leaving` after the departure is committed. */
   readonly phase: 'searching' | 'joining' | 'serving' | 'leaving' | 'released' | 'left' | 'stopped'
+  readonly isStopping: boolean
   readonly address: Pick<OwnAddress, 'value' | 'watched'>
   readonly zone: string | undefined
   /** Its stored address, until that is probed (F2). */
@@ -57,12 +58,12 @@ export function probeTargetsOf(
  * Returns the members to probe urgently, because this peer waits for them:
  * - after its departure is committed, the voters, which must confirm the departure;
  * - without a server id, the leader, which must admit the peer;
- * - while it joins or leaves, or its entry in the configuration is out of date, the leader.
+ * - while it joins, stops or leaves, or its entry in the configuration is out of date, the leader.
  */
 function awaitedMembers(
   { id }: ZabState,
   chosen: ChosenEnsemble,
-  { leader, phase, address, zone }: Prober,
+  { leader, phase, isStopping, address, zone }: Prober,
 ): readonly Member[] {
   if (phase === 'released') return chosen.otherMembers.filter(({ role }) => role === 'voter')
   if (id === 0) {
@@ -77,5 +78,5 @@ function awaitedMembers(
     sameAddress(member.address, address.value ?? member.address) &&
     member.zone === zone &&
     member.hasLeft === undefined
-  return phase === 'serving' && isEntryCurrent ? [] : [leader]
+  return phase === 'serving' && isEntryCurrent && !isStopping ? [] : [leader]
 }

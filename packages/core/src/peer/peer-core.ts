@@ -341,6 +341,7 @@ export class PeerCore {
       case 'registry-consulted':
       case 'probed':
       case 'announced':
+      case 'stop-announced':
       case 'directory-marked':
         return this.#formation?.handle(event)
       default:

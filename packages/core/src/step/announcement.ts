@@ -65,7 +65,10 @@ export interface Announcement {
   readonly sightings: readonly Sighting[]
   /** From a leader: the boot ids of the members that answer its probes at their addresses. */
   readonly reached: readonly number[]
-  /** True if the sender is leaving, and its shutdown deadline is near. */
+  /**
+   * True if the sender may be killed soon. If it is leaving, its shutdown deadline is near. Otherwise it is *stopping*: its
+   * application has been shutting down for a while, and still needs its sessions (F22).
+   */
   readonly isNearDeadline: boolean
   /** Only from a peer with `volumes=false`. */
   readonly healing?: HealingClaims | undefined

@@ -231,5 +231,7 @@ export type FormationEvent =
   | { readonly type: 'probed'; readonly address: MemberAddress; readonly result: ProbeResult }
   /** Another peer has probed this one. */
   | { readonly type: 'announced'; readonly announcement: Announcement }
+  /** The application still finishes its work before it closes the peer, and may be killed meanwhile (F22). */
+  | { readonly type: 'stop-announced' }
   /** Answers `mark-directory`: the mark is durable. */
   | { readonly type: 'directory-marked'; readonly mark: DirectoryMark }

@@ -69,6 +69,15 @@ describe('the policy', () => {
     expect(plan([4, 5], { 3: gone, 4: leaves() })).toBe('1v, 2v, 5v')
   })
 
+  test('F22: moves the vote of a stopping voter to an observer that is not stopping', () => {
+    const stops = (id: number) => ({ claims: { ...claimsOf(id), isNearDeadline: true } })
+    expect(plan([4, 5], { 3: stops(3), 4: stops(4) })).toBe('1v, 2v, 3, 4, 5v')
+    expect(plan([4], { 3: stops(3), 4: stops(4) })).toBeNull()
+    expect(plan([4], { 3: gone, 4: stops(4) })).toBeNull()
+    // It is still better than nobody.
+    expect(plan([4], { 1: leaves(), 2: leaves(), 3: leaves(), 4: stops(4) })).toContain('4v')
+  })
+
   test('F4: keeps a voter that is gone if nobody can take its vote', () => {
     expect(plan([], { 3: gone })).toBeNull()
   })

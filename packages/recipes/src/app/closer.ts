@@ -8,7 +8,9 @@ import {
   defaultGraceMs,
   defaultWorkMs,
   durationOption,
+  keepVoteMs,
 } from '@conclave/runtime'
+import { after } from '../support/abort-signals.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   finishRuns,
@@ -41,6 +43,7 @@ export class Closer {
   #withDefaults: Promise<void> | undefined
   #firstOptions: CloseOptions | undefined
   #withPeer: Promise<void> | undefined
+  #isVotingLimited = false
 
   constructor(app: ReconnectingSession, owned: OwnedPeer | undefined) {
     this.#app = app
@@ -57,6 +60,7 @@ export class Closer {
   /** Starts the grace period, aborts `shutdownSignal`, and closes nothing. Listeners run at once, and may call `close()`. */
   begin(): void {
     this.#app.grace.begin()
+    this.#limitVoting(this.#owned)
     this.#app.interruptions.announce()
   }
 
@@ -119,8 +123,16 @@ export class Closer {
   /** Closes the app and this peer under one deadline. Only the options of the first call count. */
   closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
     this.#firstOptions ??= this.#limitsOf(options)
+    this.#limitVoting(peer)
     this.#app.interruptions.announce()
     return (this.#withPeer ??= this.#shutDown(this.#firstOptions, peer))
+  }
+
+  /** Lets the peer hand over its vote if the app's work has not ended soon. */
+  #limitVoting(peer: OwnedPeer | undefined): void {
+    if (peer?.announceStop === undefined || this.#isVotingLimited) return
+    this.#isVotingLimited = true
+    after(this.#app.clock, keepVoteMs, this.#app.drained, peer.announceStop)
   }
 
   /** Adds the defaults that a stop signal or a framework has set. */

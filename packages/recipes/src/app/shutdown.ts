@@ -23,6 +23,8 @@ export interface CloseOptions extends Call {
 export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
   /** Closes it within `timeoutMs`, including any wait for a successor. */
   close(call: Call & { readonly timeoutMs: number }): Promise<void>
+  /** Hands over its vote already, and keeps its sessions. */
+  readonly announceStop?: () => void
 }
 
 /** The first step of a shutdown on a signal, in which the application finishes its requests. */

@@ -247,7 +247,12 @@ export class Driver implements SessionHost {
   }
 
   /** Asks the core to hand the leadership over to another peer, or to write a checkpoint. */
-  request(event: Extract<Event, { type: 'hand-over-requested' | 'checkpoint-requested' }>): void {
+  request(
+    event: Extract<
+      Event,
+      { type: 'hand-over-requested' | 'checkpoint-requested' | 'stop-announced' }
+    >,
+  ): void {
     this.#enqueue(event, 'session')
   }
 

@@ -118,6 +118,11 @@ export class ThreadBackend implements PeerBackend {
     return (await this.#thread.ask({ type: 'reconfigure', options }, given.signal)) as Reconfigured
   }
 
+  announceStop(): void {
+    // A thread that has ended has no vote to give.
+    this.#thread.ask({ type: 'announceStop' }, undefined).catch(() => undefined)
+  }
+
   async handOver(to: number | undefined, { timeoutMs, signal }: Call): Promise<void> {
     await this.#thread.ask({ type: 'handOver', to, timeoutMs }, signal)
   }

@@ -160,6 +160,8 @@ class PeerService {
         return peer.ready({ signal, timeoutMs: request.timeoutMs })
       case 'handOver':
         return peer.handOver({ to: request.to, signal, timeoutMs: request.timeoutMs })
+      case 'announceStop':
+        return Promise.resolve(peer.announceStop())
       case 'reconfigure':
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
