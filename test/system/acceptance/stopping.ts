@@ -1,22 +1,26 @@
 /**
- * `npm run acceptance -- stopping`: stops the README's program, with the built package, as platforms do. It takes about ten
+ * `npm run acceptance -- stopping [names]`: stops the README's program, with the built package, as platforms do. It takes about ten
  * minutes, and needs a build and the right to use `unshare`.
  *
- * - As process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
+ * - `moments`: as process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
  *   to a running job. It must end in time, by that signal, and the other replicas must continue.
- * - With a function of 9 s and a stale address in discovery, it must end within 30 s. With nothing running, within 2 s.
+ * - `slow`: with a function of 9 s and a stale address in discovery, it must end within 30 s. With nothing running, within 2 s.
+ * - `interrupt`: Ctrl-C ends a script within a second, or it says what it waits for.
+ * - `idle`: prints how long an idle replica takes to stop. With `BASELINE`, the folder of another built checkout, that one takes
+ *   turns, with `closeOnSignals`.
  */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../support/processes/free-ports.ts'
+import { asProcessOne, processOneOf } from '../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 import { readCode, root } from '../../support/source-files.ts'
 
 const deadlineMs = 28_000
-const asProcessOne = ['unshare', '--pid', '--fork', '--kill-child']
 const folder = mkdtempSync(join(tmpdir(), 'conclave-stopping-'))
 const readme = (readCode('README.md', 'ts')[0] ?? '').replace('*/5', '*')
 /** Printed when the program first awaits, which is in its call of `join`. Before that call, process 1 ignores every signal. */
@@ -28,8 +32,15 @@ await app.lock(String(process.pid), async () => {
   console.log('paid')
 })`
 
-function start(program: string, ensemble: string, prefix: readonly string[] = []): ServiceProcess {
+function start(
+  program: string,
+  ensemble: string,
+  prefix: readonly string[] = [],
+  checkout = root,
+): ServiceProcess {
   const cwd = mkdtempSync(join(folder, 'replica-'))
+  mkdirSync(join(cwd, 'node_modules'))
+  symlinkSync(checkout, join(cwd, 'node_modules/conclave'))
   writeFileSync(join(cwd, 'job.mjs'), `${firstLine}\n${program}`)
   const env = { ...process.env, ENSEMBLE: ensemble, SECRET: 'only for this test, and long enough' }
   const command = [...prefix, process.execPath, 'job.mjs']
@@ -68,8 +79,7 @@ async function stopAt(ensemble: string, afterMs: number, signal: NodeJS.Signals)
   const service = start(readme, ensemble, asProcessOne)
   while (!service.text.includes('first line') && service.isUp) await sleep(1)
   await sleep(afterMs)
-  const children = `/proc/${service.pid}/task/${service.pid}/children`
-  const tookMs = await stop(service, signal, Number(readFileSync(children, 'utf8')))
+  const tookMs = await stop(service, signal, processOneOf(service))
   assert.ok(tookMs < deadlineMs, `${signal} after ${afterMs} ms took ${tookMs} ms`)
   return tookMs
 }
@@ -121,11 +131,84 @@ async function stopWithSlowFunction(): Promise<void> {
   assert.ok(Math.max(...times) < 30_000 && replicas.every(({ text }) => text.includes('paid')))
 }
 
-mkdirSync(join(folder, 'node_modules'))
-symlinkSync(root, join(folder, 'node_modules/conclave'))
+/** What a script does when Ctrl-C comes. */
+const scripts = {
+  sleeps: 'await sleep(600_000)',
+  writes: "for (;;) await app.counter('rows').add(1)",
+  'holds a lock': "await app.lock('import', ({ signal }) => sleep(600_000, undefined, { signal }))",
+  'ignores the signal of its lock': "await app.lock('import', () => sleep(3_000))",
+}
+
+async function interruptScripts(): Promise<void> {
+  const joining = readme.slice(0, readme.indexOf('app.schedule'))
+  for (const [name, work] of Object.entries(scripts)) {
+    const program = `import { setTimeout as sleep } from 'node:timers/promises'\n${joining}setTimeout(console.log, 200, 'works')\n${work}`
+    const script = start(program, 'standalone')
+    await until('it works', () => script.text.includes('works'))
+    const stopped = stop(script, 'SIGINT')
+    await Promise.race([stopped, sleep(1_000)])
+    const said = /CONCLAVE_STOPPING.*(waits for.*)/.exec(script.text)?.[1]
+    assert.ok(
+      !script.isUp || said !== undefined,
+      `a script that ${name} is silent:\n${script.text}`,
+    )
+    console.log(
+      `Ctrl-C ends a script that ${name} in ${await stopped} ms${said === undefined ? '' : `; it ${said}`}`,
+    )
+  }
+}
+
+/** Returns the time in which an idle replica with a web server stops, alone or beside another one. */
+async function stopIdle(checkout: string, replicaCount: number): Promise<number> {
+  const server =
+    "import { createServer } from 'node:http'\ncreateServer().listen(0, '127.0.0.1', () => console.log('serves'))"
+  const option = checkout === root ? "'/shop')" : "'/shop', { closeOnSignals: true })"
+  const ensemble = pathToFileURL(mkdtempSync(join(folder, 'storage-'))).href
+  const replicas: ServiceProcess[] = []
+  for (const port of await freePorts(replicaCount)) {
+    const listen = `secret: SECRET, listen: { host: '127.0.0.1', port: ${port} }`
+    const program = readme
+      .slice(0, readme.indexOf('app.schedule'))
+      .replace("'/shop')", option)
+      .replace('secret: SECRET', listen)
+    const replica = start(program + server, ensemble, [], checkout)
+    replicas.push(replica)
+    await until('it serves', () => replica.text.includes('serves'))
+  }
+  await sleep(3_000)
+  const beganMs = nowMs()
+  replicas[0]!.signal('SIGTERM')
+  assert.equal(await replicas[0]!.ended, checkout === root ? 'SIGTERM' : 0, replicas[0]!.text)
+  const tookMs = Math.round(nowMs() - beganMs)
+  await Promise.all(replicas.map((one) => one.kill()))
+  return tookMs
+}
+
+async function measureIdleStops(): Promise<void> {
+  const checkouts = [root, process.env['BASELINE'] ?? []].flat()
+  for (const replicaCount of [1, 2]) {
+    const times = checkouts.map((): number[] => [])
+    for (let turn = 0; turn < 5; turn += 1) {
+      for (const [at, checkout] of checkouts.entries())
+        times[at]!.push(await stopIdle(checkout, replicaCount))
+    }
+    for (const [at, checkout] of checkouts.entries())
+      console.log(
+        `one idle replica of ${replicaCount} stops in ${times[at]!.sort((a, b) => a - b).join(', ')} ms: ${checkout}`,
+      )
+  }
+}
+
+const checks: Record<string, () => Promise<void>> = {
+  interrupt: interruptScripts,
+  idle: measureIdleStops,
+  slow: stopWithSlowFunction,
+  moments: stopAtManyMoments,
+}
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
 try {
-  await stopWithSlowFunction()
-  await stopAtManyMoments()
+  for (const name of names)
+    await (checks[name] ?? assert.fail(`${name} is none of ${Object.keys(checks).join(', ')}`))()
 } finally {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
 }

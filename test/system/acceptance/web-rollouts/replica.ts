@@ -1,8 +1,10 @@
 /** One replica of a web service, and the requests that a proxy sends it. */
+import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { quietNext } from '../../../package/install/dev-servers.ts'
 import { clean } from '../../../package/install/project.ts'
+import { asProcessOne, processOneOf } from '../../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
 import { httpClient, type Client } from './clients.ts'
 
@@ -26,7 +28,8 @@ export class Replica {
   /** The requests that were answered with 200, by whether they ended after the signal. */
   readonly answered = { before: 0, after: 0 }
   readonly receipts: number[] = []
-  isSignalled = false
+  readonly isProcessOne: boolean
+  #isSignalled = false
   readonly #send: Client
   readonly #failures = new Map<string, string>()
 
@@ -35,14 +38,22 @@ export class Replica {
     port: number,
     settings: { readonly ENSEMBLE: string; readonly BACKUP?: string },
     clientOf: (port: number) => Client = httpClient,
+    isProcessOne = false,
   ) {
     const DATA = mkdtempSync(join(dirname(program), 'data-'))
     const own = { PORT: String(port), HOSTNAME: '127.0.0.1', DATA, ...settings }
     const env = { ...clean, ...quietNext, ...own, SECRET: 'only for this test, and long enough' }
     const preload = `data:text/javascript,${encodeURIComponent(logRequests)}`
-    const command = [process.execPath, '--import', preload, program]
+    const command = [
+      ...(isProcessOne ? asProcessOne : []),
+      process.execPath,
+      '--import',
+      preload,
+      program,
+    ]
     this.process = new ServiceProcess({ command, channel: 'text', env })
     this.port = port
+    this.isProcessOne = isProcessOne
     this.#send = clientOf(port)
   }
 
@@ -58,13 +69,19 @@ export class Replica {
     return this.process.text.replaceAll(/^begun .*\n/gm, '')
   }
 
+  /** Sends SIGTERM. */
+  terminate(): void {
+    this.#isSignalled = true
+    process.kill(this.isProcessOne ? processOneOf(this.process) : this.process.pid, 'SIGTERM')
+  }
+
   /** Returns `undefined` if the request fails. */
   async pay(ms: number): Promise<Payment | undefined> {
     const path = `/pay?ms=${ms}&id=${(requestCount += 1)}`
     try {
       const payment = JSON.parse(await this.#send(path)) as Payment
       this.receipts.push(payment.receipt)
-      this.answered[this.isSignalled ? 'after' : 'before'] += 1
+      this.answered[this.#isSignalled ? 'after' : 'before'] += 1
       return payment
     } catch (error) {
       this.#failures.set(path, String(error))
@@ -79,4 +96,14 @@ export class Replica {
     }
     await Promise.all([50, 130, 210, 290].map(keepBusy))
   }
+}
+
+/** After a lost write, the counter would issue a receipt for the second time. */
+export function assertNothingLost(all: readonly Replica[]): void {
+  assert.deepEqual(
+    all.flatMap(({ cutRequests }) => cutRequests),
+    [],
+  )
+  const receipts = all.flatMap((one) => one.receipts)
+  assert.equal(new Set(receipts).size, receipts.length, 'an acknowledged write is lost')
 }

@@ -1,7 +1,7 @@
 /**
  * `npm run acceptance -- rollouts [names]`: replaces three replicas of each web service one by one, under requests that
  * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
- * ten minutes.
+ * ten minutes. `without-options` takes ten more: see without-options.ts.
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,8 +12,9 @@ import { Project, run } from '../../../package/install/project.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { root } from '../../../support/source-files.ts'
-import { Replica } from './replica.ts'
+import { assertNothingLost, Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
+import { rollOutWithoutOptions } from './without-options.ts'
 
 /** Docker's limit, and the default of `drainMs`. The longest request takes 3 s. */
 const maxStopMs = 10_000
@@ -23,8 +24,7 @@ async function stop(replica: Replica, { ending }: Service): Promise<number> {
   const slow = replica.pay(3_000)
   await until('the slow request has begun', () => replica.process.text.includes('ms=3000'))
   const signalledMs = nowMs()
-  replica.isSignalled = true
-  replica.process.signal('SIGTERM')
+  replica.terminate()
   const end = await Promise.race([replica.process.ended, sleep(30_000)])
   const tookMs = Math.round(nowMs() - signalledMs)
   assert.equal(end, ending, replica.log)
@@ -32,16 +32,6 @@ async function stop(replica: Replica, { ending }: Service): Promise<number> {
   assert.ok(tookMs < maxStopMs, `the stop took ${tookMs} ms:\n${replica.log}`)
   assert.doesNotMatch(replica.log, /CONCLAVE_(CLOSE_FAILED|NO_HANDOVER)/)
   return tookMs
-}
-
-/** After a lost write, the counter would issue a receipt for the second time. */
-function assertNothingLost(all: readonly Replica[]): void {
-  assert.deepEqual(
-    all.flatMap(({ cutRequests }) => cutRequests),
-    [],
-  )
-  const receipts = all.flatMap((one) => one.receipts)
-  assert.equal(new Set(receipts).size, receipts.length, 'an acknowledged write is lost')
 }
 
 /** Replaces a single replica by one with an empty directory and the same bucket. */
@@ -113,15 +103,20 @@ async function rollOut(name: string, service: Service, program: string): Promise
   }
 }
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(services)
+const allNames = [...Object.keys(services), 'without-options']
+const names = process.argv.length > 2 ? process.argv.slice(2) : allNames
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-rollouts-'))
 try {
   const packed = await run('npm', ['pack', '--pack-destination', scratch], { cwd: root })
   for (const name of names) {
-    const service =
-      services[name] ?? assert.fail(`${name} is none of ${Object.keys(services).join(', ')}`)
+    assert.ok(allNames.includes(name), `${name} is none of ${allNames.join(', ')}`)
     const project = new Project(join(scratch, name))
     await project.install([join(scratch, packed.trim().split('\n').at(-1) ?? '')])
+    const service = services[name]
+    if (service === undefined) {
+      await rollOutWithoutOptions(project)
+      continue
+    }
     const program = await service.prepare(project)
     console.log(`${name}: ${await rollOut(name, service, program)}`)
     if (service.alsoAlone) console.log(`${name}, alone: ${await replaceAlone(service, program)}`)

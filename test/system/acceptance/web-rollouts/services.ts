@@ -55,7 +55,7 @@ function codeWith(text: string, page: string, language: string): string {
 }
 
 /** Installs the packages in the versions of this checkout, and writes the program as JavaScript. */
-async function written(
+export async function written(
   project: Project,
   packages: readonly string[],
   source: string,
