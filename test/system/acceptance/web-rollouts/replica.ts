@@ -90,11 +90,11 @@ export class Replica {
   }
 
   /** Keeps some connections busy, even after the signal, until the server refuses new ones. */
-  async load(): Promise<void> {
+  async load(requestsMs = [50, 130, 210, 290]): Promise<void> {
     const keepBusy = async (ms: number): Promise<void> => {
       while ((await this.pay(ms)) !== undefined);
     }
-    await Promise.all([50, 130, 210, 290].map(keepBusy))
+    await Promise.all(requestsMs.map(keepBusy))
   }
 }
 

@@ -68,7 +68,7 @@ class Service {
       return this.#cookie !== ''
     })
     await until('a new replica serves', async () => (await replica.pay(0)) !== undefined)
-    this.#loads.push(replica.load())
+    this.#loads.push(replica.load([200, 450, 900]))
     return replica
   }
 
@@ -115,6 +115,8 @@ async function rollOut(service: Service, replicaCount: number): Promise<string> 
       await service.stop(old)
       if (!startsFirst) running.push(await service.start(isProcessOne))
     }
+    assertNothingLost(service.all)
+    console.log(`without options, ${replicaCount} at a time: rollout ${rollout + 1} is done`)
   }
   for (const replica of running) await service.stop(replica)
 
