@@ -80,7 +80,7 @@ const followUps = app.schedules<Order>(
     await mail('follow-up', run.data)
     await run.delete()
   },
-  { missed: 'once', retry: { attempts: 10 } },
+  { retry: { attempts: 10 } },
 )
 
 server.post<{ Params: { item: string } }>('/orders/:item', async (request, reply) => {

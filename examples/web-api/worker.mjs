@@ -11,6 +11,5 @@ async function sendStatements() {
 }
 
 app.schedule('statements', '0 3 * * *', sendStatements, {
-  missed: 'once', // also if no worker was running at 3:00 UTC
   retry: { attempts: 3 },
 })

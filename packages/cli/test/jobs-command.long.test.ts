@@ -139,7 +139,7 @@ test('jobs works beside more data than a scan can hold, and a list of children a
 test('jobs shows stored schedules that were skipped, that nobody runs, or that cannot be read', async () => {
   const app = await service('/lost')
   const yesterday = new Date(Date.now() - 86_400_000)
-  const late = app.schedules('late', () => undefined)
+  const late = app.schedules('late', () => undefined, { missed: 'skip' })
   await late.set('order', yesterday)
   await app.schedules('orphans').set('order', yesterday)
   await app.schedules('well').set('order', yearly)

@@ -73,6 +73,7 @@ const chapters: Record<string, Record<string, string>> = {
     PlanListOptions: 'For `list()` of stored schedules, and for `listPlans()`.',
     LockCall: 'For `app.lock()`.',
     LockRunCall: 'For the other calls of an app that run a function with a lock or a permit.',
+    AcquireCall: 'For `app.acquire()` and `app.tryAcquire()`.',
     HoldCall: 'For `acquire()`, `tryAcquire()`, and the classes of locks and semaphores.',
     TimeLimits: 'For locks, `once`, jobs and stored schedules.',
     OnceCall: 'For `app.once()`.',

@@ -73,6 +73,7 @@ export {
   type ListenerOptions,
   type LockCall,
   type LockRunCall,
+  type AcquireCall,
   type LockOptions,
   type LockSide,
   type LockState,

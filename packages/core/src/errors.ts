@@ -95,6 +95,8 @@ export const errorCodes = {
   ABORTED: kind(either, true),
   /** The write was sent, but its result is lost. The session is still there. */
   RESULT_LOST: kind(unknown, false),
+  /** The function of a lock or of `once` has returned, but another owner may have run beside it. */
+  LOCK_LOST: kind(unknown, false),
   /** The application has closed the peer. */
   PEER_CLOSED: kind(either, false),
   /** The peer stopped itself. `cause` says why. */
@@ -132,6 +134,8 @@ export interface CoordinationErrorDetails {
   readonly cause?: unknown
   /** `memory` for a write that the leader has refused for lack of memory. */
   readonly limit?: 'memory'
+  /** What the function has returned, for `LOCK_LOST`. */
+  readonly result?: unknown
 }
 
 /**
@@ -154,6 +158,8 @@ export class CoordinationError extends Error {
   readonly path: string | undefined
   /** `memory` if the code is `LIMIT_EXCEEDED` because the replicas' memory is full. Deleting data makes room. */
   declare readonly limit?: 'memory'
+  /** What the function has returned, if the code is `LOCK_LOST`. It is not enumerable, so logs omit it. */
+  declare readonly result?: unknown
 
   /** Creates an error, for tests of code that handles errors. */
   constructor(code: ErrorCode, message: string, details: CoordinationErrorDetails = {}) {
@@ -163,6 +169,7 @@ export class CoordinationError extends Error {
     this.retryable = errorCodes[code].retryable
     this.path = details.path
     if (details.limit !== undefined) this.limit = details.limit
+    if ('result' in details) Object.defineProperty(this, 'result', { value: details.result })
   }
 
   /** Returns the fields for a log line: everything but `stack` and `cause`. */

@@ -48,7 +48,6 @@ const recipes: Readonly<Record<string, readonly [Sort, Begin]>> = {
 
 /** What the reports say, by a part of their text. */
 const phrases = [
-  'returning at once',
   'was lost',
   'not repeated',
   'declined',
@@ -127,8 +126,7 @@ const rows: Readonly<Record<string, Row>> = {
     expected: {
       call: 'paid',
       run: 'done',
-      lead: 'told: returning at once; failing',
-      partitions: '',
+      lasting: '',
     },
   },
   'returns after the ownership was lost': {
@@ -146,7 +144,8 @@ const rows: Readonly<Record<string, Row>> = {
       await group.advance(15_000)
     },
     expected: {
-      call: 'paid; told: was lost',
+      call: 'LOCK_LOST',
+      handle: 'paid; told: was lost',
       // Its function may have stopped early, so it runs again.
       once: '',
       run: 'interrupted; told: not repeated; failing',

@@ -18,6 +18,7 @@ import {
   Semaphore,
   Value,
   type App,
+  type Job,
 } from 'conclave/recipes'
 import type { TestEnsemble } from 'conclave/testing'
 
@@ -64,6 +65,15 @@ export async function populate(other: App, name?: string): Promise<void> {
 
 /** Each entry prepares a call, while the network still works. */
 type Calls = Record<string, (caller: Caller) => TimedCall | Promise<TimedCall>>
+
+const jobs = new WeakMap<App, Job>()
+
+/** An app can start a job only once. */
+function jobOf({ app }: Caller): Job {
+  const job = jobs.get(app) ?? app.schedule('j', yearly, work)
+  jobs.set(app, job)
+  return job
+}
 
 /** Returns the calls of one object, with `name` before their names. */
 function callsOf<T>(
@@ -224,7 +234,7 @@ export const timedCalls: Calls = {
     publish: (channels, call) => channels.publish('k', 1, call),
     subscribe: (channels, call) => channels.subscribe('k', work, call),
   }),
-  ...callsOf('job', ({ app }: Caller) => app.schedule('j', yearly, work), {
+  ...callsOf('job', jobOf, {
     ...controls,
     lastRun,
     nextRun,

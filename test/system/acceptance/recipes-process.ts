@@ -159,6 +159,12 @@ function own(): void {
   first.lead('leadership', (leadership) => keep('leadership', name, leadership))
   first.partitions('one', { count: 1 }, (owner) => keep('partition', name, owner))
   void (async () => {
-    for (;;) await first.lock('lock', (held) => keep('lock', name, held))
+    for (;;) {
+      await first
+        .lock('lock', (held) => keep('lock', name, held))
+        .catch((error: unknown) => {
+          if ((error as { code?: string }).code !== 'LOCK_LOST') throw error
+        })
+    }
   })()
 }

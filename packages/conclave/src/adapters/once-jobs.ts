@@ -9,6 +9,7 @@ import {
   claimFire,
   CoordinationError,
   systemClock,
+  timerStartMs,
   type App,
   type Job,
   type JobOptions,
@@ -55,12 +56,15 @@ const minKeepMs = 60_000
  * How long a job with options keeps its claim. Only NestJS timers compete for it, and they are at most seconds late.
  */
 const scheduledKeepMs = 600_000
+/** How often and how long to look for the timer of a job. Other modules can delay its start. */
+const timerSearch = { everyMs: 100, count: 600 }
 
 /**
  * Lets one process run each scheduled time of a job, at most once. Put it below `@Cron()`, which
  * needs a name: `@Cron('0 3 * * *', { name: 'report' })`. The module `ConclaveModule` must be imported.
  *
- * A direct call of the method also counts as a run of the last scheduled time.
+ * If no process has run the last scheduled time, the next one that starts runs it. A direct call of the method also counts as a
+ * run of that time.
  *
  * With options, such as `{ retry: { attempts: 3 } }`, the method is a job of `app.schedule` under that name. It gets the
  * `JobRun` as its argument, and a direct call does nothing.
@@ -130,6 +134,7 @@ export class OnceJobs {
     for (const [instance, key] of this.#methods) {
       const { options } = Reflect.getMetadata(onceMetadata, instance, key) as OnceMetadata
       const { name, cronTime, timeZone, utcOffset, disabled = false } = cronOf(instance, key)
+      if (options === undefined) void this.#makeUpMissed(cronOf(instance, key))
       if (options === undefined || disabled) continue
       if (utcOffset !== undefined) {
         const message = `@Cron() of ${key} has utcOffset ${String(utcOffset)}, and @Once() has options: use timeZone instead`
@@ -160,6 +165,33 @@ export class OnceJobs {
     return this.#app.duringGrace(`job ${name}`, async () =>
       (await this.#claimCurrentFire(name)) ? method() : undefined,
     )
+  }
+
+  /** Fires a job's timer for its last scheduled time. That does nothing if a process has claimed the time. */
+  async #makeUpMissed(cron: CronMetadata): Promise<void> {
+    const { name, cronTime, timeZone, utcOffset, disabled = false } = cron
+    // The claim of a single date expires, although no later time follows.
+    if (typeof cronTime !== 'string') return
+    try {
+      const timing = JSON.stringify([cronTime, timeZone, utcOffset, disabled])
+      const startMs = await timerStartMs(this.#app, name, timing)
+      const job = await this.#findTimer(name)
+      // `cron` has renamed `running` to `isActive`.
+      const { isActive, running } = Object(job) as { isActive?: boolean; running?: boolean }
+      if (job === undefined || (isActive ?? running) !== true || job.lastDate()) return
+      if (scheduledFire(job, systemClock.now()).plannedMs > startMs) await job.fireOnTick()
+    } catch (error) {
+      if (this.#app.health().state !== 'closed') this.#app.reportError(error, `schedule ${name}`)
+    }
+  }
+
+  async #findTimer(name: string): Promise<ReturnType<SchedulerRegistry['getCronJob']> | undefined> {
+    for (let count = 0; count < timerSearch.count; count += 1) {
+      const job = this.#registry?.getCronJobs().get(name)
+      if (job !== undefined || this.#app.health().state === 'closed') return job
+      await systemClock.sleep(timerSearch.everyMs)
+    }
+    return undefined
   }
 
   async #claimCurrentFire(name: string): Promise<boolean> {

@@ -101,6 +101,46 @@ describe('@Once()', () => {
     expect(await session.children('/billing/fires')).toHaveLength(runCount)
   })
 
+  test('a process that starts runs the time that was missed, once', async () => {
+    const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
+    const runs: string[] = []
+    const start = (cronTime: string): Promise<INestApplicationContext> => {
+      class Reports {
+        @Cron(cronTime, { name: 'missed' })
+        @Once()
+        missed(): void {
+          runs.push('missed')
+        }
+
+        @Cron('0 0 1 1 *', { name: 'new' })
+        @Once()
+        new(): void {
+          runs.push('new')
+        }
+      }
+      return startNest({ options: { path: '/billing', source: peer }, providers: [Reports] })
+    }
+    const session = await peer.session()
+    const read = async (): Promise<string> =>
+      Buffer.from((await session.find('/billing/timers/missed'))?.data ?? []).toString()
+    const first = await start('0 0 1 1 *')
+    await expect.poll(read).toContain('0 0 1 1 *')
+    await first.close()
+    // The job has existed since 1970, and no process ran at New Year.
+    await session.set('/billing/timers/missed', (await read()).replace(/^\d+/, '0'))
+    await Promise.all([start('0 0 1 1 *'), start('0 0 1 1 *')])
+    await expect.poll(() => runs).toEqual(['missed'])
+
+    // The earlier times of a changed schedule are not missed.
+    const changed = await start('0 0 2 1 *')
+    await expect.poll(read).toContain('0 0 2 1 *')
+    await changed.close()
+    expect([runs, await session.children('/billing/fires')]).toEqual([
+      ['missed'],
+      [expect.any(String)],
+    ])
+  })
+
   test('a job runs although another decorator wraps its method', async () => {
     await using group = await ensemble({ peers: 1 })
     const wrapped: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {

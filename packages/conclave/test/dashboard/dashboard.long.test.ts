@@ -308,8 +308,8 @@ test('the dashboard shows skipped times of jobs and stored schedules, and operat
   await old.close()
   await group.advance(300_000)
   const app = await start()
-  const plans = app.schedules('reports', () => undefined)
-  app.schedule('billing', yearly, () => undefined)
+  const plans = app.schedules('reports', () => undefined, { missed: 'skip' })
+  app.schedule('billing', yearly, () => undefined, { missed: 'skip' })
   await group.advance(10_000)
   const ofPlan = { znode: '/shop/schedules/reports', key: '<acme>' }
 

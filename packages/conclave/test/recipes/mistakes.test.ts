@@ -1,5 +1,5 @@
 /** What a mistaken call, or a hot reload, is told. */
-import { join, type JoinOptions } from 'conclave/recipes'
+import { join, type App, type JoinOptions } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from '../workspace.ts'
@@ -58,26 +58,42 @@ test('a mistaken call names the right one', async () => {
   }
 })
 
-test('a program that joins again warns of its old job, and deliberate apps do not', async () => {
+test('a program that joins again stops its old tasks, and deliberate apps do not', async () => {
   const dir = await temporaryFolder()
-  const warningCount = countWarnings('schedule report runs in two apps')
+  const warningCount = countWarnings('A newer app of this process runs schedule report')
   const onError = vi.fn()
-  const load = async (path: string, options?: JoinOptions, fn = () => 0) => {
+  const open = async (path: string, options?: JoinOptions) => {
     const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, path, {
       onError,
       ...options,
     })
     onTestFinished(() => app.close())
-    return app.schedule('report', '0 0 1 1 *', fn)
+    return app
   }
-  await (await load('/shop')).stop()
-  await load('/shop')
-  await load('/shop', { id: 'second' })
+  const load = async (path: string, options?: JoinOptions, fn = () => 0) => {
+    const app = await open(path, options)
+    return { app, job: app.schedule('report', '0 0 1 1 *', fn) }
+  }
+  const counts = (...all: { app: App }[]): number[] =>
+    all.map(({ app }) => app.health().works.length)
+  await (await load('/shop')).job.stop()
+  const late = { app: await open('/shop') }
+  const old = await load('/shop')
+  old.app.lead('removed', () => undefined)
   const same = (): number => 0
-  await load('/other', {}, same)
-  await load('/other', {}, same)
-  expect(await warningCount()).toBe(0)
+  const others = [
+    await load('/shop', { id: 'second' }),
+    await load('/other', {}, same),
+    await load('/other', {}, same),
+  ]
+  expect([await warningCount(), counts(old, ...others)]).toEqual([0, [2, 1, 1, 1]])
 
-  await load('/shop')
+  const reloaded = await load('/shop')
+  await expect.poll(() => counts(old, reloaded, ...others)).toEqual([0, 1, 1, 1, 1])
   expect([await warningCount(), onError.mock.calls]).toEqual([1, []])
+  expect(await old.app.lock('still open', () => 'yes')).toBe('yes')
+
+  // The order of the joins decides, not that of the tasks.
+  late.app.schedule('report', '0 0 1 1 *', () => 1)
+  await expect.poll(() => counts(late, reloaded)).toEqual([0, 1])
 })

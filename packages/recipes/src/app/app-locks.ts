@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { flagOption } from '@conclave/runtime'
+import { durationOption, flagOption } from '@conclave/runtime'
 import {
   checkHoldCall,
   contend,
@@ -28,7 +28,8 @@ import {
   type Abortable,
   type LinkedSignal,
 } from '../support/abort-signals.ts'
-import { attempt, resultOf, type Ending, type Invocation } from '../support/ownership/attempt.ts'
+import { attempt, resultOf, type Ending } from '../support/ownership/attempt.ts'
+import { lostError } from '../support/ownership/lost-error.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import type { Holder } from '../support/calls/long-waits.ts'
@@ -54,9 +55,18 @@ export interface LockRunCall extends HoldCall {
 export interface LockCall extends LockRunCall {
   /**
    * Lets the function, and whatever it calls, take the same lock again with this option. Such calls run one after the
-   * other. Before Node 24, all promises of the process are slower while such a function runs. Default: false.
+   * other. Default: false.
    */
   readonly reentrant?: boolean | undefined
+}
+
+/** Options of `App.acquire` and `App.tryAcquire`. */
+export interface AcquireCall extends HoldCall {
+  /**
+   * Time from the grant until the lock releases itself, in ms. Its signal aborts first, and nothing is reported.
+   * Default: it is held until `release()`.
+   */
+  readonly ttlMs?: number | undefined
 }
 
 /** The result of a function that ran. */
@@ -81,6 +91,9 @@ interface CheckedRunCall extends CheckedHoldCall {
   readonly awaitRelease?: false
 }
 
+type CheckedAcquireCall = CheckedHoldCall & Pick<AcquireCall, 'ttlMs'>
+
+const acquireKeys = [...holdKeys, 'ttlMs']
 const runKeys = [...holdKeys, 'awaitRelease']
 const lockKeys = [...runKeys, 'reentrant']
 /** The default `timeoutMs` in mode `try`: long enough to ride out a leader election. */
@@ -165,11 +178,11 @@ export class AppLocks {
   /** Returns a lock that the caller releases. In mode `try`, returns `undefined` if the lock is taken. */
   acquire(
     target: LockTarget,
-    given: HoldCall | undefined,
+    given: AcquireCall | undefined,
     mode: Mode,
   ): Promise<HeldLock | undefined> {
     const { what } = target
-    const call = checkHoldCall(given)
+    const call = checkAcquireCall(given)
     const requestIn = (session: Session): LockRequest => ({
       ...target.requestIn(session),
       isHandle: true,
@@ -217,29 +230,36 @@ export class AppLocks {
     return this.#reconnecting.owning(what, async () => {
       const held = await this.#take(target, this.#deadline(what, call, mode), mode)
       if (held === undefined) return undefined
-      const ending = await this.#attempt(what, 'call', held.ending, call, () =>
+      const ending = await this.#attempt(what, held.session, held.ending, call, () =>
         this.#ownWaits.hold(target, fn, held),
       )
-      await this.#awaitedPartOf(this.#release(what, held, ending), what, call)
-      return { result: resultOf(ending) }
+      return this.#finish(what, [held], ending, call)
     })
   }
 
-  /** Reports a deletion that only the release notices, because the callback ended before the watch event arrived. */
-  async #release(what: string, held: Holding, ending: Ending<unknown>): Promise<void> {
-    await held.release()
-    if (held.wasDeleted && (ending.abort ?? 'asked') === 'asked') {
-      const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
-      this.#reconnecting.onError(
-        new CoordinationError('NO_NODE', message, { outcome: 'unknown' }),
-        what,
-      )
+  /** Releases the locks together, and returns the result of their function. Rejects if one of them was lost. */
+  async #finish<T>(
+    what: string,
+    locks: readonly Held[],
+    ending: Ending<T>,
+    { awaitRelease }: CheckedRunCall,
+  ): Promise<Ran<T>> {
+    const released = releaseAll(locks)
+    if (awaitRelease === false) this.#reconnecting.keepOwning(what, released)
+    else await released
+    const result = resultOf(ending)
+    const throwIfLost = async (): Promise<void> => {
+      const losses = await Promise.all(locks.map((held) => held.findLoss()))
+      const loss = losses.find((one) => one !== undefined)
+      if (loss !== undefined) throw lostError(what, loss.cause, result)
     }
-  }
-
-  /** Returns the release if the call waits for it. Otherwise only `close()` and the grace period do. */
-  #awaitedPartOf(release: Promise<void>, what: string, call: CheckedRunCall): Promise<void> | void {
-    return call.awaitRelease === false ? this.#reconnecting.keepOwning(what, release) : release
+    if (locks.some((held) => held.mayBeLost)) await throwIfLost()
+    // Only the release notices a deletion whose watch event has not arrived yet.
+    if (awaitRelease === false) {
+      const report = (error: unknown): void => this.#reconnecting.onError(error, what)
+      released.then(throwIfLost, () => undefined).catch(report)
+    }
+    return { result }
   }
 
   /** Runs `fn` with several locks, or with reentrant ones. Locks that the calling callback holds are re-entered. */
@@ -267,12 +287,13 @@ export class AppLocks {
       })
       if (locks === undefined) return undefined
       const signal = signalOfAll(locks)
-      const ending = await this.#attempt(what, 'call', signal, call, () =>
+      const all = [...locks.values()]
+      // All have one session, because the acquisition starts over if a lock is lost.
+      const ending = await this.#attempt(what, all[0]?.session, signal, call, () =>
         this.#callWith(locks, signal, fn, isReentrant),
       )
       signal.abort(new CoordinationError('ABORTED', 'the locks were released'))
-      await this.#awaitedPartOf(releaseAll(locks), what, call)
-      return { result: resultOf(ending) }
+      return this.#finish(what, all, ending, call)
     })
   }
 
@@ -294,7 +315,7 @@ export class AppLocks {
 
   /**
    * Takes one lock. `lost` cancels the wait if the call loses a lock that it already holds. If the session ends, the
-   * wait continues in the next one, at the end of the queue.
+   * wait continues in the next one, at the end of the queue, unless the calling callback has owned in that session.
    */
   async #take(
     target: LockTarget,
@@ -308,7 +329,9 @@ export class AppLocks {
     const onQueued = (): void =>
       void (endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs))
     const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
+    const binding = reconnecting.bindings.current()
     const taking = deadline.during((signal) => {
+      binding?.cancelAtLoss(signal, (error) => binding.isRunning && signal.abort(error))
       if (lost?.aborted === true) signal.abort(lost.reason)
       else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
@@ -352,10 +375,10 @@ export class AppLocks {
     }
   }
 
-  /** Supervises a handle until it is released, its session ends, or shutdown stops waiting for it. */
-  async #superviseHandle(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
+  /** Supervises a handle until it is released or expires, its session ends, or shutdown stops waiting for it. */
+  async #superviseHandle(what: string, held: Holding, call: CheckedAcquireCall): Promise<void> {
     const { clock, closing, onError } = this.#reconnecting
-    const over = link(held.sessionAlive)
+    const over = link(held.session.alive)
     held.onRelease(() => over.abort(undefined))
     // Once its znode is deleted, the handle blocks nobody.
     over.onRelease(
@@ -363,17 +386,26 @@ export class AppLocks {
         if (codeOf(held.ending.reason) === 'NO_NODE') over.abort(undefined)
       }),
     )
+    const { ttlMs } = call
+    if (ttlMs !== undefined) {
+      after(clock, ttlMs, over, () => {
+        const message = `${what} was released after ${String(ttlMs)} ms (ttlMs)`
+        held.ending.abort(new CoordinationError('TIMEOUT', message), 'asked')
+        over.abort(undefined)
+      })
+    }
     const giveUp = (): void => {
       const { handleMs } = this.#reconnecting
       after(clock, handleMs, over, () => {
         const message = `${what} was not released within ${String(handleMs)} ms after close() had aborted its signal, so close() has freed it; call release() when the signal aborts`
-        onError(new CoordinationError('TIMEOUT', message), what)
+        // Nobody has to release a lock that expires.
+        if (ttlMs === undefined) onError(new CoordinationError('TIMEOUT', message), what)
         over.abort(undefined)
       })
     }
     if (closing.aborted) giveUp()
     else over.onRelease(closing.onAbort(giveUp))
-    await this.#attempt(what, 'handle', held.ending, call, () => whenAborted(over))
+    await this.#attempt(what, undefined, held.ending, call, () => whenAborted(over))
     over.abort(undefined)
     await held.release()
   }
@@ -391,21 +423,20 @@ export class AppLocks {
 
   /**
    * Runs the callback. Its signal also aborts at shutdown, and, if the caller passed an `Owner` as the options, when
-   * that ownership ends.
+   * that ownership ends. A handle has no session here: it may never be released, so it must not keep that open.
    */
   #attempt<T>(
     name: string,
-    kind: Invocation['kind'],
+    session: Session | undefined,
     signal: LinkedSignal,
     limits: CheckedHoldCall,
     fn: () => T | PromiseLike<T>,
   ): Promise<Ending<T>> {
-    const { calls, closing, currentSession } = this.#reconnecting
+    const { calls, closing } = this.#reconnecting
     const { ownerSignal } = limits
     const either = ownerSignal && link(closing, ownerSignal)
-    // A handle does not keep the session open, because it may never be released.
-    const session = kind === 'handle' ? undefined : currentSession
-    const invocation = { name, kind, session, signal, stopping: either ?? closing, limits }
+    const kind = session === undefined ? 'handle' : 'call'
+    const invocation = { name, kind, session, signal, stopping: either ?? closing, limits } as const
     const ended = attempt(calls, invocation, fn)
     return either === undefined ? ended : ended.finally(() => either.release())
   }
@@ -427,4 +458,11 @@ function checkRunCall(given: LockRunCall | undefined, known = runKeys): CheckedR
   const call = checkHoldCall(given, known)
   const awaitRelease = flagOption(given?.awaitRelease ?? true, 'awaitRelease')
   return awaitRelease ? call : { ...call, awaitRelease }
+}
+
+/** Throws `BAD_OPTION`. */
+function checkAcquireCall(given: AcquireCall | undefined): CheckedAcquireCall {
+  const call = checkHoldCall(given, acquireKeys)
+  const ttlMs = given?.ttlMs
+  return ttlMs === undefined ? call : { ...call, ttlMs: durationOption(ttlMs, 'ttlMs', 1) }
 }

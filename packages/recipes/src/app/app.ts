@@ -32,7 +32,6 @@ import type { When } from '../jobs/times/scheduled-times.ts'
 import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
 import { LocalLimiters } from '../limiter/local-limiters.ts'
 import { Windows } from '../limiter/windows.ts'
-import type { HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
 import { SharedMap, type MapOptions } from '../map/shared-map.ts'
@@ -45,6 +44,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { encodeName } from '../support/encoding/names.ts'
 import { checkFunction, splitCall } from '../support/option-checks.ts'
+import { unbound } from '../support/calls/binding.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import { certainty } from '../support/ownership/ownership.ts'
 import type { Problem } from '../support/problem.ts'
@@ -54,10 +54,16 @@ import { Topics } from '../topic/topics.ts'
 import { Tables } from '../table/table.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, valueKeys, type ValueOptions } from '../value/value.ts'
-import { AppLocks, type LockCall, type LockRunCall, type Ran } from './app-locks.ts'
+import {
+  AppLocks,
+  type AcquireCall,
+  type LockCall,
+  type LockRunCall,
+  type Ran,
+} from './app-locks.ts'
 import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
-import { Leading } from './leading.ts'
+import { lead } from './leading.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   beginSchedules,
@@ -235,6 +241,9 @@ export class App<Peer = any> implements AsyncDisposable {
    *
    * `fn` must end when its signal aborts: then another member can soon have the lock. `timeoutMs` limits the wait, and
    * `maxRunMs` the function. If the session ends during the wait, the wait continues in the next one.
+   *
+   * If the session ends while `fn` runs, its writes through this app fail. If `fn` returns although the lock was lost,
+   * the call rejects with `LOCK_LOST`, and the error has the `result`.
    */
   lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
   /**
@@ -257,9 +266,9 @@ export class App<Peer = any> implements AsyncDisposable {
   /**
    * Waits for the lock `name` and returns it, for use without a callback:
    * `await using held = await app.acquire('invoice/7')`. Release it, or leave the block: other processes wait for the
-   * release even after the signal has aborted.
+   * release even after the signal has aborted. With `ttlMs`, the lock releases itself.
    */
-  async acquire(name: string, call?: HoldCall): Promise<HeldLock> {
+  async acquire(name: string, call?: AcquireCall): Promise<HeldLock> {
     return awaited(await this.#locks.acquire(this.#locks.named(name), call, 'wait'))
   }
 
@@ -292,7 +301,7 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /** Returns the lock `name` if it is free, as `acquire()` does. Otherwise like `tryLock()`. */
-  async tryAcquire(name: string, call?: HoldCall): Promise<HeldLock | undefined> {
+  async tryAcquire(name: string, call?: AcquireCall): Promise<HeldLock | undefined> {
     return this.#locks.acquire(this.#locks.named(name), call, 'try')
   }
 
@@ -351,6 +360,8 @@ export class App<Peer = any> implements AsyncDisposable {
    * Runs `fn` in one member at a time: the leader `name`. When `fn` ends or throws, or its process dies, another member
    * runs it. A member whose function has ended backs off before it is a candidate again; the
    * backoff grows up to a minute.
+   *
+   * A function that returns within a second has only started its work, so its member leads until the signal aborts.
    */
   lead(name: string, fn: (leadership: Leadership) => unknown): Work
   lead(name: string, fn: (leadership: Leadership) => unknown, given?: unknown): Work {
@@ -358,11 +369,15 @@ export class App<Peer = any> implements AsyncDisposable {
     const work = `lead ${name}`
     checkFunction(fn, work)
     checkOptions(given, [], work)
-    const leading = new Leading(work, fn, this.#reconnecting.clock)
-    const lead: SupervisedWork = (session, signal, supervisor) =>
-      leading.lead(new Election(session, path, this.#queueOptions), supervisor, signal)
-    const options = { isEndless: true, problem: () => leading.problem, identity: [fn] }
-    return this.#reconnecting.eachSession(work, lead, options).handle()
+    const campaign: SupervisedWork = (session, stopping, supervisor) =>
+      lead(new Election(session, path, this.#queueOptions), {
+        name: work,
+        fn,
+        supervisor,
+        stopping,
+      })
+    const options = { isEndless: true, identity: [fn] }
+    return this.#reconnecting.eachSession(work, campaign, options).handle()
   }
 
   /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */
@@ -573,7 +588,8 @@ export class App<Peer = any> implements AsyncDisposable {
    * every member; `undefined` if it was skipped. Use it for migrations: the other members wait for the result.
    *
    * If the process of `fn` dies, another member runs it again, unless `call` says otherwise. Rejects with the error of
-   * `fn` in the member that ran it; then the next call runs it again.
+   * `fn` in the member that ran it; then the next call runs it again. Rejects with `LOCK_LOST` if `fn` returns after
+   * another member has taken over.
    *
    * The result can be whatever a map can hold, up to 100,000 characters as JSON. With any other result the run has still
    * finished: its own call rejects, and the others return `undefined`.
@@ -657,20 +673,21 @@ export class App<Peer = any> implements AsyncDisposable {
   /** Waits until there is a session with a valid lease. */
   async ready(call?: Call): Promise<void> {
     this.#reconnecting.refuseClosed('ready()')
-    await this.session(call)
+    await unbound(() => this.session(call))
   }
 
   /**
    * Returns the current session, to read and write znodes: `(await app.session()).txn().guard(owner)`. Do not cache it:
-   * an expired session is replaced. The app closes it, after all functions have ended.
+   * an expired session is replaced. The app closes it, after all functions have ended. The function of an owner gets the
+   * session in which it owns, or an error once that has ended.
    */
   session(call?: Call): Promise<Session> {
-    return this.#reconnecting.during('session()', call, (signal) =>
+    const find = (signal: AbortSignal): Promise<Session> =>
       inSession(this.#reconnecting, signal, async (session) => {
         await certainty(session, signal)
         return session
-      }),
-    )
+      })
+    return this.#reconnecting.during('session()', call, this.#reconnecting.bound(find))
   }
 
   /** Returns the state of the session and of all work. */

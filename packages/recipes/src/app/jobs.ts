@@ -88,6 +88,7 @@ export async function runOnce<T>(
     supervisor,
     closing,
     beginWait,
+    caller: reconnecting.bindings.current(),
   }
   reconnecting.refuseClosed(what)
   const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)

@@ -28,7 +28,7 @@ export interface AppOptions extends Call {
   /** Time without a heartbeat until a session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
   /**
-   * Receives background errors: errors of jobs and leaders, lost locks, runs that were lost, and work that is stuck.
+   * Receives background errors: errors of jobs and leaders, lost handles of `acquire`, runs that were lost, and work that is stuck.
    * The second argument names the work. Default: a warning of the process.
    */
   readonly onError?: ((error: unknown, work: string) => void) | undefined

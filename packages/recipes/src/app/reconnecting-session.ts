@@ -15,6 +15,7 @@ import {
 } from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
 import type { Invocation } from '../support/ownership/attempt.ts'
+import { Bindings, unbound } from '../support/calls/binding.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import { CloseInterruptions } from '../support/calls/close-interruptions.ts'
@@ -32,7 +33,7 @@ import {
   type Wait,
   type WaitTimeout,
 } from '../support/calls/wait-timeout.ts'
-import { warnIfReloaded, type Origin } from './reloaded-tasks.ts'
+import { ReloadableTasks, type Origin } from './reloaded-tasks.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
@@ -70,6 +71,7 @@ export class ReconnectingSession {
   /** Aborts after `closing`, once all work has ended. Until then, callbacks can still use the session. */
   readonly drained = link()
   readonly interruptions = new CloseInterruptions(this.closing)
+  readonly bindings = new Bindings()
   /** Callbacks that run right before `closing` aborts, so the writes that they begin are flushed. They never throw. */
   readonly beforeClosing = new Set<() => void>()
   /** Set when `drained` aborts, by direct channels that still send their last messages. It never rejects. */
@@ -93,14 +95,18 @@ export class ReconnectingSession {
   readonly #running = new TransientMap<Promise<unknown>, string>()
   /** The long-running tasks, by name. */
   readonly #works = new Map<string, Set<RepeatedWork>>()
+  readonly #reloadable: ReloadableTasks | undefined
   #closed: Promise<void> | undefined
   #isLeftUnanswered = false
 
   /** Keeps `first`, and replaces it when it ends. Opens the first session itself if there is none yet. */
   constructor(first: Session | undefined, options: ReconnectingOptions) {
     this.#options = options
+    this.#reloadable = options.origin && new ReloadableTasks(options.origin)
     this.grace = new Grace(options.clock)
-    this.onError = safely('onError', options.onError)
+    this.onError = safely('onError', (error: unknown, work: string) =>
+      unbound(() => options.onError(error, work)),
+    )
     this.calls = new Supervisor(options.clock, this.onError, this.interruptions)
     this.longWaits = new LongWaits(options.clock, this.onError, this.closing)
     if (first === undefined) {
@@ -197,10 +203,12 @@ export class ReconnectingSession {
    */
   eachSession(name: string, work: SupervisedWork, options?: RepeatedWorkOptions): RepeatedWork {
     this.refuseClosed(name)
-    const repeated = new RepeatedWork({ name, work, ...options }, this.closing, this)
     const named = this.#works.get(name) ?? new Set()
-    this.#reportIfRepeated(repeated, named)
-    if (this.#options.origin) warnIfReloaded(repeated, this.#options.origin)
+    const isUnique = options?.identity !== undefined
+    if (isUnique) refuseSecond(name, named)
+    else if (named.size === leakCount) this.#reportLeak(name)
+    const repeated = new RepeatedWork({ name, work, ...options }, this.closing, this)
+    if (isUnique) this.#reloadable?.add(repeated)
     this.#works.set(name, named.add(repeated))
     void this.#track(name, repeated.ended).finally(() => {
       named.delete(repeated)
@@ -226,7 +234,13 @@ export class ReconnectingSession {
 
   /** Like `during`, but a write that began before the shutdown may continue until the flush deadline. */
   readonly writing: Sessions['during'] = (name, call, task) =>
-    this.#run(name, call, this.#flushed, task, callKeys).catch(asWaitTimeout)
+    this.#run(name, call, this.#flushed, this.bound(task), callKeys).catch(asWaitTimeout)
+
+  /** If an owner's callback is calling, returns a task whose signal also aborts when the owner's session ends. */
+  bound<T>(task: (signal: AbortSignal) => Promise<T>): (signal: AbortSignal) => Promise<T> {
+    const binding = this.bindings.current()
+    return binding === undefined ? task : (signal) => binding.during(signal, task)
+  }
 
   /** Like `writing`, for a task that enforces its caller's limits itself. The grace period covers it. */
   finishing<T>(name: string, task: (flushed: AbortSignal) => Promise<T>): Promise<T> {
@@ -337,24 +351,9 @@ export class ReconnectingSession {
     return [...this.#works.values()].flatMap((named) => [...named])
   }
 
-  /** Reports a task name that is used with two different definitions, or started suspiciously often. */
-  #reportIfRepeated(work: RepeatedWork, named: ReadonlySet<RepeatedWork>): void {
-    const { name } = work
-    const report = (message: string): void =>
-      this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
-    if (named.size === leakCount) {
-      report(
-        `${name} was started more than ${String(leakCount)} times in this process, and each continues until it is closed or stopped; start it once, and keep it`,
-      )
-    }
-    // Compare only if exactly one other task of this name is running, so that a mismatch is reported once.
-    const [first, ...others] =
-      named.size < 4 ? [...named].filter(({ isStopped }) => !isStopped) : []
-    if (others.length === 0 && first?.differsFrom(work) === true) {
-      report(
-        `${name} was started twice in this process, with different functions or schedules. A name is one task, so each of them gets only a part of it; give each its own name`,
-      )
-    }
+  #reportLeak(name: string): void {
+    const message = `${name} was started more than ${String(leakCount)} times in this process, and each continues until it is closed or stopped; start it once, and keep it`
+    this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
   }
 
   async #run<T>(
@@ -404,10 +403,11 @@ export class ReconnectingSession {
     const replace = (): void => {
       this.#currentSession = undefined
       if (this.isClosing) return
-      this.#session = this.#reopen()
+      this.#session = unbound(() => this.#reopen())
       this.#session.catch(() => undefined)
     }
     this.#currentSession = this.#latestSession = session
+    this.bindings.add(session)
     // A custom session source can return a session that has already ended.
     if (session.alive.aborted) replace()
     else onAbort(session.alive, replace)
@@ -435,6 +435,13 @@ export class ReconnectingSession {
       }
     }
   }
+}
+
+/** Throws if a task of this name runs: each of the two would get only a part of the work. */
+function refuseSecond(name: string, named: ReadonlySet<RepeatedWork>): void {
+  if ([...named].every(({ isStopped }) => isStopped)) return
+  const message = `${name} was started twice on this app, and a name is one task: give each task its own name, or stop() the first one before`
+  throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
 function closedError(): CoordinationError {

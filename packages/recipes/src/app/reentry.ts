@@ -8,8 +8,8 @@ import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { link, orAborted, type Abortable } from '../support/abort-signals.ts'
 import { CallerValue } from '../support/calls/caller.ts'
 
-/** A held lock, with `ending`: the internal form of its abort signal. */
-export type Held = HeldLock & Pick<Holding, 'ending'>
+/** A held lock, with its internal members. */
+export type Held = HeldLock & Pick<Holding, 'ending' | 'session' | 'mayBeLost' | 'findLoss'>
 
 /** One callback's hold on a reentrant lock. It acts as a mutex for that callback's nested calls. */
 export class Entry {
@@ -84,7 +84,13 @@ export class Reentry {
 }
 
 /** Returns the lock with another `release`. */
-function releasedBy({ signal, token, proof, ending }: Held, release: () => Promise<void>): Held {
+function releasedBy(inner: Held, release: () => Promise<void>): Held {
+  const { signal, token, proof, ending, session } = inner
   const held = { signal, token, proof, release, [Symbol.asyncDispose]: release }
-  return Object.defineProperty(held, 'ending', { value: ending }) as Held
+  return Object.defineProperties(held, {
+    ending: { value: ending },
+    session: { value: session },
+    mayBeLost: { get: () => inner.mayBeLost },
+    findLoss: { value: () => inner.findLoss() },
+  }) as Held
 }

@@ -1,7 +1,7 @@
 /**
- * Warns of a hot reload: a development server evaluates the program again, which joins again, while the first app still
- * runs the old callbacks. Two apps can also be deliberate, so this never reaches `onError`, which may end the process.
- * reconnecting-session.ts reports a task that one app starts twice.
+ * Handles a hot reload: a development server evaluates the program again, which joins again, while the first app still
+ * runs the old callbacks. Two apps can also be deliberate, so a `join` alone stops nothing. Only a task that both have, with
+ * different callbacks or schedules, shows that the older app is outdated.
  */
 import { warn } from '@conclave/runtime'
 import type { RepeatedWork } from './work.ts'
@@ -13,28 +13,45 @@ export interface Origin {
   readonly id: string | undefined
 }
 
-/** The tasks of all apps in this process, by name. A task leaves when it ends. */
-const running = new Map<string, Map<RepeatedWork, Origin>>()
+/** The apps of this process that have tasks. */
+const busyApps = new Set<ReloadableTasks>()
+let appCount = 0
 
-/** Registers a task, and warns if another app of the same origin runs it with another callback or schedule. */
-export function warnIfReloaded(task: RepeatedWork, origin: Origin): void {
-  const { name, identity } = task
-  if (identity === undefined) return
-  const named = running.get(name) ?? new Map<RepeatedWork, Origin>()
-  const [first, second] = [...named].filter(
-    ([{ isStopped }, { source, path, id }]) =>
-      !isStopped && source === origin.source && path === origin.path && id === origin.id,
-  )
-  // Compare only with a single other task, so that many apps cause one warning.
-  if (first && !second && first[1] !== origin && first[0].differsFrom(task)) {
-    warn(
-      'CONCLAVE_RELOADED',
-      `${name} runs in two apps of this process at ${origin.path}, with different functions or schedules, so the old one still gets a part of the work. After a hot reload, close the old app or restart the process. If both are intended, give each join() its own id`,
+/** The jobs, leaders and partitions of one app. */
+export class ReloadableTasks {
+  readonly #origin: Origin
+  /** Higher for an app that has joined later. */
+  readonly #number = (appCount += 1)
+  readonly #tasks = new Set<RepeatedWork>()
+
+  constructor(origin: Origin) {
+    this.#origin = origin
+  }
+
+  /** Registers a task. If another app of the same origin has another form of it, stops the tasks of the older app. */
+  add(task: RepeatedWork): void {
+    this.#tasks.add(task)
+    busyApps.add(this)
+    void task.ended.then(() => {
+      this.#tasks.delete(task)
+      if (this.#tasks.size === 0) busyApps.delete(this)
+    })
+    for (const other of busyApps) {
+      if (other === this || !other.#conflictsWith(task, this.#origin)) continue
+      const older = other.#number < this.#number ? other : this
+      for (const outdated of older.#tasks) void outdated.stop()
+      warn(
+        'CONCLAVE_RELOADED',
+        `The tasks of an app at ${this.#origin.path} were stopped, as after a hot reload. A newer app of this process runs ${task.name} with another function or schedule. If both apps are intended, give each join() its own id`,
+      )
+    }
+  }
+
+  #conflictsWith(task: RepeatedWork, { source, path, id }: Origin): boolean {
+    const own = this.#origin
+    if (own.source !== source || own.path !== path || own.id !== id) return false
+    return [...this.#tasks].some(
+      (one) => one.name === task.name && !one.isStopped && one.differsFrom(task),
     )
   }
-  running.set(name, named.set(task, origin))
-  void task.ended.then(() => {
-    named.delete(task)
-    if (named.size === 0) running.delete(name)
-  })
 }

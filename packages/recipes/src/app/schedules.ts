@@ -209,7 +209,7 @@ function beginRuns(
   const nameOf = (key?: string): string => (key === undefined ? what : runName(name, key))
   checkOptions(options, optionKeys, what)
   // The interval is a dummy, since each schedule has its own timing. `checkSchedule` only validates the options here.
-  const { missed, maxLateMs } = checkSchedule({ everyMs: 1_000 }, options, clock)
+  const { missed, maxLateMs, keepsSkips } = checkSchedule({ everyMs: 1_000 }, options, clock)
   const monitor = new ScheduleMonitor(clock, (error, key) =>
     reconnecting.onError(error, nameOf(key)),
   )
@@ -219,6 +219,7 @@ function beginRuns(
       ...checkRules({ ...options, historySize: options.historySize ?? 3 }),
       missed,
       maxLateMs,
+      keepsSkips,
     },
     concurrency: integerOption(options.concurrency ?? 10, 'concurrency', concurrencyBounds),
     runner: { id, clock, entropy },

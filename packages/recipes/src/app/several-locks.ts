@@ -43,20 +43,21 @@ export async function takeAll(
     } catch (error) {
       // After a lost lock, start over. If the caller has cancelled as well, the next round rejects.
       if (!lost.aborted) {
-        await releaseAll(locks)
+        await releaseAll([...locks.values()])
         throw error
       }
     } finally {
       lost.release()
     }
-    await releaseAll(locks)
+    await releaseAll([...locks.values()])
     if (!lost.aborted) return undefined
   }
 }
 
 /** Releases the locks together, so that the call waits once for a quorum. */
-export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void> {
-  await Promise.all(Array.from(locks.values(), (held) => held.release()))
+export function releaseAll(locks: readonly Held[]): Promise<unknown> {
+  const releases = locks.map((held) => held.release())
+  return releases.length === 1 && releases[0] !== undefined ? releases[0] : Promise.all(releases)
 }
 
 /**

@@ -13,6 +13,7 @@ import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
 import { stuckMs, type Problem, type WorkProblem } from '../support/problem.ts'
+import { unbound } from '../support/calls/binding.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
@@ -78,8 +79,8 @@ export interface RepeatedWorkOptions extends WorkOptions {
   /** Returns the statistics of a job. */
   readonly stats?: () => JobStats
   /**
-   * Values that all tasks of this name must share, such as the callback. A mismatch is reported, because each task
-   * would get only some of the runs.
+   * Set for a task that an app may have only once, such as a job: its callback and its schedule. They show whether a hot
+   * reload has replaced it.
    */
   readonly identity?: readonly unknown[]
 }
@@ -140,7 +141,7 @@ export class RepeatedWork {
     this.#problem = problem
     this.stats = stats
     this.identity = identity
-    this.ended = this.#repeat(work, isEndless)
+    this.ended = unbound(() => this.#repeat(work, isEndless))
       // A function can outlast its session.
       .then(() => this.supervisor.ended())
       .finally(() => this.#stopping.release())

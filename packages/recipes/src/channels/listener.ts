@@ -1,5 +1,6 @@
 /** Calls the callbacks of one subscriber: one call at a time, in order, and in the async context of its `subscribe`. */
 import { AsyncResource } from 'node:async_hooks'
+import { unbound } from '../support/calls/binding.ts'
 import type { Backlog, Waiting } from './backlog.ts'
 
 export interface Callbacks {
@@ -13,7 +14,7 @@ export class Listener {
   /** True before the first `resume`, and while the promise of a callback is pending. Only then is there a backlog. */
   isBusy = true
   readonly callbacks: Callbacks
-  readonly #context = new AsyncResource('conclave.listener')
+  readonly #context = unbound(() => new AsyncResource('conclave.listener'))
   readonly #backlog: Backlog
   readonly #onError: (error: unknown) => void
   #isStopped = false

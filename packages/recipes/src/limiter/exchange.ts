@@ -15,6 +15,7 @@ import { listen, orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
+import { unbound } from '../support/calls/binding.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { silenceError } from '../support/calls/wait-timeout.ts'
 import { Wakeup } from '../support/wakeup.ts'
@@ -203,7 +204,8 @@ export class Exchange {
     // Set `maxAgeMs` only once the longest window is known. Otherwise a new process would shorten the retention.
     const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
-    const published = this.#location.topic(options).publish(message, { timeoutMs })
+    // The message has the takes of all callers.
+    const published = unbound(() => this.#location.topic(options).publish(message, { timeoutMs }))
     return { published, keyCount: deltas.length }
   }
 

@@ -17,6 +17,7 @@ import {
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { lostError } from '../support/ownership/lost-error.ts'
 import { ownerSignalOf } from '../support/ownership/owner.ts'
 import { resumed } from '../support/ownership/ownership.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
@@ -154,7 +155,7 @@ export async function acquire(request: LockRequest, deadline: Deadline): Promise
 
 /** Options of the classes whose `run` calls a function. */
 export interface HolderOptions extends QueueOptions {
-  /** Called if a callback of `run` loses its lock or exceeds a time limit. Default: a warning of the process. */
+  /** Called if a callback of `run` exceeds a time limit, or ignores its signal. Default: a warning of the process. */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
 }
 
@@ -205,7 +206,10 @@ export class LockSide {
     } as const
     const ending = await attempt(supervisor, invocation, () => fn(held))
     await held.release()
-    return resultOf(ending)
+    const result = resultOf(ending)
+    const loss = await held.findLoss()
+    if (loss !== undefined) throw lostError(name, loss.cause, result)
+    return result
   }
 
   #deadline(call: Call): Deadline {

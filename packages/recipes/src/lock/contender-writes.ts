@@ -62,8 +62,8 @@ export async function enter(
 }
 
 /**
- * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` if the
- * contender had created the queue, and somebody else has deleted the contender's znode.
+ * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` if
+ * somebody else has deleted it.
  */
 export async function leave(
   queue: ContenderQueue,
@@ -93,7 +93,7 @@ export async function leave(
     return codeOf(error)
   })
   local.listing?.remove(path)
-  return isFirst && failure === 'NO_NODE' && !mayHaveDeletedIt ? 'gone' : undefined
+  return failure === 'NO_NODE' && !mayHaveDeletedIt ? 'gone' : undefined
 }
 
 /** Creates the queue's znode with its first contender. Returns `undefined` if the queue exists. */

@@ -1,6 +1,8 @@
 /** An acquired lock: its signal, its fencing token and its release. contend.ts acquires it. */
+import { CoordinationError, type Session } from '@conclave/core'
 import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
+import { codeOf } from '../support/error-codes.ts'
 import { enumerableGetters, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
 import type { Ownership } from '../support/ownership/ownership.ts'
 import type { LockNode, Acquisition } from './lock-node.ts'
@@ -17,6 +19,14 @@ export interface HeldLock extends Owner, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>
 }
 
+/** How long a call waits for a suspended session to show that it still had the lock. */
+const confirmationMs = 1_000
+
+/** Why an owner may not have been the only one. */
+interface Loss {
+  readonly cause: unknown
+}
+
 export class Holding implements HeldLock {
   static readonly #getters = enumerableGetters(this.prototype, ['signal', 'token', 'proof'])
   readonly #acquisition: Acquisition
@@ -24,6 +34,8 @@ export class Holding implements HeldLock {
   readonly #ownership: Ownership
   #released: Promise<void> | undefined
   #onRelease: (() => void) | undefined
+  /** What spoke for a loss when the release began. */
+  #doubt: Loss | undefined
 
   constructor(acquisition: Acquisition, node: LockNode, ownership: Ownership) {
     this.#acquisition = acquisition
@@ -49,14 +61,27 @@ export class Holding implements HeldLock {
     return this.#ownership.ending
   }
 
-  /** True once the release has found that somebody else had deleted the znode. */
-  get wasDeleted(): boolean {
-    return this.#node.wasDeleted
+  /** The session that has the znode. */
+  get session(): Session {
+    return this.#node.queue.session
   }
 
-  /** Aborts when the session has ended, and the znode with it. */
-  get sessionAlive(): AbortSignal {
-    return this.#node.queue.session.alive
+  /** False if `findLoss` would find nothing. It saves most calls a promise. */
+  get mayBeLost(): boolean {
+    return (
+      (this.#isReleased() ? this.#doubt : this.#findDoubt()) !== undefined || this.#node.wasDeleted
+    )
+  }
+
+  /**
+   * Finds out whether the lock was lost before its release, or up to now if it is not released. An aborted signal proves
+   * no loss: a session that was only suspended has kept its znode.
+   */
+  async findLoss(): Promise<Loss | undefined> {
+    if (!this.#isReleased()) return this.#findDoubt()
+    const doubt = this.#doubt
+    if (doubt === undefined) return this.#findDeletion()
+    return codeOf(doubt.cause) === 'NO_NODE' ? doubt : this.#confirm(doubt)
   }
 
   /** Links the signal to an enclosing owner's signal, if there is one. The lock is still held until `release`. */
@@ -110,7 +135,37 @@ export class Holding implements HeldLock {
     return this.#released !== undefined
   }
 
+  #findDoubt(): Loss | undefined {
+    const { ending } = this
+    const isRevoked = ending.aborted && ending.why === 'lost' && codeOf(ending.reason) === 'NO_NODE'
+    if (isRevoked) return { cause: ending.reason }
+    // A valid lease proves that the session has lived all the time.
+    const certain = this.session.certain()
+    return certain.aborted ? { cause: certain.reason } : undefined
+  }
+
+  #findDeletion(): Loss | undefined {
+    if (!this.#node.wasDeleted) return undefined
+    const { path } = this.#ownership.proof
+    return { cause: new CoordinationError('NO_NODE', 'somebody deleted its znode', { path }) }
+  }
+
+  /** The lock was held throughout if its session lives to delete the znode itself. */
+  async #confirm(doubt: Loss): Promise<Loss | undefined> {
+    const { session, clock } = this.#node.queue
+    const { what, timeoutMs = Infinity } = this.#acquisition
+    const limits = { timeoutMs: Math.min(timeoutMs, confirmationMs) }
+    const left = this.#node.leave().then(
+      () => true,
+      () => false,
+    )
+    const hasLeft = await new Deadline(limits, clock, what).awaitAtMost(left)
+    if (session.alive.aborted) return { cause: session.alive.reason }
+    return hasLeft === true ? this.#findDeletion() : doubt
+  }
+
   async #release(): Promise<void> {
+    this.#doubt = this.#findDoubt()
     // Abort the signal first: the next owner must not start before this one has been told to stop.
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()

@@ -70,7 +70,7 @@ export class Lock {
 
   /**
    * Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. Returns what `fn` returns. `timeoutMs`
-   * limits the wait, and `maxRunMs` the function.
+   * limits the wait, and `maxRunMs` the function. Rejects with `LOCK_LOST` if the lock was lost meanwhile.
    */
   run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: HoldCall): Promise<T> {
     return this.#side.run(fn, call)

@@ -58,6 +58,8 @@ async function addAll(
   // outcome.
   async function finish(present: Session): Promise<void> {
     try {
+      // The sum in doubt has an addition that was cancelled, perhaps because its owner's session has ended.
+      if (taken.some(({ call }) => call.isSettled)) await writer.withdraw(present, change, '0')
       await writer.write(present, change, signal)
     } catch (error) {
       if (isEnding(error) || present.alive.aborted) throw error

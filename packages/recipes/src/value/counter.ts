@@ -53,7 +53,8 @@ export class Counter {
 
   /**
    * Adds an integer, which can be negative, and returns the new count. Each call counts once, even if a reply is lost.
-   * Rejects with outcome `unknown` only if the caller cancels, or if the session of a standalone counter ends.
+   * Rejects with outcome `unknown` only if the caller cancels, or if the session ends of a standalone counter, or of the
+   * owner that calls.
    */
   async add(by = 1, call?: Call): Promise<number> {
     if (!Number.isSafeInteger(by)) {

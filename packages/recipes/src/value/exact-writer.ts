@@ -20,6 +20,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Backoff } from '../support/backoff.ts'
+import { retry } from '../support/writes/retry.ts'
 import { Turn } from '../support/writes/turns.ts'
 
 /** The backoff after a conflict with another writer. */
@@ -140,6 +141,22 @@ export class ExactWriter {
     }
   }
 
+  /**
+   * Makes sure that `write` does not send the change's write in doubt again: unless that was applied, it never will be.
+   * `emptyText` means the same as a missing znode.
+   */
+  async withdraw(session: Session, { inDoubt }: TextChange, emptyText: string): Promise<void> {
+    if (inDoubt === undefined) return
+    const outdate = async (): Promise<void> => {
+      const value = await session.find(this.#path, { read: 'linearizable' })
+      if (!isSameVersion(value, inDoubt.before.value)) return
+      if (value === undefined) await session.create(this.#path, emptyText, { parents: true })
+      else await session.set(this.#path, value.data, { version: value.stat.version })
+    }
+    const dependencies = { session, clock: this.#clock, entropy: this.#entropy }
+    await retry(dependencies, outdate, { onConflict: 'retry' })
+  }
+
   /** Resolves an earlier write that is in doubt, or else commits the change. Returns `undefined` to try again. */
   async #attempt(
     session: Session,
@@ -177,11 +194,8 @@ export class ExactWriter {
     const { text, before } = inDoubt
     const known = readWriters(writers?.data)
     if (known.get(this.#name.id) === this.#change) return text
-    const isUnchanged =
-      value?.stat.czxid === before.value?.stat.czxid &&
-      value?.stat.version === before.value?.stat.version
     // The write may still be in flight. Resending is safe: the version check lets only one copy succeed.
-    if (isUnchanged) return undefined
+    if (isSameVersion(value, before.value)) return undefined
     const laterCount = (writers?.stat.version ?? 0) - (before.writers?.stat.version ?? 0)
     // So many others have written since that this writer's line may have been dropped from `writers`.
     if (!known.has(this.#name.id) && known.size >= maxWriters && laterCount > maxWriters) {
@@ -244,6 +258,10 @@ export class ExactWriter {
 /** Returns the text of a znode. */
 export function textOf(znode: ReadResult | undefined): string | undefined {
   return znode === undefined ? undefined : new TextDecoder().decode(znode.data)
+}
+
+function isSameVersion(one: ReadResult | undefined, other: ReadResult | undefined): boolean {
+  return one?.stat.czxid === other?.stat.czxid && one?.stat.version === other?.stat.version
 }
 
 /**

@@ -19,7 +19,10 @@ const calls: Record<string, (app: App, call: Call) => Promise<unknown>> = {
   semaphore: (app, call) => app.semaphore('a', 2, () => 1, call),
   once: (app, call) => app.once('a', () => 1, call),
   barrier: (app, call) => app.barrier('a', 1, call),
-  runNow: (app, call) => app.schedule('a', '@daily', () => 1).runNow(call),
+  runNow: async (app, call) => {
+    await using job = app.schedule('a', '@daily', () => 1)
+    await job.runNow(call)
+  },
   'plans.set': (app, call) => app.schedules('a').set('b', '@daily', call),
   'plans.list': (app, call) => app.schedules('a').list(call),
   'plans.delete': (app, call) => app.schedules('a').delete('b', call),

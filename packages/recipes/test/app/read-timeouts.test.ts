@@ -5,7 +5,8 @@ import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
 const read = 'linearizable'
-const job = (app: App) => app.schedule('j', '0 0 1 1 *', () => undefined)
+let jobCount = 0
+const job = (app: App) => app.schedule(`j${(jobCount += 1)}`, '0 0 1 1 *', () => undefined)
 const reads: Record<string, (app: App, call: ReadOptions) => Promise<unknown>> = {
   'counter.get': (app, call) => app.counter('c').get(call),
   holder: (app, call) => app.holder('l', { ...call, read }),

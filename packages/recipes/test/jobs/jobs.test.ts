@@ -68,7 +68,7 @@ describe('once of an app', () => {
     await Promise.all([one.app.close(), two.app.close()])
   })
 
-  test('timeoutMs does not limit how long a result waits for the next session', async () => {
+  test('timeoutMs ends the call of a lost run, whose result the next session still stores', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group, 1)
     const migrate = async (): Promise<string> => {
@@ -82,7 +82,9 @@ describe('once of an app', () => {
     await group.advance(5_000)
     group.heal()
 
-    expect(await result).toBe('migrated')
+    await expect(result).rejects.toMatchObject({ code: 'LOCK_LOST', result: 'migrated' })
+    await group.advance(30_000)
+    expect(await app.once('k', () => 'again')).toBe('migrated')
     await app.close()
   })
 

@@ -92,15 +92,15 @@ test.each<[string, (app: App, fn: typeof serve) => { stop(): Promise<void> }]>([
   ['schedules', (app, fn) => app.schedules('a', fn)],
   ['lead', (app, fn) => app.lead('a', fn)],
   ['partitions', (app, fn) => app.partitions('a', { count: 1 }, fn)],
-])('%s reports a second function of a name, unless the first is stopped', async (_, begin) => {
+])('%s refuses a second task of a name, unless the first is stopped', async (_, begin) => {
   await using group = await ensemble({ peers: 1 })
   const { app, errors } = await memberOf(group)
   void begin(app, (owner) => serve(owner)).stop()
   begin(app, serve)
-  expect(errors).toEqual([])
-  begin(app, (owner) => serve(owner))
 
-  expect(errors.map(String)).toEqual([expect.stringContaining('a was started twice')])
+  expect(() => begin(app, serve)).toThrow('a was started twice')
+  await group.advance(1_000)
+  expect([errors, app.health().works.length]).toEqual([[], 1])
 })
 
 describe('a record of once', () => {

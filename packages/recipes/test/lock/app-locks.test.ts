@@ -48,7 +48,7 @@ describe('a lock of several names', () => {
     await group.advance(100)
     await held.release()
 
-    expect(await both).toBe(false)
+    await expect(both).rejects.toMatchObject({ code: 'LOCK_LOST', result: false })
   })
 
   test('refuses bad names before it takes a lock', async () => {

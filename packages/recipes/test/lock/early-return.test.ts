@@ -132,7 +132,7 @@ describe('a call that returns before its release', () => {
     expect([await settlesSoon(group, closed), errors]).toEqual([false, []])
     resume()
     await closed
-    expect(errors).toMatchObject([{ code: 'NO_NODE', outcome: 'unknown' }])
+    expect(errors).toMatchObject([{ code: 'LOCK_LOST', outcome: 'unknown' }])
   })
 })
 

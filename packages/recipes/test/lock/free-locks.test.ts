@@ -63,53 +63,54 @@ describe('free locks', () => {
 })
 
 describe('the znode of a free lock is deleted', () => {
+  const lost = { code: 'LOCK_LOST', outcome: 'unknown', cause: { code: 'NO_NODE' } }
+
   test('a function that has read its signal is aborted at once', async () => {
     await using group = await ensemble({ peers: 1 })
     const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
-    const seen = await app.lock('a', async ({ signal }) => {
+    const seen = app.lock('a', async ({ signal }) => {
       const beganMs = group.nowMs
       await other.app.forceRelease('a')
       await group.advance(1)
       return { isAborted: signal.aborted, isEarly: group.nowMs - beganMs < 50 }
     })
 
-    expect(seen).toEqual({ isAborted: true, isEarly: true })
+    await expect(seen).rejects.toMatchObject({ result: { isAborted: true, isEarly: true } })
   })
 
   test('a function that reads its signal late finds it aborted', async () => {
     await using group = await ensemble({ peers: 1 })
     const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
-    const isAborted = await app.lock('a', async (held) => {
+    const isAborted = app.lock('a', async (held) => {
       await other.app.forceRelease('a')
       await group.advance(1)
       return held.signal.aborted
     })
 
-    expect(isAborted).toBe(true)
+    await expect(isAborted).rejects.toMatchObject({ result: true })
   })
 
-  test('a function that ends before the event arrives is reported once', async () => {
+  test('a function that ends before the event arrives fails its call', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await lockerOf(group)
     const session = await app.session()
-    await app.lock('a', ({ proof }) => void session.delete(proof.path))
+    const call = app.lock('a', ({ proof }) => void session.delete(proof.path))
 
-    expect(errors).toMatchObject([{ code: 'NO_NODE', outcome: 'unknown' }])
+    await expect(call).rejects.toMatchObject(lost)
+    expect(errors).toEqual([])
   })
 
-  test.each([0, 100])(
-    'a function that ignores its signal for %i ms is reported once',
-    async (ms) => {
-      await using group = await ensemble({ peers: 1 })
-      const [{ app, errors }, other] = [await lockerOf(group), await memberOf(group)]
-      await app.lock('a', async () => {
-        await other.app.forceRelease('a')
-        await group.advance(ms)
-      })
+  test.each([0, 100])('a function that ignores its signal for %i ms fails its call', async (ms) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app, errors }, other] = [await lockerOf(group), await memberOf(group)]
+    const call = app.lock('a', async () => {
+      await other.app.forceRelease('a')
+      await group.advance(ms)
+    })
 
-      expect(errors).toMatchObject([{ code: 'NO_NODE', outcome: 'unknown' }])
-    },
-  )
+    await expect(call).rejects.toMatchObject(lost)
+    expect(errors).toEqual([])
+  })
 
   test('a function that ignores its signal is abandoned in time', async () => {
     await using group = await ensemble({ peers: 1 })

@@ -29,15 +29,14 @@ test('each kind of lock has a try', async () => {
 test('forceRelease removes all readers, and no waiter', async () => {
   await using group = await ensemble({ peers: 1 })
   const [a, b] = [await memberOf(group, { id: 'a' }), await memberOf(group, { id: 'b' })]
-  const readers = [a, b].map(({ app }) => app.readLock('x', serve))
+  const readers = [a, b].map(({ app }) => app.readLock('x', serve).catch((error: unknown) => error))
   await group.advance(100)
   const writer = b.app.acquire('x')
   await group.advance(100)
 
   expect((await b.app.forceRelease('x')).map(({ id }) => id).sort()).toEqual(['a', 'b'])
-  await Promise.all(readers)
+  expect(await Promise.all(readers)).toMatchObject([{ code: 'LOCK_LOST' }, { code: 'LOCK_LOST' }])
   expect(await a.app.holder('x')).toMatchObject({ id: 'b', token: (await writer).token })
-  expect(a.errors).toMatchObject([{ code: 'NO_NODE' }])
   expect([await a.app.holder('free'), await a.app.forceRelease('free')]).toEqual([undefined, []])
 })
 

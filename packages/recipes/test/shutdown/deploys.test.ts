@@ -185,6 +185,7 @@ describe('a run that ends within the grace', () => {
 
 test.each([
   ['a leader', { attempts: 3 }, 'interrupted'],
+  ['a leader that has returned at once', { attempts: 3 }, 'interrupted'],
   ['a partition', { attempts: 3 }, 'interrupted'],
   ['a leader', undefined, 'done'],
   ['nothing', { attempts: 3 }, 'done'],
@@ -194,6 +195,7 @@ test.each([
     await using group = await ensemble({ peers: 1 })
     const [{ app }, other] = [await memberOf(group), await memberOf(group)]
     if (beside === 'a leader') app.lead('a', serve)
+    if (beside.endsWith('at once')) app.lead('a', ignore)
     if (beside === 'a partition') app.partitions('a', { count: 1 }, serve)
     const at = new Date(group.clock.now() + 9_000)
     app.schedule('a', at, () => group.clock.sleep(3_000), { retry })

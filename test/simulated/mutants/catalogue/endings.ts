@@ -68,11 +68,41 @@ export const endingMutants: readonly Mutant[] = [
     simulated,
   ),
   mutant(
+    'X2260',
+    'a callback writes in the next session',
+    {
+      file: 'support/calls/binding.ts',
+      from: 'one.isRunning && this.#sessions.has(one.session)',
+      to: 'one.isRunning && !one.session.alive.aborted',
+    },
+    failing('test/simulated/recipes/seeds.long.test.ts', 'invoices keeps its invariant'),
+  ),
+  mutant(
+    'X2261',
+    'a counter sends the addition of a lost owner again',
+    {
+      file: 'value/additions.ts',
+      from: 'if (taken.some(({ call }) => call.isSettled))',
+      to: 'if (taken.length === 0)',
+    },
+    unit('app/binding.long', 'that is in doubt is not sent again'),
+  ),
+  mutant(
+    'X2262',
+    'a lock that was lost is a success',
+    {
+      file: 'lock/held-lock.ts',
+      from: 'this.#doubt = this.#findDoubt()',
+      to: 'this.#doubt = undefined',
+    },
+    unit('lock/lost-locks', 'rejects with the result if its session has ended'),
+  ),
+  mutant(
     'X304',
-    'a lock that was lost is a success, and nobody is told',
+    'a handle was lost, and nobody is told',
     {
       file: 'support/ownership/attempt.ts',
-      from: "abort === 'lost' && (kind === 'call' || kind === 'handle')",
+      from: "abort === 'lost' && (kind === 'handle' || rerun !== undefined)",
       to: 'false',
     },
     simulated,

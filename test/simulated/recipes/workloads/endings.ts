@@ -3,7 +3,7 @@
  *
  * - Every scheduled time of a job and of a stored schedule is displaced by a run, or ends as done, or as a loss that is recorded and reported. A run that
  *   counts as done has done all of its work.
- * - Every call of a lock or of `once` settles in bounded time after its function has ended. One that was lost is reported.
+ * - Every call of a lock or of `once` settles in bounded time after its function has ended. A handle that was lost is reported.
  */
 import {
   JobControl,
@@ -119,7 +119,6 @@ async function call(ledger: Ledger, { clock, random, isBlocked }: Member, app: A
     await clock.sleep(random.pick([10, 1_000, 4_000]))
     // A `once` that has seen an abort is interrupted, and its call continues.
     if (isOnce && owner.signal.aborted) return
-    wasLost = owner.signal.aborted
     requireSettling().catch(() => undefined)
   }
   const requireSettling = async (): Promise<void> => {
@@ -140,14 +139,15 @@ async function call(ledger: Ledger, { clock, random, isBlocked }: Member, app: A
     async () => {
       await using held = await app.acquire(name, options)
       await fn(held)
+      wasLost = held.signal.aborted
     },
   ]
   await random
     .pick(calls)()
     .catch((error: unknown) => {
       run.require(
-        (error as { code?: string }).code === 'TIMEOUT',
-        `only a timeout ends a call, not ${String(error)}`,
+        ['TIMEOUT', 'LOCK_LOST'].includes((error as { code: string }).code),
+        `only a timeout or a loss fails a call, not ${String(error)}`,
       )
     })
   settled.abort()

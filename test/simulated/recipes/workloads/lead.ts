@@ -27,8 +27,16 @@ export const recipe: Recipe = (run) => {
     requireOne()
     all.delete(owner)
   }
+  const isLedAfterFaults = (): boolean =>
+    (hasLedAfterFaults ||= [...(owners.get('leadership') ?? [])].some(
+      ({ signal }) => !signal.aborted,
+    ))
   const work = async (member: Member, app: App): Promise<void> => {
-    app.lead('poller', (leadership) => own(member, 'leadership', leadership))
+    app.lead('poller', async (leadership) => {
+      await own(member, 'leadership', leadership)
+      // A function that returns at once leads on, so it is an owner until its signal aborts.
+      owners.get('leadership')?.add(leadership)
+    })
     while (!member.quiet.aborted) {
       const timeoutMs = member.random.pick([50, 1_000, 30_000])
       try {
@@ -40,8 +48,8 @@ export const recipe: Recipe = (run) => {
     }
     const untilMs = run.clock.now() + settleMs
     await app.lock('a/b', (held) => own(member, 'lock', held), { timeoutMs: settleMs })
-    while (!hasLedAfterFaults && run.clock.now() < untilMs) await run.clock.sleep(100)
-    run.require(hasLedAfterFaults, 'somebody leads after the faults')
+    while (!isLedAfterFaults() && run.clock.now() < untilMs) await run.clock.sleep(100)
+    run.require(isLedAfterFaults(), 'somebody leads after the faults')
   }
   return {
     work: async (member) => {

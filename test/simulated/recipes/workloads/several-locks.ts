@@ -51,7 +51,8 @@ export const recipe: Recipe = (run) => {
     const timeoutMs = random.pick([50, 2_000, undefined])
     return app.lock(names, fn, { timeoutMs, reentrant }).catch((error: unknown) => {
       const { code } = error as { code?: string }
-      run.require(code === 'TIMEOUT', `only a timeout ends a wait, not ${String(error)}`)
+      const isExpected = code === 'TIMEOUT' || code === 'LOCK_LOST'
+      run.require(isExpected, `only a timeout or a loss fails a call, not ${String(error)}`)
     })
   }
   return {

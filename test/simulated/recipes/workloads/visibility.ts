@@ -60,7 +60,10 @@ export const recipe: Recipe = (run) => {
       const [value, cache] = [await app.value('n', { initial: 0 }), await app.cache('/app/batch')]
       const replica = { app, value, cache }
       replicas.set(member.id, replica)
-      app.lead('l', (leadership) => own(member, 'the leadership', leadership))
+      // It lasts a second, so that its return resigns.
+      app.lead('l', (leadership) =>
+        Promise.all([own(member, 'the leadership', leadership), clock.sleep(1_000)]),
+      )
       app.partitions('p', { count: 1 }, (owner) => own(member, 'the partition', owner))
       app.schedule('j', { everyMs: 8_000 }, (job) => own(member, 'the job', job))
       while (!member.quiet.aborted) {

@@ -93,7 +93,9 @@ function hold(): void {
   const holding = app.lock('long', async (held) => {
     while (reportOwned('long-lock', held)) await sleep(100)
   })
-  holding.catch((error: unknown) => reportError('failure', error))
+  holding.catch((error: unknown) => {
+    if ((error as { code?: string }).code !== 'LOCK_LOST') reportError('failure', error)
+  })
 }
 
 /** Reads its own `/metrics`, which works on a machine that is cut off too. */

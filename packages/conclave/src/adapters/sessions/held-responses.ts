@@ -1,12 +1,16 @@
 /**
  * Holds back a response of express-session until its session is saved or destroyed. That package sends the headers while
- * it writes, and a browser follows a redirect at once, perhaps to another replica.
+ * it writes, and a browser follows a redirect at once, perhaps to another replica. It also completes the response if the
+ * write fails, so this file breaks the response off then.
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 
 /** How many holds each socket has, and what frees it. */
 const held = new WeakMap<Socket, { count: number; free(): void }>()
+
+/** Whether the last write of a response's session has failed. A response gets an entry at its first failure. */
+const hasFailed = new WeakMap<ServerResponse, boolean>()
 
 export class HeldResponses {
   /** The responses in flight, by the id of their session. `destroy` gets nothing but that id. */
@@ -30,12 +34,16 @@ export class HeldResponses {
   /** Holds the response of this session's request until the write has settled. */
   whileSaving<T>(session: object, write: Promise<T>): Promise<T> {
     this.track(session)
-    return holdUntil(write, [responseOf(session)])
+    const response = responseOf(session)
+    return holdUntil(write, response === undefined ? [] : [response])
   }
 
   /** Holds the responses of all requests that have this session until the write has settled. */
   whileDestroying<T>(id: string, write: Promise<T>): Promise<T> {
-    return holdUntil(write, [...(this.#byId.get(id) ?? [])])
+    const responses = [...(this.#byId.get(id) ?? [])]
+    // A response that has begun, such as a stream of events, is not the answer to this logout.
+    const unbegun = responses.filter((response) => socketOf(response) !== undefined)
+    return holdUntil(write, unbegun)
   }
 }
 
@@ -50,14 +58,35 @@ function socketOf(response: Partial<ServerResponse> | undefined): Socket | undef
   return typeof socket?.cork === 'function' && !socket.destroyed ? socket : undefined
 }
 
-function holdUntil<T>(
-  write: Promise<T>,
-  responses: readonly (ServerResponse | undefined)[],
-): Promise<T> {
+async function holdUntil<T>(write: Promise<T>, responses: readonly ServerResponse[]): Promise<T> {
   const releases = responses.flatMap((response) => socketOf(response) ?? []).map(hold)
-  return write.finally(() => {
+  for (const response of responses) if (hasFailed.has(response)) hasFailed.set(response, false)
+  try {
+    return await write
+  } catch (error) {
+    for (const response of responses) refuseSuccess(response)
+    throw error
+  } finally {
     for (const release of releases) release()
-  })
+  }
+}
+
+/**
+ * Breaks off a response that has begun. The handler of any other gets the error, and may still answer with a failure, or
+ * write again.
+ */
+function refuseSuccess(response: ServerResponse): void {
+  // Socket.IO passes a stand-in for a response, and keeps its request after the end.
+  if (typeof response.destroy !== 'function' || response.writableFinished) return
+  if (response.headersSent) return void response.destroy()
+  if (!hasFailed.has(response)) {
+    const writeHead = response.writeHead.bind(response)
+    response.writeHead = (status: number, ...rest: unknown[]) => {
+      if (status < 400 && hasFailed.get(response) === true) response.destroy()
+      return Reflect.apply(writeHead, undefined, [status, ...rest]) as ServerResponse
+    }
+  }
+  hasFailed.set(response, true)
 }
 
 /** Makes the socket buffer what is written to it, until the returned function is called. */

@@ -14,6 +14,7 @@ import {
   encodeName,
   Group,
   systemClock,
+  unbound,
   type App,
   type AppHealth,
   type Member,
@@ -208,7 +209,12 @@ export class Link {
     return carrier
   }
 
+  /** This server's own sockets get a broadcast in any case, so it does not depend on the ownership of its caller. */
   #publish(bytes: Buffer, to: string | null): Promise<boolean> {
+    return unbound(() => this.#publishParts(bytes, to))
+  }
+
+  #publishParts(bytes: Buffer, to: string | null): Promise<boolean> {
     const carrier = this.#carrier
     if (carrier instanceof DirectCarrier)
       return carrier.publish([this.id, to, 0, 1, bytes], to).then(this.#onSent, this.#onFailed)

@@ -5,7 +5,8 @@
  * not stored, the next session stores it. That is safe as long as no other member has begun.
  *
  * A caller whose function has returned a value waits until it is stored, for at most another `timeoutMs`, because a
- * rerun elsewhere could produce a different value. Other callers stop waiting when the session's lease lapses.
+ * rerun elsewhere could produce a different value. So does one whose function has returned without a valid lease, to learn
+ * whether another member has taken over. Other callers stop waiting when the session's lease lapses.
  *
  * A durable call waits for the bucket twice: between its claim and the function, and before it returns a result.
  *
@@ -23,10 +24,12 @@ import {
 } from '../../support/abort-signals.ts'
 import { decodeJson, jsonFields } from '../../support/encoding/json-text.ts'
 import { attempt, type Ending } from '../../support/ownership/attempt.ts'
+import type { Binding } from '../../support/calls/binding.ts'
 import { caughtUp } from '../../support/ownership/copies.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { BeginWait, Holder } from '../../support/calls/long-waits.ts'
+import { lostError } from '../../support/ownership/lost-error.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 import { isUnsaved, SaveWait } from '../../support/calls/save-wait.ts'
@@ -62,6 +65,8 @@ interface Unstored<T> {
   readonly storing: LinkedSignal
   /** Set if the caller gets the outcome only after the bucket has it. */
   readonly saving?: SaveWait | undefined
+  /** Set if the function has returned without a valid lease. The caller gets this, unless the outcome is stored. */
+  readonly lost?: Outcome<T> | undefined
 }
 
 /** The dependencies of a call, from an `App` or a standalone `Once`. */
@@ -74,6 +79,8 @@ export interface OnceContext {
   /** Has the same effect as the caller's signal. */
   readonly closing?: Abortable
   readonly beginWait?: BeginWait
+  /** Set if an owner's callback makes the call. It must not begin a run in a later session than its own. */
+  readonly caller?: Binding | undefined
 }
 
 export class OnceRun<T> {
@@ -152,7 +159,7 @@ export class OnceRun<T> {
   /** Stores the outcome of the last run, if that is pending. */
   async #store(znode: RunZnode): Promise<Outcome<T> | undefined> {
     if (this.#unstored === undefined) return undefined
-    const { run, stored, outcome, storing, saving } = this.#unstored
+    const { run, stored, outcome, storing, saving, lost } = this.#unstored
     const isStored = await znode.end(run, stored)
     // `#unstored` outlasts this wait: if a restore loses the result, the next session stores it again.
     if (isStored && saving !== undefined) await saving.in(znode.session, [storing, this.#cancelled])
@@ -162,8 +169,8 @@ export class OnceRun<T> {
     this.#unstored = undefined
     if (!isStored && this.#hasReturnedEarly)
       throw new Error('another member has begun to run it again')
-    // After an interruption, or if another member has begun, the record decides how the call ends.
-    return isStored ? outcome : undefined
+    // After an interruption, or if another member has begun only after the function, the record decides how the call ends.
+    return isStored ? outcome : lost
   }
 
   /**
@@ -171,6 +178,7 @@ export class OnceRun<T> {
    * decides the call. Otherwise returns `undefined`, and the caller loops to store the result or to read again.
    */
   async #waitAndRun(session: Session, znode: RunZnode): Promise<Outcome<T> | undefined> {
+    this.#context.caller?.throwIfLost()
     const found = await this.#deadline.during((signal) => this.#begin(session, znode, signal))
     if (found === undefined) return undefined
     const { durable } = this.#call
@@ -348,10 +356,12 @@ export class OnceRun<T> {
     const isFinal =
       ending.state === 'done' || (ending.state === 'failed' && this.#call.failed === 'keep')
     const saving = this.#call.durable && isFinal ? this.#saveWait() : undefined
-    this.#unstored = { run, ...ended, storing: link(), saving }
+    const certain = session.certain()
+    const isInDoubt = ending.state === 'done' && certain.aborted
+    const lost = isInDoubt ? { error: lostError(name, certain.reason, ending.value) } : undefined
+    this.#unstored = { run, ...ended, storing: link(), saving, lost }
     if (saving !== undefined) this.#limitSaving(saving, this.#unstored.storing)
-    else if (ended.outcome !== undefined)
-      this.#limitStoring(session, ended.outcome, this.#unstored.storing)
+    else if (ended.outcome !== undefined) this.#limitStoring(session, ended.outcome, this.#unstored)
   }
 
   /** Rejects the call if its outcome is not saved in time. The outcome is still stored. */
@@ -367,14 +377,14 @@ export class OnceRun<T> {
   }
 
   /** Returns the outcome to the caller early if it cannot be stored in time. */
-  #limitStoring(session: Session, outcome: Outcome<T>, storing: LinkedSignal): void {
+  #limitStoring(session: Session, outcome: Outcome<T>, { storing, lost }: Unstored<T>): void {
     const { timeoutMs = Infinity } = this.#call
     const returnEarly = (): void => {
       this.#hasReturnedEarly = true
-      this.#settleCaller(outcome)
+      this.#settleCaller(lost ?? outcome)
     }
     if (timeoutMs !== Infinity) after(this.#context.runner.clock, timeoutMs, storing, returnEarly)
-    if ('value' in outcome && outcome.value !== undefined) return
+    if (lost !== undefined || ('value' in outcome && outcome.value !== undefined)) return
     const certain = session.certain()
     if (certain.aborted) returnEarly()
     else storing.onRelease(listen(certain, returnEarly))

@@ -91,8 +91,16 @@ export function nextAttempt(
   }
   if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs })
   const { owedMs = -Infinity } = stored
-  const isOwed = owedMs > skippedMs && owedMs === times.upTo(nowMs)
-  const next = nextRun(isOwed ? { ...schedule, maxLateMs: Infinity } : schedule, coveredMs, nowMs)
+  const latestMs = times.upTo(nowMs) ?? Infinity
+  const isOwed = owedMs > skippedMs && owedMs === latestMs
+  const staysSkipped =
+    schedule.keepsSkips === true && latestMs <= Math.max(skippedMs, details.resumedMs ?? -Infinity)
+  const policy = {
+    times,
+    missed: staysSkipped ? 'skip' : schedule.missed,
+    maxLateMs: isOwed ? Infinity : schedule.maxLateMs,
+  }
+  const next = nextRun(policy, coveredMs, nowMs)
   // Do not report displaced times as missed if a later time runs now.
   const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
   const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)

@@ -29,7 +29,7 @@ export interface JobOptions extends RunOptions {
   /**
    * What happens to scheduled times at which no process was available, or the previous run had not ended. `skip`: they
    * do not run. `once`: the last one of them runs. `all`: each of them runs, one after the other. Default:
-   * `skip`.
+   * `once`, except for times during a pause; `skip` if `maxLateMs` is given.
    */
   readonly missed?: Missed | undefined
   /** With `skip`, how late a run may start before it is skipped, in ms. At least 1,000. Default: 60,000. */
@@ -161,11 +161,14 @@ export async function operate(
 
 /** Checks a job's timing and its rules for missed runs. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
 export function checkSchedule(when: When, options: JobOptions, clock: Clock): JobSchedule {
-  const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
+  const { timeZone, maxLateMs = 60_000 } = options
+  const keepsSkips = options.missed === undefined && options.maxLateMs === undefined
+  const { missed = keepsSkips ? 'once' : 'skip' } = options
   checkNewTiming(when, timeZone)
   return {
     times: scheduledTimes(when, timeZone, clock.now()),
     missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),
     maxLateMs: durationOption(maxLateMs, 'maxLateMs', 1_000, Number.MAX_SAFE_INTEGER),
+    keepsSkips,
   }
 }

@@ -51,7 +51,8 @@ export function scheduleStep(
   )
   const isSkipped = progress.skippedMs !== undefined && progress.skippedMs === times.upTo(nowMs)
   const maxLateMs = rules.maxLateMs + (isSkipped ? 0 : Math.max(0, nowMs - readyMs))
-  const next = nextAttempt({ times, missed: rules.missed, maxLateMs }, rules, progress, nowMs)
+  const { missed, keepsSkips } = rules
+  const next = nextAttempt({ times, missed, maxLateMs, keepsSkips }, rules, progress, nowMs)
   if (next.type === 'paused') return { type: 'wait', dueMs: Infinity }
   if (next.type === 'backoff') return { type: 'wait', dueMs: next.untilMs, isRetry: true }
   if (next.type === 'run' && (next.planned.attempt ?? 1) > 1) return { ...next, isRetry: true }

@@ -14,6 +14,8 @@ export interface JobSchedule {
   readonly missed: Missed
   /** With `skip`, a scheduled time still runs if it is at most this late. */
   readonly maxLateMs: number
+  /** True for the default policy. It is `once`, but `skip` for a time that was paused, or is recorded as skipped. */
+  readonly keepsSkips?: boolean | undefined
 }
 
 /** What a process does next: run the job for a scheduled time, or look again at a later time. */

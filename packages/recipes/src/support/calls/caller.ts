@@ -21,6 +21,15 @@ export class CallerValue<T> {
     return storage.run(new Map(storage.getStore()).set(this, value), fn)
   }
 
+  /** Calls `fn` without the value. */
+  without<Result>(fn: () => Result): Result {
+    const values = storage.getStore()
+    if (values?.has(this) !== true) return fn()
+    const others = new Map(values)
+    others.delete(this)
+    return storage.run(others, fn)
+  }
+
   end(): void {
     userCount -= 1
     if (userCount === 0) storage.disable()

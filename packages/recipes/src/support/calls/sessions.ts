@@ -12,6 +12,7 @@ import type { CloseInterruptions } from './close-interruptions.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import type { Bindings } from './binding.ts'
 import { asWaitTimeout, type StorageWitness } from './wait-timeout.ts'
 
 /** The backoff after a failure that leaves the session alive, such as `BUSY`. */
@@ -21,6 +22,8 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 export interface Sessions extends StorageWitness {
   /** Set for an app. */
   readonly interruptions?: CloseInterruptions
+  /** Set for an app. */
+  readonly bindings?: Bindings
   readonly clock: Clock
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */
@@ -38,7 +41,10 @@ export interface Sessions extends StorageWitness {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T>
-  /** Like `during`, for a write. A write that began before shutdown may continue until the flush deadline. */
+  /**
+   * Like `during`, for a write. A write that began before shutdown may continue until the flush deadline. That of an
+   * owner's callback is cancelled when the owner's session ends.
+   */
   writing: Sessions['during']
   /** Runs `work` in each session until it is stopped. */
   eachSession(

@@ -16,6 +16,7 @@ import {
 } from '../abort-signals.ts'
 import type { InterruptionWatch } from '../calls/close-interruptions.ts'
 import { codeOf, isAbortFor, isCausedBy, isEnding } from '../error-codes.ts'
+import { Binding } from '../calls/binding.ts'
 import type { Supervisor } from './supervisor.ts'
 
 /** Time limits for a callback that hangs. */
@@ -55,7 +56,7 @@ export interface Invocation {
    * - `lasting`: a callback that should run until its signal aborts, such as a leader's.
    */
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
-  /** The session that holds the ownership. A closing peer keeps it open while the callback runs. */
+  /** The session that holds the ownership. The callback writes only in it, and a closing peer keeps it open meanwhile. */
   readonly session?: Session | undefined
   /** The signal that the callback receives. */
   readonly signal: LinkedSignal
@@ -101,13 +102,18 @@ export async function attempt<T>(
 ): Promise<Ending<T>> {
   const current = new Attempt(supervisor, invocation)
   const releaseSession = invocation.session?.keepOpen?.()
+  const { binding } = current
+  let running: T | PromiseLike<T> | undefined
   try {
-    const running = current.call(fn)
+    running = binding === undefined ? current.call(fn) : binding.begin(() => current.call(fn))
     const { abandoned } = current
     return current.returned(await (abandoned ? Promise.race([running, abandoned]) : running))
   } catch (error) {
     return current.threw(error)
   } finally {
+    // A function that is abandoned still runs.
+    if (current.abandoned === undefined) binding?.end()
+    else void Promise.allSettled([running]).then(() => binding?.end())
     supervisor.end(current)
     current.over.abort(undefined)
     releaseSession?.()
@@ -127,6 +133,7 @@ export class Attempt {
   readonly over = link()
   /** Rejects when the function is abandoned; `undefined` if it never is. */
   readonly abandoned: Promise<never> | undefined
+  readonly binding: Binding | undefined
   readonly #supervisor: Supervisor
   readonly #interruptionWatch: InterruptionWatch | undefined
   #abort: Abort | undefined
@@ -136,6 +143,7 @@ export class Attempt {
   constructor(supervisor: Supervisor, invocation: Invocation) {
     this.#supervisor = supervisor
     this.invocation = invocation
+    this.binding = Binding.of(invocation.name, invocation.session)
     const { rerun, signal, stopping, limits } = invocation
     if (rerun !== undefined) this.#interruptionWatch = supervisor.interruptions?.watch()
     if (limits?.abandonAfterMs !== undefined) {
@@ -169,7 +177,8 @@ export class Attempt {
     const abort = signal.aborted ? this.#abort : undefined
     const cutShort = this.#cutShort(abort)
     if (cutShort !== undefined) return cutShort
-    if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
+    // The caller of a lock learns of a loss itself.
+    if (abort === 'lost' && (kind === 'handle' || rerun !== undefined)) {
       const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#resultKeptNote}`
       const cause: unknown = signal.reason
       this.#report(
@@ -223,13 +232,13 @@ export class Attempt {
   #cutShort(abort: Abort | undefined): Ending<never> | undefined {
     const { kind, signal, rerun } = this.invocation
     if (rerun === undefined || abort === 'asked') return undefined
-    // `isExposed` means that the callback has accessed its signal.
-    if (abort === 'timeout' && signal.isExposed)
-      return { state: 'failed', abort, error: signal.reason }
+    // `isExposed` means that the callback has accessed its signal. It may also have caught the error of a refused write.
+    const hasNotice = signal.isExposed || this.binding?.hasRefused === true
+    if (abort === 'timeout' && hasNotice) return { state: 'failed', abort, error: signal.reason }
     const isCutShort =
       abort === 'lost'
-        ? kind === 'run' || signal.isExposed
-        : abort === 'stopped' && (signal.isExposed || this.#hasIndirectNotice())
+        ? kind === 'run' || hasNotice
+        : abort === 'stopped' && (hasNotice || this.#hasIndirectNotice())
     if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
     const error = this.#noticedShutdownReason
     return error && { state: 'interrupted', abort: 'stopped', error, hasReturned: true }

@@ -14,6 +14,7 @@ import {
   type TimedCall,
   type PendingCall,
 } from '../calls/call-timeouts.ts'
+import { unbound } from '../calls/binding.ts'
 import { BacklogRoom } from './backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
@@ -78,7 +79,8 @@ export class WriteQueue<
     this.#options = options
     this.timeouts = new CallTimeouts(sessions, options)
     // Register the flush. That fails only if the app is already closed, and then every call is rejected too.
-    sessions.writing(options.name, undefined, (over) => this.#flush(over)).catch(() => undefined)
+    const flush = (over: AbortSignal): Promise<void> => this.#flush(over)
+    unbound(() => sessions.writing(options.name, undefined, flush)).catch(() => undefined)
   }
 
   /** Returns the lane of a path. Do not keep it: an idle one can be dropped. */
@@ -112,6 +114,7 @@ export class WriteQueue<
       this.#bytes -= bytes
       lane.onSettled()
     })
+    this.#sessions.bindings?.current()?.cancelAtLoss(call.over, (error) => call.fail(error))
     if (!call.isSettled) lane.add({ item, call })
     return call.promise
   }

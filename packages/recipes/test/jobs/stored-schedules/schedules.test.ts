@@ -160,7 +160,7 @@ describe('stored schedules', () => {
   test('report skipped times together, and schedules that wait, are blocked or unreadable', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
-    const plans = app.schedules('r', serve, { concurrency: 1 })
+    const plans = app.schedules('r', serve, { concurrency: 1, missed: 'skip' })
     const past = new Date(group.clock.now() - 61_000)
     await Promise.all(['a', 'b', 'c'].map((key) => plans.set(key, past)))
     await (await app.session()).create(`${root}/plans/0/x`, 'text', { parents: true })
