@@ -13,16 +13,21 @@ export interface RouteStores {
   readonly sessions: SessionStore
 }
 
-/** A connection to the server in the same process, with its cookie. */
+/** A connection to the server, with its cookie. */
 interface Visitor {
   readonly socket: Socket
   readonly cookieLine: string
 }
 
 export function routeCallsOf(storesOf: () => RouteStores): Calls {
+  return routeCallsAt(() => serveRoutes(storesOf()))
+}
+
+/** The same for a server that may be in another process. The first call asks for its port. */
+export function routeCallsAt(findPort: () => Promise<number>): Calls {
   let port: Promise<number> | undefined
   const arrive = async (loginPath: string | undefined): Promise<Visitor> => {
-    const socket = connect(await (port ??= serve(storesOf())), '127.0.0.1')
+    const socket = connect(await (port ??= findPort()), '127.0.0.1')
     if (loginPath === undefined) return { socket, cookieLine: '' }
     const [, cookie] =
       /set-cookie: ([^;]+)/.exec(await request({ socket, cookieLine: '' }, loginPath)) ?? []
@@ -53,7 +58,7 @@ async function request({ socket, cookieLine }: Visitor, path: string): Promise<s
 }
 
 /** Loads Fastify only now, so that it is no part of the other lines' heaps. */
-async function serve({ limits, sessions }: RouteStores): Promise<number> {
+export async function serveRoutes({ limits, sessions }: RouteStores): Promise<number> {
   const { default: Fastify } = await import('fastify')
   const { default: rateLimit } = await import('@fastify/rate-limit')
   const { default: fastifyCookie } = await import('@fastify/cookie')
