@@ -33,7 +33,7 @@ describe('schedule', () => {
       sent.push(plannedAt.toISOString())
     }
     const start = (app: App): void => {
-      const options = { timeZone: 'Europe/Berlin', missed: 'once' } as const
+      const options = { timeZone: 'Europe/Berlin' }
       app.schedule('invoices', '15 23 * * *', (run) => sendInvoices(run), options)
     }
     const apps = await joinAll(group)
