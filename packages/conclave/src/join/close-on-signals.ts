@@ -36,7 +36,7 @@ export interface CloseOnSignalsOptions {
   // With `unknown`, TypeScript would find a cycle in `() => io.close()` if `io` is made from the app.
   // oxlint-disable-next-line typescript/no-explicit-any
   readonly drain?: (() => any) | 'listener' | undefined
-  /** The time limit of `drain`, in ms. Then `onError` is told, and the app closes. Default: 10,000. */
+  /** The time limit of `drain`, in ms. Then `onError` is told, and the app closes. Default: 10,000; without `drain`, at least `graceMs`. */
   readonly drainMs?: number | undefined
   /** As for `close()`. It counts from the signal, so it runs beside `drain`. Default: 20,000 after SIGTERM, but at most `timeoutMs` minus 8,000; 0 after Ctrl-C. */
   readonly graceMs?: number | undefined
@@ -215,8 +215,10 @@ class SignalledApp implements StoppingApp {
 
   #newDrain(): Drain {
     const { clock = systemClock, ownsPeer } = this.#settings
-    const { drainMs = defaultDrainMs, timeoutMs } = this.#options
+    const { drain, timeoutMs } = this.#options
     const { graceMs = this.#isInterrupt ? 0 : defaultGraceMs(timeoutMs) } = this.#options
+    // A slow request deserves as much time as a job.
+    const { drainMs = Math.max(defaultDrainMs, drain === undefined ? graceMs : 0) } = this.#options
     const startMs = clock.now()
     const peer = ownsPeer ? { workMs: undefined } : undefined
     const plan = planShutdown({ graceMs, timeoutMs }, { startMs, drainMs, peer })
