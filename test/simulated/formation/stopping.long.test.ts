@@ -1,4 +1,5 @@
 /** F22: a replica whose application is shutting down gives up its vote, and keeps its sessions. */
+import { Lock } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 import { onDatabase } from './registry/steps.ts'
 import { settled, statusOf } from './steps.ts'
@@ -36,6 +37,36 @@ describe.each([0, 1])('F22: replica %i of a pair on a database', (index) => {
     expect(statusOf(other.replica).epoch).toBe(epoch)
     await service.add()
     await deployment.becomePair()
+  })
+
+  test('keeps taking turns at a lock with the other while its vote moves', async () => {
+    const deployment = await onDatabase(2)
+    const { world } = deployment
+    await deployment.becomePair()
+    const turns = [0, 0]
+    let isOver = false
+    const loops = deployment.pods.map(async ({ replica }, at) => {
+      const lock = new Lock(await replica.peer.session(), '/till')
+      while (!isOver) {
+        await lock.run(() => world.sleep(20))
+        turns[at]! += 1
+      }
+    })
+    await world.advance(500)
+    deployment.pods[index]!.replica.inside.started.peer.announceStop()
+    for (let round = 0; round < 8; round += 1) {
+      const before = [...turns]
+      await world.until(
+        'both have had a turn',
+        () => turns.every((count, at) => count > before[at]!),
+        1_000,
+      )
+      await world.advance(250)
+    }
+    isOver = true
+    await world.during(Promise.all(loops))
+
+    expect(world.voters).toHaveLength(1)
   })
 
   test('gets its vote back if the other leaves first', async () => {
