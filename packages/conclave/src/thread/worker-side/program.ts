@@ -161,7 +161,8 @@ class PeerService {
       case 'handOver':
         return peer.handOver({ to: request.to, signal, timeoutMs: request.timeoutMs })
       case 'announceStop':
-        return Promise.resolve(peer.announceStop())
+        peer.announceStop()
+        return Promise.resolve()
       case 'reconfigure':
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
