@@ -12,16 +12,18 @@ import { byTurns } from './by-turns.ts'
 import type { CallsRequest, Work } from './calls-replica.ts'
 import { benchDirectory, environment } from './harness.ts'
 
+type Replica = Member<CallsRequest>
+
 const { values } = parseArgs({ options: { turns: { type: 'string', default: '7' } } })
 const database = await startPostgres({ isDurable: true })
 const shops: Awaited<ReturnType<typeof startShop<CallsRequest>>>[] = []
 
 /** Measures the last release, this checkout and, for `set`, the UPSERT. */
 async function compare(title: string, at: number, request: CallsRequest & Work): Promise<void> {
-  const [released, current] = shops.map(({ replicas }) => replicas[at] as Member<CallsRequest>)
-  const columns = [released, current].map((one) => () => one!.ask<number[]>(request))
+  const [released, current] = shops.map(({ replicas }) => replicas[at]) as [Replica, Replica]
+  const columns = [released, current].map((one) => () => one.ask<number[]>(request))
   const upserting: typeof request = { ...request, databaseUrl: database.address }
-  if (request.call === 'set') columns.push(() => current!.ask(upserting))
+  if (request.call === 'set') columns.push(() => current.ask(upserting))
   const [before = NaN, now = NaN, upsert] = await byTurns(Number(values.turns), columns)
   const text = (one: number): string =>
     request.type === 'timed' ? `${one.toFixed(3)} ms` : `${one.toFixed(0)}/s`

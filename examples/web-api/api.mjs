@@ -95,7 +95,7 @@ while (!isMigrated && !app.shutdownSignal.aborted) {
     await app.lock('migrations', migrate)
     isMigrated = true
   } catch (error) {
-    // Keep running while PostgreSQL is down: the other replica may need this one's vote.
+    // PostgreSQL may be restarting.
     console.error(`the migration has failed: ${error.message}`)
     await setTimeout(2_000)
   }

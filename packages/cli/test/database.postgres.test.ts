@@ -47,11 +47,12 @@ test('serve, clients and the commands take the URL', async () => {
   await expect.poll(async () => (await run(['status', ensemble])).code).toBe(0)
 
   await using client = await join({ ensemble, secret, replica: false }, '/shop')
-  await client.durable(() => client.map('carts').set('ada', 1))
+  await client.map('carts').set('ada', 1)
   await server.query('REVOKE INSERT ON conclave.objects FROM ada', 'shop')
-  await expect
-    .poll(() => client.durable(() => client.counter('a').add(), { timeoutMs: 2_000 }).catch(String))
-    .toContain(`the database postgres://${place} has not confirmed`)
+  await expect(client.counter('a').add(1, { timeoutMs: 3_000 })).rejects.toThrow(
+    'its shared storage is down',
+  )
+  await expect.poll(() => replica.text).toContain(`cannot use postgres://${place}`)
   await server.query('GRANT INSERT ON conclave.objects TO ada', 'shop')
   expect(await outputOf('maps', '--to', ensemble)).toContain('carts')
   expect(await outputOf('backups', 'list', ensemble)).toContain('current')
@@ -63,7 +64,7 @@ test('serve, clients and the commands take the URL', async () => {
   await client.map('carts').clear()
   const map = ['/shop/maps/carts', '--at', beforeClear, '--force']
   expect(await outputOf('backups', 'restore-map', ensemble, ...map)).toMatch(/added +1 /)
-  expect(await client.map('carts').get('ada', { read: 'linearizable' })).toBe(1)
+  expect(await client.map('carts').get('ada')).toBe(1)
 
   const pages = ['', 'metrics', 'v1/status', 'commands/conf', 'commands/envi'].map(async (path) => {
     const response = await fetch(`http://127.0.0.1:${httpPort}/${path}`)

@@ -254,6 +254,10 @@ export class World {
     }
   }
 
+  isCutOff(one: Replica, other: Replica): boolean {
+    return this.#silenced.some((pair) => pair.includes(one.place) && pair.includes(other.place))
+  }
+
   heal(): void {
     this.note('healed')
     for (const [a, b] of this.#silenced.splice(0)) this.#network.heal(a, b)

@@ -32,12 +32,9 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
   } catch {
     throw new CorruptHead(version)
   }
-  // 0.10.0 writes `finalAt`, which must not outlast the head's version.
-  const {
-    format,
-    finalAt: _,
-    ...head
-  } = (parsed ?? {}) as Head & Record<'format' | 'finalAt', unknown>
+  const { format, ...head } = (parsed ?? {}) as Head & { format?: unknown; finalAt?: unknown }
+  // 0.10.0 writes it, and it must not outlast the head's version.
+  delete head.finalAt
   if (typeof format === 'number' && format > headFormat) {
     throw new Error(
       `it has format ${format}, and this version of Conclave reads ${headFormat}: use the version that wrote it`,

@@ -17,14 +17,7 @@ export async function readHeadWatch({ path }: Directory): Promise<WatchRecord | 
     const record = JSON.parse(await readFile(join(path, name), 'utf8')) as WatchRecord
     const { service, version, unchangedMs, claimant, liveOwner, ownerSilentMs } = record
     const { failedAfterMs = 0 } = record
-    const numbers = [
-      service,
-      unchangedMs,
-      claimant,
-      liveOwner,
-      ownerSilentMs,
-      failedAfterMs,
-    ]
+    const numbers = [service, unchangedMs, claimant, liveOwner, ownerSilentMs, failedAfterMs]
     return typeof version === 'string' && numbers.every(Number.isFinite) ? record : undefined
   } catch {
     return undefined

@@ -156,6 +156,7 @@ export class Bucket {
         return true
       })
     }
+    const checkRights = () => this.#request(pod, 'probes/', 'write', () => Promise.resolve())
     return {
       database,
       get: (key) => this.#request(pod, key, 'read', () => place.get(key)),
@@ -179,10 +180,7 @@ export class Bucket {
         this.#request(pod, key, 'write', () => swap(key, bytes, version)),
       supplant: (key, bytes, version) =>
         this.#request(pod, key, 'write', () => supplant(key, bytes, version)),
-      ...(database && {
-        putFenced,
-        checkRights: () => this.#request(pod, 'probes/', 'write', () => Promise.resolve()),
-      }),
+      ...(database && { putFenced, checkRights }),
       close: () => undefined,
     }
   }

@@ -232,6 +232,7 @@ export class Service {
         origin: this.bucket.originOf(pod),
         greet: async (_, members) =>
           this.running
+            .filter(({ replica }) => !this.world.isCutOff(replica, pod.replica))
             .map(factsOf)
             .filter((one) => members.some(({ directoryId }) => directoryId === one.directoryId)),
         prepareStore: (restore) => pod.disk.prepare(restore),

@@ -103,15 +103,6 @@ const rows: readonly Row[] = [
     'arrives after the takeover',
   ],
   [
-    'B12',
-    'a database that refuses an append confirms it',
-    'storage/src/archive/archive',
-    'run.bytes, version))) return null',
-    'run.bytes, version))) void 0',
-    'saves',
-    'arrives after the takeover',
-  ],
-  [
     'U15',
     'a successor ends the sessions at once',
     'storage/src/backup/restored-store',
@@ -200,4 +191,19 @@ const earlyTail: Mutant = {
   found: failing('packages/core/test/formation/head-access.test.ts', 'a longer run can overtake'),
 }
 
-export const saveMutants = [...mutantsOf(rows, 1600), earlyTail]
+const refusedAppend: Mutant = {
+  id: 'X1641',
+  bug: 'a database that refuses an append confirms it',
+  origin: '',
+  expects: ['B12'],
+  edits: [
+    {
+      file: 'packages/storage/src/archive/archive.ts',
+      from: 'run.bytes, version))) return null',
+      to: 'run.bytes, version))) void 0',
+    },
+  ],
+  found: failing('packages/storage/test/archive/archive.test.ts', 'not confirmed after a claim'),
+}
+
+export const saveMutants = [...mutantsOf(rows, 1600), earlyTail, refusedAppend]

@@ -76,12 +76,13 @@ describe.each([
 
 test("a swap ends Conclave's backend that has locked the head for a hold, and only names another", async () => {
   const lockedBy = async (application: string) => {
-    const url = urlOf(server, await newOwner(server))
+    const user = await newOwner(server)
+    const url = urlOf(server, user)
     const place = objectStoreAt(url)
     const version = await place.swap('head', bytes, null)
     const lock = "SELECT FROM conclave.objects WHERE key = 'head' FOR SHARE"
     const swap = () => place.swap('head', bytes, version).then(Boolean, String)
-    return { swap, ...(await openTransaction(url, application, lock)) }
+    return { user, swap, ...(await openTransaction(url, application, lock)) }
   }
   const [other, own] = [await lockedBy('psql'), await lockedBy('conclave')]
 
@@ -90,6 +91,6 @@ test("a swap ends Conclave's backend that has locked the head for a hold, and on
   await expect.poll(own.swap, { timeout: 30_000 }).toBe(true)
   await expect(own.client.query('SELECT')).rejects.toThrow()
 
-  expect(await other.swap()).toMatch(`${other.pid} (user "shop1", application "psql")`)
+  expect(await other.swap()).toMatch(`${other.pid} (user "${other.user}", application "psql")`)
   expect((await other.client.query('COMMIT')).command).toBe('COMMIT')
 }, 60_000)

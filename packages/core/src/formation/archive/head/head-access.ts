@@ -114,9 +114,10 @@ export class HeadAccess {
       reading.head === null ? [1, null] : [reading.head.counter + 1, reading.version]
     const mayGrow =
       reading.head?.claimant === 0 && reading.head.chain === head.chain && isTailFinal !== true
+    const withoutTail = reading.head === null || !mayGrow ? undefined : reading.withoutTail
     this.#state.outbox.add({
       type: 'write-head',
-      head: { ...head, ...(mayGrow && reading.head && reading.withoutTail), counter },
+      head: { ...head, ...withoutTail, counter },
       version,
       withinMs,
       keptAs,

@@ -106,7 +106,7 @@ export class Lease {
     this.#graceMs = profileOf(head)?.graceMs ?? 0
     this.sessionMs = Math.max(usualSessionMs, head.sessionMs)
     // The reads that have waited need a round.
-    if (!wasHeld && this.isHeld) zab.requestRound()
+    if (!wasHeld) zab.requestRound()
   }
 
   get #endMs(): number {
