@@ -44,8 +44,9 @@ interface PackedRun {
   readonly chain: Chain
 }
 
-/** Below this size, the trip to the thread pool costs more than the work. */
-const pooledBytes = 1024
+/** Below these sizes, the trip to the thread pool costs more than the work. */
+const pooledBytes = 32 * 1024
+const pooledPackedBytes = 1024
 
 /** The fastest level, because the service shares its CPU with the uploads. */
 const pooledGzip: Compression = {
@@ -54,7 +55,7 @@ const pooledGzip: Compression = {
       ? gzipSync(bytes, { level: 1 })
       : promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
   unpack: (bytes) =>
-    bytes.length < pooledBytes
+    bytes.length < pooledPackedBytes
       ? gunzipSync(bytes)
       : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
 }

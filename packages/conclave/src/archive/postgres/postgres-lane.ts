@@ -20,6 +20,7 @@ import {
 import type { PostgresHosts } from './postgres-hosts.ts'
 import type { PostgresPasswords } from './postgres-passwords.ts'
 import { PostgresSession, type Driver, type Row } from './postgres-session.ts'
+import type { Statement } from './postgres-statements.ts'
 
 /** Longer than the time between renewals of the head, so the leader stays connected. */
 const idleMs = 15_000
@@ -61,8 +62,8 @@ export class PostgresLane {
   }
 
   /** Rejects with the errors of `pg`. `signal` cancels the statement on the server. */
-  query(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
-    const rows = this.#queue.then(() => this.#run(text, values, signal))
+  query(statement: Statement, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
+    const rows = this.#queue.then(() => this.#run(statement, values, signal))
     this.#queue = rows.catch(() => undefined)
     return rows
   }
@@ -83,13 +84,17 @@ export class PostgresLane {
     void this.#session?.end()
   }
 
-  async #run(text: string, values: readonly unknown[], signal?: AbortSignal): Promise<Row[]> {
+  async #run(
+    statement: Statement,
+    values: readonly unknown[],
+    signal?: AbortSignal,
+  ): Promise<Row[]> {
     signal?.throwIfAborted()
     this.#cancelIdle?.()
     signal?.addEventListener('abort', this.#disconnect)
     try {
       if (this.#probes) await this.#probe()
-      return await this.#runOnAnyHost(text, values, signal)
+      return await this.#runOnAnyHost(statement, values, signal)
     } catch (error) {
       if (!isMissingTable(error)) this.#disconnect()
       throw error
@@ -107,7 +112,7 @@ export class PostgresLane {
 
   /** A host that refuses a write has changed nothing, so the statement can run on the next. */
   async #runOnAnyHost(
-    text: string,
+    statement: Statement,
     values: readonly unknown[],
     signal?: AbortSignal,
   ): Promise<Row[]> {
@@ -116,7 +121,7 @@ export class PostgresLane {
       const isCurrent = open?.isUsable === true && open.server === this.#hosts.order[0]
       const session = isCurrent ? open : await this.#connect(signal)
       try {
-        return await session.query(text, values)
+        return await session.query(statement, values)
       } catch (error) {
         if (!isReadOnly(error) || hostsLeft === 0) throw error
         this.#hosts.demote(session.server)

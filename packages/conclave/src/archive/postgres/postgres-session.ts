@@ -11,7 +11,7 @@ import {
   type PostgresTls,
 } from '../url/postgres-options.ts'
 import { savedText } from '../../options/saved-text.ts'
-import { applicationName } from './postgres-statements.ts'
+import { applicationName, type Statement } from './postgres-statements.ts'
 
 export type Driver = typeof Sdk
 /** Every value is text, as the server has sent it. */
@@ -29,6 +29,8 @@ interface Canceller extends Sdk.Connection {
 
 /** How long the server gets to take a cancellation, or a farewell. */
 const partingMs = 1_000
+/** A plan that was made for a small table would scan all of it. */
+const usesPerPlan = 1_000
 /** The application may have replaced the global parsers of `pg`. */
 const asText = { getTypeParser: () => (text: string) => text } as Sdk.CustomTypesConfig
 
@@ -40,6 +42,9 @@ export class PostgresSession {
   #isBusy = false
   #isBroken = false
   #isReadOnly = false
+  /** False behind a pooler, which may give the next statement to another server process. It invents the id for cancellations. */
+  #ownsBackend = false
+  #planUseCount = 0
   #serverStart: string | undefined
   /** The warning of a commit that has stopped waiting for the synchronous standby. */
   #unreplicated: string | undefined
@@ -103,20 +108,26 @@ export class PostgresSession {
   async probe(): Promise<void> {
     const [row] = await this.query(
       `SELECT pg_is_in_recovery() AS standby, current_setting('transaction_read_only') AS read_only,
-        extract(epoch FROM pg_postmaster_start_time()) AS start`,
+        extract(epoch FROM pg_postmaster_start_time()) AS start, pg_backend_pid() AS pid`,
     )
     this.#serverStart = row?.['start']
+    this.#ownsBackend = Number(row?.['pid']) === (this.#client as unknown as Cancellable).processID
     this.#isReadOnly = row?.['read_only'] === 'on'
     if (row?.['standby'] === 't')
       throw Object.assign(new Error('it is a standby'), { code: '25006' })
   }
 
-  /** Runs one unnamed statement. Rejects if the server has committed it without its synchronous standby. */
-  async query(text: string, values: readonly unknown[] = []): Promise<Row[]> {
+  /** Runs one statement. Rejects if the server has committed it without its synchronous standby. */
+  async query(statement: Statement, values: readonly unknown[] = []): Promise<Row[]> {
+    const isPrepared = typeof statement !== 'string' && this.#ownsBackend
+    if (isPrepared && (this.#planUseCount += 1) % usesPerPlan === 0)
+      await this.query('DISCARD PLANS')
     this.#isBusy = true
     try {
       // Without the comment, Pgpool-II sends reads to standbys.
-      const { rows } = await this.#client.query<Row>(`/*NO LOAD BALANCE*/ ${text}`, [...values])
+      const text = `/*NO LOAD BALANCE*/ ${typeof statement === 'string' ? statement : statement.text}`
+      const query = { text, values: [...values], ...(isPrepared && { name: statement.name }) }
+      const { rows } = await this.#client.query<Row>(query)
       if (this.#unreplicated === undefined) return rows
       throw Object.assign(new Error(this.#unreplicated), { code: 'UNREPLICATED' })
     } finally {

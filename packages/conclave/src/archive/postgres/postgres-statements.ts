@@ -16,7 +16,6 @@ export type Statements = Readonly<
     | 'getAll'
     | 'put'
     | 'putAll'
-    | 'putFenced'
     | 'insert'
     | 'replace'
     | 'supplant'
@@ -28,8 +27,16 @@ export type Statements = Readonly<
     | 'delete'
     | 'deleteBelow',
     string
-  >
+  > & { putFenced: NamedStatement }
 >
+
+/** A statement that every write waits for. Planning it takes as long as running it, so a session keeps its plan if it can. */
+export interface NamedStatement {
+  readonly name: string
+  readonly text: string
+}
+
+export type Statement = string | NamedStatement
 
 export const applicationName = 'conclave'
 
@@ -55,7 +62,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
   const inherited = `origin <> ${origin} AS inherited`
   const insert = `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, $3, ${origin}, $4)
     ON CONFLICT (prefix, key) DO`
-  // A write names `origin` only once: each use is planned anew, and durable calls wait for that.
+  // A write names `origin` only once: each use is planned anew.
   const written = `RETURNING id || '@' || origin AS version, ${flush}, ${showWarnings}`
   const replace = `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
       WHERE ${atKey} AND ${version} = $5 ${written}`
@@ -83,9 +90,12 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
       SELECT $1::text, key, $3::text, ${origin}, bytes FROM unnest($2::text[], $4::bytea[]) AS given (key, bytes)
       ON CONFLICT (prefix, key) DO UPDATE SET id = $3, origin = excluded.origin, bytes = excluded.bytes ${written}`,
     // The lock makes a swap of the head wait for this commit. A repeated run has the same bytes.
-    putFenced: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
+    putFenced: {
+      name: 'conclave_append',
+      text: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
       SELECT prefix, $2, $3, origin, $4 FROM ${name} WHERE prefix = $1 AND key = 'head' AND ${version} = $5 FOR SHARE
       ON CONFLICT (prefix, key) DO UPDATE SET id = $3 RETURNING ${flush}, ${showWarnings}`,
+    },
     insert: `${insert} NOTHING ${written}`,
     replace,
     // Every part sees the rows from before the statement. A new prefix does not copy a large value.

@@ -46,6 +46,17 @@ describe.each([
     expect((await place.list('')).map(({ key }) => key)).toEqual(['a'])
   })
 
+  test('putFenced notices after many uses that the table is a copy', async () => {
+    const { place, table, version } = await newHead(address)
+    for (let count = 0; count < 1_010; count += 1)
+      expect(await place.putFenced!(`run${count}`, bytes, version)).toBe(true)
+    await server.query(`CREATE TABLE fences.copy (LIKE ${table} INCLUDING ALL);
+      INSERT INTO fences.copy TABLE ${table}; ALTER TABLE ${table} RENAME TO former_${tableCount};
+      ALTER TABLE fences.copy RENAME TO table${tableCount}`)
+
+    expect(await place.putFenced!('late', bytes, version)).toBe(false)
+  })
+
   test('putFenced waits for a swap in flight, and then stores nothing', async () => {
     const { place, table, version } = await newHead(address)
     const swap = `UPDATE ${table} SET id = 'other' WHERE key = 'head'`
