@@ -17,7 +17,12 @@ import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import { isSaveMessage, isSpreadMessage, type SaveMessage } from '../step/messages.ts'
+import {
+  isSaveMessage,
+  leaseProtocolVersion,
+  isSpreadMessage,
+  type SaveMessage,
+} from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -314,6 +319,8 @@ export class PeerCore {
         return
       case 'lease-wanted':
         return this.#state.heldLease.want()
+      case 'process-exiting':
+        return this.#announceExit()
       case 'hand-over-requested':
         return this.#zab.handOver(event.to)
       case 'close-requested':
@@ -355,6 +362,13 @@ export class PeerCore {
     this.#agedMs = nowMs
     history.age()
     this.#router.age(agingMs)
+  }
+
+  #announceExit(): void {
+    const state = this.#state
+    for (const peer of state.links)
+      if (state.protocolVersionOf(peer) >= leaseProtocolVersion)
+        state.send(peer, { type: 'exiting' })
   }
 
   #onSaveMessage(from: PeerId, message: SaveMessage): void {

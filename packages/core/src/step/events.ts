@@ -205,6 +205,8 @@ export type Event =
   | { readonly type: 'spread-requested' }
   /** A session has made a linearizable read, so this peer should hold a read lease for a while. */
   | { readonly type: 'lease-wanted' }
+  /** The process ends by an uncaught exception or `process.exit()`. */
+  | { readonly type: 'process-exiting' }
   | FormationEvent
   | ArchiveEvent
   | SaveEvent

@@ -98,6 +98,8 @@ export type LivenessMessage =
   | LeaseMessage
   /** Leader to holder: a quorum has noted the lease, and nothing after `upTo` is committed. */
   | { readonly type: 'lease-grant'; readonly number: number; readonly upTo: Zxid }
+  /** Any peer to any other: my process ends without `close()`, and may restart on its directory. */
+  | { readonly type: 'exiting' }
   /**
    * Any peer to any other, about once a second: the sender's status and capacity. The core neither sends nor reads
    * it.
@@ -279,7 +281,10 @@ export function isSpreadMessage(message: Message): message is SpreadMessage {
 export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage
 
 /** The messages that Zab handles. */
-export type ZabMessage = Exclude<Message, SaveMessage | SpreadMessage | { type: 'report' }>
+export type ZabMessage = Exclude<
+  Message,
+  SaveMessage | SpreadMessage | { type: 'report' | 'exiting' }
+>
 
 const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'notification',
@@ -290,6 +295,7 @@ const livenessTypes: ReadonlySet<Message['type']> = new Set([
   'lease-request',
   'lease-return',
   'lease-grant',
+  'exiting',
   'report',
 ])
 

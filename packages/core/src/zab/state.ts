@@ -70,6 +70,8 @@ export class ZabState {
   readonly configurations: Configurations
   readonly heldLease = new HeldLease()
   readonly notedLeases: NotedLeases
+  /** When each peer has last announced the exit of its process. */
+  readonly exitedMs = new Map<PeerId, number>()
   /** This peer's server id. With discovery it can change, and is 0 while the peer is not a member. */
   id: PeerId
   /** Why the store may have lost data, or `null`. Cleared once the peer has synced with a leader. */

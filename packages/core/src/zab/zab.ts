@@ -202,6 +202,7 @@ export class Zab implements Agreement {
     // Ignore messages from a link that this peer has already broken.
     if (!this.#state.isLinked(from) || message.type === 'report' || isSaveMessage(message)) return
     if (isSpreadMessage(message)) return
+    if (message.type === 'exiting') return void this.#state.exitedMs.set(from, this.#state.nowMs)
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)
     else if (message.type === 'follower-info') this.#onFollowerInfo(from, message)

@@ -154,6 +154,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       }),
     },
     'lease-return': { number: 9, write: () => [], read: () => ({ type: 'lease-return' }) },
+    exiting: { number: 10, write: () => [], read: () => ({ type: 'exiting' }) },
     report: {
       number: 6,
       write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...optionalReportFields(m)],

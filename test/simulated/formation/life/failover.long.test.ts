@@ -120,6 +120,18 @@ describe('U18: the failover is kept', () => {
     expect(await world.reaches(isFollowed, 6_000)).toBe(true)
   })
 
+  test('4 s after the exit of a script', async () => {
+    const { world, service, leader, other } = await running('bucket')
+    const script = await service.add()
+    await world.until('three voters', () => world.voters.length === 3)
+    await world.advance(1_000)
+    await service.exit(script)
+    await world.advance(4_000)
+    service.lose(leader)
+
+    expect(await writes(world, other, 3_000)).toBe(true)
+  })
+
   test.each([2, 3])('by %i replicas after a new password of the database', async (count) => {
     const { world, service, logins, leader, other } = await running('database', count)
     logins.changePassword()
@@ -381,6 +393,18 @@ describe('the loss of one of a pair', () => {
 
     expect(statusOf(replica).missingVoters).toEqual(missing)
   })
+})
+
+test('three replicas keep their votes while their leader restarts after an exception', async () => {
+  const { world, service, deployment, leader, other } = await running('bucket', 3)
+  await world.advance(50_000)
+  const { configurationVersion } = statusOf(other.replica)
+  await service.exit(leader)
+  await world.advance(6_000)
+  await service.start(leader)
+  await world.until('all three', () => deployment.pods.every(({ replica }) => replica.isReady))
+
+  expect(statusOf(other.replica).configurationVersion).toBe(configurationVersion)
 })
 
 test('an idle pair makes at most nine requests a minute to a bucket', async () => {

@@ -116,6 +116,13 @@ export class Service {
     return added
   }
 
+  /** Ends the process by an exception. */
+  async exit(pod: Pod): Promise<void> {
+    pod.replica.inside.started.driver.announceExit()
+    await this.world.sleep(50)
+    this.crash(pod)
+  }
+
   /** Ends the process. The pod keeps its directory, and stays listed. */
   crash({ replica, disk }: Pod): void {
     if (replica.isRunning) this.world.crash(replica)

@@ -238,6 +238,22 @@ const rows: readonly Row[] = [
     'isOwning && needsProof',
     'false',
   ],
+  [
+    'U18',
+    "a leader's exit counts as a kill",
+    'keep their votes while their leader restarts',
+    `${membership}/policy`,
+    'hasExited === true',
+    'false',
+  ],
+  [
+    'U18',
+    'a script that has exited keeps its vote',
+    'after the exit of a script',
+    `${membership}/policy`,
+    ' && hasVotedBriefly !== true',
+    '',
+  ],
 ]
 
 export const failoverMutants = rows.map(

@@ -265,6 +265,11 @@ export class Driver implements SessionHost {
     })
   }
 
+  /** Tells the other peers that this process ends without `close()`. */
+  announceExit(): void {
+    this.#enqueue({ type: 'process-exiting' })
+  }
+
   /** Ends the loop and rejects the unanswered calls with `error`. The caller closes store and transport. */
   stop(error: CoordinationError): void {
     if (this.#isStopped) return

@@ -26,6 +26,7 @@ import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { plainCopy, plainOptions } from './plain-copy.ts'
 import { answerDiscovery } from './discovery-relay.ts'
 import { answerPassword } from './password-relay.ts'
+import { announceAtExit } from './process-exit.ts'
 import { ThreadHost } from './thread-host.ts'
 
 export class ThreadBackend implements PeerBackend {
@@ -34,6 +35,7 @@ export class ThreadBackend implements PeerBackend {
   readonly #options: PeerOptions
   readonly #thread: WorkerChannel
   readonly #host: ThreadHost
+  readonly #forgetExit: (() => void) | undefined
   #backupCount = 0
   readonly #clock: Clock
   /** The last known status. It is final once the peer has closed or failed. */
@@ -60,6 +62,7 @@ export class ThreadBackend implements PeerBackend {
       (message) => this.#onMessage(message),
       () => this.#host.afterTurn(),
     )
+    if (options.archive !== null) this.#forgetExit = announceAtExit(thread)
   }
 
   get id(): number {
@@ -247,6 +250,7 @@ export class ThreadBackend implements PeerBackend {
   #end(error: CoordinationError | undefined, over: CoordinationError, keepsThread = false): void {
     if (this.#finalError !== undefined) return
     this.#finalError = over
+    this.#forgetExit?.()
     this.#host.end(this.#finalError, new Set())
     const settle = (): void => this.#settleClosed(error)
     this.#thread.end(over, keepsThread).then(settle, settle)

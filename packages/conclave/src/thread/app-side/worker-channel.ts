@@ -151,21 +151,11 @@ export class WorkerChannel {
    * After a timeout, further requests fail at once, until the peer's thread answers again. The worker may have crashed,
    * which this thread would learn only in its next turn.
    */
-  askNow(request: UrgentRequest): unknown {
-    return this.awaitAnswer(this.sendNow(request), this.#clock.nowMs() + maxUrgentMs)
-  }
-
-  /** The first half of `askNow`. Returns the number of the request. */
-  sendNow(request: UrgentRequest): number {
+  askNow(request: UrgentRequest, untilMs = this.#clock.nowMs() + maxUrgentMs): unknown {
     if (this.#finalError !== undefined) throw this.#finalError
     const number = (this.#lastNumber += 1)
     this.send({ type: 'ask-now', number, request })
     this.#outbox.flush()
-    return number
-  }
-
-  /** The second half, which blocks until `untilMs` at most. */
-  awaitAnswer(number: number, untilMs: number): unknown {
     for (;;) {
       const { answerCount } = this.sharedState
       const received = receiveMessageOnPort(this.#thread.urgentPort) as

@@ -46,6 +46,7 @@ export type WorkerRequest =
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
+  | { readonly type: 'exit' }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 
 /** Asks for znodes or changes that arrive in parts. `beginning` has the first changes of a watch. */

@@ -38,6 +38,9 @@ import type { Packet } from '../messages/packet.ts'
 import { PasswordRequests } from './password-requests.ts'
 import { SeriesTable } from './series.ts'
 
+/** Enough for a step, and for its messages to reach the sockets. */
+const sendingMs = 5
+
 /** The first message to a worker that is to run a peer. */
 export interface ProgramData {
   readonly port: MessagePort
@@ -102,6 +105,7 @@ class PeerService {
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
+        if (message.request.type === 'exit') return this.#announceExit(message.number)
         return this.#answerNow(message.number, this.#replyNow(message.request))
       case 'begin':
         this.#sessions.tellAllGaps()
@@ -122,6 +126,11 @@ class PeerService {
     const answer: UrgentAnswer = { number, reply }
     this.#urgentPort.postMessage(answer)
     this.#sharedState.answered()
+  }
+
+  #announceExit(number: number): void {
+    this.#started.driver.announceExit()
+    machineClock.after(sendingMs, () => this.#answerNow(number, { value: undefined }))
   }
 
   #answerRead(number: number, request: WorkerRequest & { readonly type: 'read' }): void {
@@ -177,7 +186,7 @@ class PeerService {
     }
   }
 
-  #replyNow(request: UrgentRequest): Reply {
+  #replyNow(request: Exclude<UrgentRequest, { readonly type: 'exit' }>): Reply {
     const { peer } = this.#started
     try {
       switch (request.type) {
