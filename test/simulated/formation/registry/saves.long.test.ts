@@ -85,6 +85,20 @@ describe('a write', () => {
     expect(has(await successor(deployment), '/last')).toBe(true)
   })
 
+  test('waits only briefly for a new leader whose listing of the tail hangs', async () => {
+    const deployment = await deployed(3)
+    const { service, bucket, pods } = deployment
+    let isFirst = true
+    bucket.outageOf = (_, key) => {
+      if (!isFirst || !/^chains\/.+\/$/.test(key ?? '')) return undefined
+      isFirst = false
+      return 'hangs'
+    }
+    service.lose(pods[0]!)
+
+    expect(await service.timeToWrite(15_000)).toBeGreaterThan(5_000)
+  })
+
   test('moves the lead to a voter that reaches the database', async () => {
     const deployment = await onDatabase(2)
     const { world, service, pods } = deployment

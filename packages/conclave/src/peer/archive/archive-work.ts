@@ -11,6 +11,7 @@ import {
   type ArchiveEvent,
   type Chain,
   type Head,
+  type HeadReading,
   type Member,
   type PeerCore,
   type Registration,
@@ -70,6 +71,8 @@ export interface ArchiveParts extends ArchiveHost {
   readonly warn: (code: string, message: string) => void
 }
 
+/** The time limit for finding the tail, until that has taken longer. */
+const minTailMs = 5_000
 /** Retention runs after a new snapshot, but not more often than this. */
 const pruneMs = { bucket: 3_600_000, database: 60_000 }
 /** A peer that waits for the head reads it more often than this. */
@@ -81,6 +84,7 @@ export class ArchiveWork {
   #nextPruneMs = -Infinity
   #rewindSeenMs = -Infinity
   #isClosed = false
+  #tailMs = minTailMs
 
   constructor(parts: ArchiveParts) {
     this.#parts = parts
@@ -141,6 +145,16 @@ export class ArchiveWork {
     })
   }
 
+  /** A long listing may take a minute, but one that hangs must not keep a leader from its head. So the limit begins short. */
+  #withTail(reading: HeadReading): Promise<HeadReading> {
+    const { archive, clock } = this.#parts
+    const sinceMs = clock.nowMs()
+    // The next one gets twice the time that this one has taken.
+    return this.#within(this.#tailMs, archive.withTail(reading)).finally(() => {
+      this.#tailMs = Math.max(minTailMs, 2 * Math.ceil(clock.nowMs() - sinceMs))
+    })
+  }
+
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
@@ -149,7 +163,7 @@ export class ArchiveWork {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const stored = await archive.readHead()
       const listsTail = effect.listsTail || stored.head?.claimant !== 0
-      const reading = listsTail ? await archive.withTail(stored) : stored
+      const reading = listsTail ? await this.#withTail(stored) : stored
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
       if (reading.head === null || !reading.inherited || !effect.greets || !greet)
         return { reading }
@@ -161,7 +175,7 @@ export class ArchiveWork {
     const version = await archive.writeHead(head, effect.version, effect.keptAs)
     if (version === null) return {}
     const reading = { head, version }
-    return { reading: head.claimant === 0 ? reading : await archive.withTail(reading) }
+    return { reading: head.claimant === 0 ? reading : await this.#withTail(reading) }
   }
 
   async #append({
