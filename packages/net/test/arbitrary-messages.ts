@@ -161,6 +161,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
   'unsaved-commits': message('unsaved-commits', {}),
   'lease-grant': message('lease-grant', { number: count, upTo: zxid }),
   'lease-return': message('lease-return', {}),
+  'saved-commits': message('saved-commits', {}),
   exiting: message('exiting', {}),
   received: message('received', { upTo: zxid }),
   report: message('report', {

@@ -234,6 +234,8 @@ export type DataMessage =
   | { readonly type: 'goodbye'; readonly successor?: PeerId }
   /** Leader to learner: the next commits may have pages that the shared storage lacks, so end your sessions (B15). */
   | { readonly type: 'unsaved-commits' }
+  /** Leader to learner: the shared storage now has those pages, so a later leader need not end sessions for them. */
+  | { readonly type: 'saved-commits' }
 
 /** The messages of saves.ts and relief.ts in formation/archive. They use the data lane. */
 export type SaveMessage =

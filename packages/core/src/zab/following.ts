@@ -201,6 +201,10 @@ export class Following {
         this.#hasHeardOfUnsaved = true
         this.#state.onUnsavedCommits()
         return
+      case 'saved-commits':
+        this.#hasHeardOfUnsaved = false
+        if (this.#upToDateAt !== null) this.#state.hasUnsavedCommits = false
+        return
       case 'goodbye':
         this.successor = message.successor ?? null
         this.#end('the leader has handed over')

@@ -307,6 +307,7 @@ export class Leading {
       case 'sync-reply':
       case 'lease-grant':
       case 'unsaved-commits':
+      case 'saved-commits':
         return `Z14: a learner never sends ${message.type}`
     }
   }

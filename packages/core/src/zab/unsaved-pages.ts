@@ -57,7 +57,12 @@ export class UnsavedPages {
     if (upTo <= this.#savedUpTo) return
     this.#savedUpTo = upTo
     while ((this.#waiting[0]?.last ?? Infinity) <= upTo) this.#waiting.shift()
-    if (upTo >= this.#abandonedUpTo) this.#state.hasUnsavedCommits = false
+    const state = this.#state
+    if (!state.hasUnsavedCommits || upTo < this.#abandonedUpTo) return
+    state.hasUnsavedCommits = false
+    for (const peer of this.#learners.keys())
+      if (state.protocolVersionOf(peer) >= leaseProtocolVersion)
+        state.send(peer, { type: 'saved-commits' })
   }
 
   /** Lets the waiting pages commit without a save, at the price of all sessions. Nothing behind them could commit otherwise. */

@@ -328,6 +328,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       }),
     },
     'unsaved-commits': { number: 48, write: () => [], read: () => ({ type: 'unsaved-commits' }) },
+    'saved-commits': { number: 49, write: () => [], read: () => ({ type: 'saved-commits' }) },
     goodbye: {
       number: 30,
       write: ({ successor }) => (successor === undefined ? [] : [successor]),

@@ -136,6 +136,7 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
   'unsaved-commits': { type: 'unsaved-commits' },
   'lease-grant': { type: 'lease-grant', number: 5, upTo: makeZxid(4, 2) },
   'lease-return': { type: 'lease-return' },
+  'saved-commits': { type: 'saved-commits' },
   exiting: { type: 'exiting' },
   received: { type: 'received', upTo: makeZxid(4, 3) },
   'sync-reply': { type: 'sync-reply', epoch: 4, sync: 1, upTo: makeZxid(4, 2) },

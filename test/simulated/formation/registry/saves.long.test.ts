@@ -267,6 +267,25 @@ describe('the sessions', () => {
     expect(sessions.map(({ state }) => state)).not.toContain('connected')
   })
 
+  test('outlast a failover once the pages that were committed without a save are saved', async () => {
+    const deployment = await onDatabase(3)
+    const { world, service, pods } = deployment
+    const first = await sessionOn(pods[1]!)
+    deployment.denyBucket(pods, 'refuses')
+    first.create('/unsaved').catch(() => undefined)
+    await world.advance(12_000)
+    await service.add()
+    await world.until('the end of the sessions', () => first.alive.aborted, 30_000)
+    deployment.denyBucket([])
+    await deployment.settle()
+    const [leader, ...others] = deployment.pods
+    const sessions = await Promise.all(others.map(sessionOn))
+    service.lose(leader!)
+    await world.advance(5_000)
+
+    expect(sessions.map(({ state }) => state)).toEqual(others.map(() => 'connected'))
+  })
+
   test('are not kept from a database that has lost commits, until it has them again', async () => {
     const deployment = await onDatabase(1)
     const { world, bucket, pods } = deployment

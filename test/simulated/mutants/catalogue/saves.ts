@@ -174,6 +174,15 @@ const rows: readonly Row[] = [
     'saves',
     'a claim from before a restart',
   ],
+  [
+    'B15',
+    'a follower never learns that abandoned pages are saved',
+    'core/src/zab/following',
+    'if (this.#upToDateAt !== null) this.#state.hasUnsavedCommits = false',
+    '',
+    'saves',
+    'committed without a save are saved',
+  ],
 ]
 
 const earlyTail: Mutant = {
