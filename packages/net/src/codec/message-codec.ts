@@ -154,6 +154,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       }),
     },
     'lease-return': { number: 9, write: () => [], read: () => ({ type: 'lease-return' }) },
+    exiting: { number: 10, write: () => [], read: () => ({ type: 'exiting' }) },
     report: {
       number: 6,
       write: (m) => [roles.indexOf(m.role), m.behind, m.loopDelayMs, ...optionalReportFields(m)],
@@ -327,6 +328,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
       }),
     },
     'unsaved-commits': { number: 48, write: () => [], read: () => ({ type: 'unsaved-commits' }) },
+    'saved-commits': { number: 49, write: () => [], read: () => ({ type: 'saved-commits' }) },
     goodbye: {
       number: 30,
       write: ({ successor }) => (successor === undefined ? [] : [successor]),

@@ -85,6 +85,20 @@ describe('a write', () => {
     expect(has(await successor(deployment), '/last')).toBe(true)
   })
 
+  test('waits only briefly for a new leader whose listing of the tail hangs', async () => {
+    const deployment = await deployed(3)
+    const { service, bucket, pods } = deployment
+    let isFirst = true
+    bucket.outageOf = (_, key) => {
+      if (!isFirst || !/^chains\/.+\/$/.test(key ?? '')) return undefined
+      isFirst = false
+      return 'hangs'
+    }
+    service.lose(pods[0]!)
+
+    expect(await service.timeToWrite(15_000)).toBeGreaterThan(5_000)
+  })
+
   test('moves the lead to a voter that reaches the database', async () => {
     const deployment = await onDatabase(2)
     const { world, service, pods } = deployment
@@ -251,6 +265,25 @@ describe('the sessions', () => {
     await replaced(deployment, 160_000)
 
     expect(sessions.map(({ state }) => state)).not.toContain('connected')
+  })
+
+  test('outlast a failover once the pages that were committed without a save are saved', async () => {
+    const deployment = await onDatabase(3)
+    const { world, service, pods } = deployment
+    const first = await sessionOn(pods[1]!)
+    deployment.denyBucket(pods, 'refuses')
+    first.create('/unsaved').catch(() => undefined)
+    await world.advance(12_000)
+    await service.add()
+    await world.until('the end of the sessions', () => first.alive.aborted, 30_000)
+    deployment.denyBucket([])
+    await deployment.settle()
+    const [leader, ...others] = deployment.pods
+    const sessions = await Promise.all(others.map(sessionOn))
+    service.lose(leader!)
+    await world.advance(5_000)
+
+    expect(sessions.map(({ state }) => state)).toEqual(others.map(() => 'connected'))
   })
 
   test('are not kept from a database that has lost commits, until it has them again', async () => {

@@ -46,6 +46,17 @@ describe.each([
     expect((await place.list('')).map(({ key }) => key)).toEqual(['a'])
   })
 
+  test('putFenced notices after many uses that the table is a copy', async () => {
+    const { place, table, version } = await newHead(address)
+    for (let count = 0; count < 1_010; count += 1)
+      expect(await place.putFenced!(`run${count}`, bytes, version)).toBe(true)
+    await server.query(`CREATE TABLE fences.copy (LIKE ${table} INCLUDING ALL);
+      INSERT INTO fences.copy TABLE ${table}; ALTER TABLE ${table} RENAME TO former_${tableCount};
+      ALTER TABLE fences.copy RENAME TO table${tableCount}`)
+
+    expect(await place.putFenced!('late', bytes, version)).toBe(false)
+  })
+
   test('putFenced waits for a swap in flight, and then stores nothing', async () => {
     const { place, table, version } = await newHead(address)
     const swap = `UPDATE ${table} SET id = 'other' WHERE key = 'head'`
@@ -76,12 +87,13 @@ describe.each([
 
 test("a swap ends Conclave's backend that has locked the head for a hold, and only names another", async () => {
   const lockedBy = async (application: string) => {
-    const url = urlOf(server, await newOwner(server))
+    const user = await newOwner(server)
+    const url = urlOf(server, user)
     const place = objectStoreAt(url)
     const version = await place.swap('head', bytes, null)
     const lock = "SELECT FROM conclave.objects WHERE key = 'head' FOR SHARE"
     const swap = () => place.swap('head', bytes, version).then(Boolean, String)
-    return { swap, ...(await openTransaction(url, application, lock)) }
+    return { user, swap, ...(await openTransaction(url, application, lock)) }
   }
   const [other, own] = [await lockedBy('psql'), await lockedBy('conclave')]
 
@@ -90,6 +102,6 @@ test("a swap ends Conclave's backend that has locked the head for a hold, and on
   await expect.poll(own.swap, { timeout: 30_000 }).toBe(true)
   await expect(own.client.query('SELECT')).rejects.toThrow()
 
-  expect(await other.swap()).toMatch(`${other.pid} (user "shop1", application "psql")`)
+  expect(await other.swap()).toMatch(`${other.pid} (user "${other.user}", application "psql")`)
   expect((await other.client.query('COMMIT')).command).toBe('COMMIT')
 }, 60_000)
