@@ -4,7 +4,7 @@
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
-import type { Server, Socket } from 'node:net'
+import { Socket, type Server } from 'node:net'
 import { nextTick } from 'node:process'
 import { machineClock, type CancelTimer } from '@conclave/runtime'
 import { ownServers } from '../platform/own-servers.ts'
@@ -23,7 +23,7 @@ interface Exchange {
   readonly response: ServerResponse
 }
 
-/** The HTTP servers of this process that begin to listen or accept a connection, until `stop` is called. */
+/** The HTTP servers of this process that begin to listen, accept a connection or get a request, until `stop` is called. */
 export class HttpServers {
   readonly #servers = new Set<Server>()
   readonly #connections = new Map<Socket, Server>()
@@ -38,6 +38,7 @@ export class HttpServers {
   constructor() {
     subscribe('tracing:net.server.listen:asyncEnd', this.#onListening)
     subscribe('net.server.socket', this.#onAccepted)
+    subscribe('http.server.request.start', this.#onRequest)
   }
 
   /** The number of connections on which closed servers may still have a request. WebSockets have none. */
@@ -51,6 +52,7 @@ export class HttpServers {
     this.#isStopped = true
     unsubscribe('tracing:net.server.listen:asyncEnd', this.#onListening)
     unsubscribe('net.server.socket', this.#onAccepted)
+    unsubscribe('http.server.request.start', this.#onRequest)
     for (const server of this.#servers) this.#forget(server)
     this.#keepIdle?.()
   }
@@ -130,8 +132,8 @@ export class HttpServers {
   }
 
   readonly #onSecured = (socket: Socket): void => {
-    const carrier: unknown = Reflect.get(socket, '_parent')
-    if (carrier instanceof Object) this.#secured.set(carrier, socket)
+    const carrier = carrierOf(socket)
+    if (carrier !== undefined) this.#secured.set(carrier, socket)
   }
 
   readonly #onListening = (message: unknown): void => {
@@ -143,9 +145,27 @@ export class HttpServers {
     const { server } = socket
     if (server === undefined || !this.#follow(server)) return
     if (isHttp2Server(server)) this.#http2.onAccepted(server, socket)
+    this.#add(socket, server)
+  }
+
+  /** Finds the connections that were accepted before `join`. A proxy keeps using them for a long time. */
+  readonly #onRequest = (message: unknown): void => {
+    const { server, socket } = message as Exchange
+    if (this.#connections.has(socket) || this.#connections.has(carrierOf(socket) ?? socket)) return
+    // A server that never listens is handed its connections, and cannot be closed.
+    if (server.listening && this.#follow(server)) this.#add(socket, server)
+  }
+
+  #add(socket: Socket, server: Server): void {
     this.#connections.set(socket, server)
     socket.once('close', () => this.#connections.delete(socket))
   }
+}
+
+/** Returns the socket that carries a TLS socket. */
+function carrierOf(socket: Socket): Socket | undefined {
+  const carrier: unknown = Reflect.get(socket, '_parent')
+  return carrier instanceof Socket ? carrier : undefined
 }
 
 /** Node takes its parser off a connection that has switched to another protocol. */

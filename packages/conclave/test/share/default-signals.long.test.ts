@@ -1,6 +1,7 @@
 /** What a stop signal does to a service with a request and a job in progress, if `join` has no `closeOnSignals`. */
 import { once } from 'node:events'
-import { get } from 'node:http'
+import { Agent, get, type IncomingMessage } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
@@ -8,6 +9,7 @@ import { until } from '../../../../test/support/processes/waiting.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 const program = await bundled('packages/conclave/test/share/default-program.ts')
+const lateProgram = await bundled('packages/conclave/test/share/late-join-program.ts')
 
 async function started(kind: string, peer = 'inline', env = {}) {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
@@ -54,6 +56,21 @@ test.each([
   service.signal('SIGINT')
 
   expect([await service.ended, said()]).toEqual(['SIGINT', [outcome]])
+})
+
+test('a request finishes on a connection that is older than the call of join', async () => {
+  const command = [process.execPath, lateProgram, await temporaryFolder()]
+  const service = new ServiceProcess({ command, channel: 'text' })
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+  onTestFinished(() => (agent.destroy(), service.kill()))
+  await until('it listens', () => service.text.includes('port'))
+  const url = `http://127.0.0.1:${/port (\d+)/.exec(service.text)?.[1]}`
+  const ask = () => new Promise<IncomingMessage>((resolve) => get(url, { agent }, resolve))
+  expect(await text(await ask())).toBe('joined')
+  const response = await ask()
+  service.signal('SIGTERM')
+
+  expect([await text(response), await service.ended]).toEqual(['paid', 'SIGTERM'])
 })
 
 test('a shutdown names the job that it waits for, and a second signal ends it', async () => {
