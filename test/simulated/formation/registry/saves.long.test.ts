@@ -218,6 +218,7 @@ describe('the sessions', () => {
     const sessions = await Promise.all(pods.map(sessionOn))
     deployment.denyBucket(pods, 'refuses')
     await world.advance(45_000)
+    expect(sessions.map(({ state }) => state)).toEqual(['connected', 'connected'])
     deployment.denyBucket([])
     await deployment.settle(10_000)
 

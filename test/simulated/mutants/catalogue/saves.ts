@@ -94,15 +94,6 @@ const rows: readonly Row[] = [
     'right after its answer',
   ],
   [
-    'B12',
-    'an append to a bucket is not fenced',
-    'storage/src/archive/archive',
-    '(await place.getVersioned(headKey))?.version === version',
-    'true',
-    'saves',
-    'arrives after the takeover',
-  ],
-  [
     'U15',
     'a successor ends the sessions at once',
     'storage/src/backup/restored-store',
@@ -200,19 +191,16 @@ const earlyTail: Mutant = {
   found: failing('packages/core/test/formation/head-access.test.ts', 'a longer run can overtake'),
 }
 
-const refusedAppend: Mutant = {
-  id: 'X1641',
-  bug: 'a database that refuses an append confirms it',
+const unfencedAppends = [
+  ['a database', 'run.bytes, version))) return null', 'run.bytes, version))) void 0'],
+  ['a bucket', '(await place.getVersioned(headKey))?.version === version', 'true'],
+].map(([place = '', from = '', to = ''], at): Mutant => ({
+  id: `X${1641 + at}`,
+  bug: `${place} confirms an append after a claim`,
   origin: '',
   expects: ['B12'],
-  edits: [
-    {
-      file: 'packages/storage/src/archive/archive.ts',
-      from: 'run.bytes, version))) return null',
-      to: 'run.bytes, version))) void 0',
-    },
-  ],
+  edits: [{ file: 'packages/storage/src/archive/archive.ts', from, to }],
   found: failing('packages/storage/test/archive/archive.test.ts', 'not confirmed after a claim'),
-}
+}))
 
-export const saveMutants = [...mutantsOf(rows, 1600), earlyTail, refusedAppend]
+export const saveMutants = [...mutantsOf(rows, 1600), earlyTail, ...unfencedAppends]
