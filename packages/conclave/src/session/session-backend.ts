@@ -76,7 +76,7 @@ export interface SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly propagation: Propagation
-  /** See `Session.storageFailure`. Only a session in the peer's process knows it. */
+  /** See `Session.storageFailure`. Only the process of the peer knows it. */
   readonly storageFailure?: string | undefined
   readonly unordered: UnorderedReads
   /**

@@ -72,13 +72,16 @@ async function holdUntil<T>(write: Promise<T>, responses: readonly ServerRespons
 }
 
 /**
- * Breaks off a response that has begun. The handler of any other gets the error, and may still answer with a failure, or
- * write again.
+ * Breaks off a response that has begun, unless it reports a failure of the server. The handler of any other gets the error,
+ * and may still answer with a failure, or write again.
  */
 function refuseSuccess(response: ServerResponse): void {
   // Socket.IO passes a stand-in for a response, and keeps its request after the end.
   if (typeof response.destroy !== 'function' || response.writableFinished) return
-  if (response.headersSent) return void response.destroy()
+  if (response.headersSent) {
+    if (response.statusCode < 500) response.destroy()
+    return
+  }
   if (!hasFailed.has(response)) {
     const writeHead = response.writeHead.bind(response)
     response.writeHead = (status: number, ...rest: unknown[]) => {

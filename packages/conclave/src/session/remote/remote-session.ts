@@ -51,6 +51,7 @@ export class RemoteSession implements SessionBackend {
   readonly propagation: RemotePropagation
   readonly unordered: SessionUnorderedReads
   readonly #client: Client
+  readonly #nearby: NearbyHost | undefined
   readonly #clock: Clock
   readonly #proofs: RemoteCredentials
   readonly #reads: RemoteReads
@@ -71,6 +72,7 @@ export class RemoteSession implements SessionBackend {
     this.#clock = clock
     // The server has its own limit for data. Here, only the size of the request counts.
     this.limits = { ...limits, maxDataBytes: Math.max(limits.maxDataBytes, maxFrameBytes) }
+    this.#nearby = options.nearby
     this.id = sessionIdText(client.sessionId)
     this.life = new SessionLife(
       { clock, deadlineMs, afterDelivery: nextMicrotask },
@@ -97,6 +99,10 @@ export class RemoteSession implements SessionBackend {
   /** The timeout that the current server has granted. */
   get timeoutMs(): number {
     return this.#client.timeoutMs
+  }
+
+  get storageFailure(): string | undefined {
+    return this.#nearby?.()?.storageFailure
   }
 
   /** Always misses, because a remote session has no local copy of the tree. */

@@ -27,14 +27,15 @@ test('an outage of the database is reported without a bucket, a backup or the pa
   }
   await using app = await join(options, '/shop')
   const orders = app.counter('orders')
-  await app.durable(() => orders.add())
+  await orders.add()
 
   await server.stop('SIGQUIT')
-  await app.durable(() => orders.add(), { timeoutMs: 6_000 }).catch(note)
+  const error = await orders.add(1, { timeoutMs: 6_000 }).catch(String)
+  texts.push(String(error))
   texts.push(JSON.stringify(Object.values(app.peer.status().peer?.backup ?? {})))
   await server.start()
 
   const all = texts.join('\n')
-  expect(all).toContain('has not confirmed the writes')
+  expect(error).toContain(`postgres://127.0.0.1:${server.port}/`)
   expect(all).not.toMatch(/\bbuckets?\b|the backup|hush/i)
 })
