@@ -202,9 +202,7 @@ export class Following {
         this.#state.onUnsavedCommits()
         return
       case 'saved-commits':
-        this.#hasHeardOfUnsaved = false
-        if (this.#upToDateAt !== null) this.#state.hasUnsavedCommits = false
-        return
+        return this.#onSavedCommits()
       case 'goodbye':
         this.successor = message.successor ?? null
         this.#end('the leader has handed over')
@@ -419,6 +417,11 @@ export class Following {
     this.#state.hasUnsavedCommits = this.#hasHeardOfUnsaved
     this.#upToDateAt = committed
     this.#maybeSynced()
+  }
+
+  #onSavedCommits(): void {
+    this.#hasHeardOfUnsaved = false
+    if (this.#upToDateAt !== null) this.#state.hasUnsavedCommits = false
   }
 
   #maybeSynced(): void {

@@ -132,7 +132,7 @@ describe('a function of once that returns during close()', () => {
     const [{ app, errors }, other] = [await memberOf(group), await memberOf(group)]
     const result = app
       .once('a', (owner) => body(app, owner, () => group.clock.sleep(5_000)).then(() => 'first'))
-      .catch((error: { code: string }) => error.code)
+      .catch((error: unknown) => (error as { code: string }).code)
     await group.advance(1_000)
     await app.close({ graceMs: 2_000 })
 

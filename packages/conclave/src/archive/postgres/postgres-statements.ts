@@ -51,6 +51,14 @@ const flush = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_co
 /** Only a warning tells that the wait for a standby was cancelled. */
 const showWarnings = `set_config('client_min_messages', 'warning', true) AS level`
 
+/** The lock makes a swap of the head wait for this commit. A repeated run has the same bytes. */
+function putFencedIn(table: string, version: string): NamedStatement {
+  const text = `INSERT INTO ${table} (prefix, key, id, origin, bytes)
+    SELECT prefix, $2, $3, origin, $4 FROM ${table} WHERE prefix = $1 AND key = 'head' AND ${version} = $5 FOR SHARE
+    ON CONFLICT (prefix, key) DO UPDATE SET id = $3 RETURNING ${flush}, ${showWarnings}`
+  return { name: 'conclave_append', text }
+}
+
 export function statementsFor({ schema, table }: PostgresTable): Statements {
   const name = `"${schema}"."${table}"`
   // A copy from a template can take over the name of its database, but not the oid.
@@ -89,13 +97,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     putAll: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
       SELECT $1::text, key, $3::text, ${origin}, bytes FROM unnest($2::text[], $4::bytea[]) AS given (key, bytes)
       ON CONFLICT (prefix, key) DO UPDATE SET id = $3, origin = excluded.origin, bytes = excluded.bytes ${written}`,
-    // The lock makes a swap of the head wait for this commit. A repeated run has the same bytes.
-    putFenced: {
-      name: 'conclave_append',
-      text: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
-      SELECT prefix, $2, $3, origin, $4 FROM ${name} WHERE prefix = $1 AND key = 'head' AND ${version} = $5 FOR SHARE
-      ON CONFLICT (prefix, key) DO UPDATE SET id = $3 RETURNING ${flush}, ${showWarnings}`,
-    },
+    putFenced: putFencedIn(name, version),
     insert: `${insert} NOTHING ${written}`,
     replace,
     // Every part sees the rows from before the statement. A new prefix does not copy a large value.
