@@ -145,7 +145,7 @@ const rows: Readonly<Record<string, Row>> = {
     },
     expected: {
       call: 'LOCK_LOST',
-      handle: 'paid; told: was lost',
+      handle: 'LOCK_LOST; told: was lost',
       // Its function may have stopped early, so it runs again.
       once: '',
       run: 'interrupted; told: not repeated; failing',

@@ -407,7 +407,7 @@ export class AppLocks {
     else over.onRelease(closing.onAbort(giveUp))
     await this.#attempt(what, undefined, held.ending, call, () => whenAborted(over))
     over.abort(undefined)
-    await held.release()
+    await held.expire(held.ending.reason)
   }
 
   async #holderOf({ requestIn }: LockTarget): Promise<Holder | undefined> {

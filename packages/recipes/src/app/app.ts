@@ -63,7 +63,7 @@ import {
 } from './app-locks.ts'
 import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
-import { lead } from './leading.ts'
+import { Candidate } from './leading.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   beginSchedules,
@@ -369,15 +369,12 @@ export class App<Peer = any> implements AsyncDisposable {
     const work = `lead ${name}`
     checkFunction(fn, work)
     checkOptions(given, [], work)
+    const candidate = new Candidate(work, fn)
     const campaign: SupervisedWork = (session, stopping, supervisor) =>
-      lead(new Election(session, path, this.#queueOptions), {
-        name: work,
-        fn,
-        supervisor,
-        stopping,
-      })
-    const options = { isEndless: true, identity: [fn] }
-    return this.#reconnecting.eachSession(work, campaign, options).handle()
+      candidate.lead(new Election(session, path, this.#queueOptions), supervisor, stopping)
+    const task = this.#reconnecting.eachSession(work, campaign, { isEndless: true, identity: [fn] })
+    void task.ended.finally(() => candidate.unbind())
+    return task.handle()
   }
 
   /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */

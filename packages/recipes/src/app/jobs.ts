@@ -90,7 +90,7 @@ export async function runOnce<T>(
     beginWait,
     caller: reconnecting.bindings.current(),
   }
-  reconnecting.refuseClosed(what)
+  reconnecting.refuseOwning(what)
   const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
   reconnecting.keepOwning(what, ended)
   return withCaller(result).catch((error: unknown) => {

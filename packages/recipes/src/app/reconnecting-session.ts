@@ -252,7 +252,7 @@ export class ReconnectingSession {
    * it, and `close` waits for it.
    */
   async owning<T>(name: string, task: () => Promise<T>): Promise<T> {
-    this.refuseClosed(name)
+    this.refuseOwning(name)
     return withCaller(this.#track(name, this.grace.during(task)))
   }
 
@@ -283,7 +283,16 @@ export class ReconnectingSession {
 
   /** Throws `SESSION_CLOSED` if the app is closed or closing. */
   refuseClosed(name: string): void {
-    if (!this.isClosing) return
+    if (this.isClosing) this.#refuse(name)
+  }
+
+  /** Like `refuseClosed`, for a new ownership. At the end of the grace period, only a running callback gets one. */
+  refuseOwning(name: string): void {
+    if (this.isClosing || (this.grace.isWindingDown && this.bindings.current() === undefined))
+      this.#refuse(name)
+  }
+
+  #refuse(name: string): never {
     this.interruptions.onFailure()
     this.onRefused?.(name)
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)

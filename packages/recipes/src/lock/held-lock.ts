@@ -2,7 +2,8 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, isRevoked } from '../support/error-codes.ts'
+import { lostHandleError } from '../support/ownership/lost-error.ts'
 import { enumerableGetters, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
 import type { Ownership } from '../support/ownership/ownership.ts'
 import type { LockNode, Acquisition } from './lock-node.ts'
@@ -15,7 +16,7 @@ export interface HeldLock extends Owner, AsyncDisposable {
    * again has no effect.
    */
   readonly release: () => Promise<void>
-  /** The same as `release()`. */
+  /** Like `release()`, but rejects with `LOCK_LOST` if another owner may have run before the end of the block. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -36,6 +37,7 @@ export class Holding implements HeldLock {
   #onRelease: (() => void) | undefined
   /** What spoke for a loss when the release began. */
   #doubt: Loss | undefined
+  #expiry: Loss | undefined
 
   constructor(acquisition: Acquisition, node: LockNode, ownership: Ownership) {
     this.#acquisition = acquisition
@@ -125,9 +127,18 @@ export class Holding implements HeldLock {
   readonly release = (): Promise<void> => {
     this.#released ??= this.#release()
     return this.#released
-  };
+  }
 
-  [Symbol.asyncDispose](): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
+    const wasReleased = this.#isReleased()
+    await this.release()
+    const loss = wasReleased ? this.#expiry : await this.findLoss()
+    if (loss !== undefined) throw lostHandleError(this.#acquisition.what, loss.cause)
+  }
+
+  /** Releases the lock in place of its owner, who may still work. */
+  expire(cause: unknown): Promise<void> {
+    if (!this.#isReleased()) this.#expiry = { cause }
     return this.release()
   }
 
@@ -137,8 +148,7 @@ export class Holding implements HeldLock {
 
   #findDoubt(): Loss | undefined {
     const { ending } = this
-    const isRevoked = ending.aborted && ending.why === 'lost' && codeOf(ending.reason) === 'NO_NODE'
-    if (isRevoked) return { cause: ending.reason }
+    if (isRevoked(ending)) return { cause: ending.reason }
     // A valid lease proves that the session has lived all the time.
     const certain = this.session.certain()
     return certain.aborted ? { cause: certain.reason } : undefined

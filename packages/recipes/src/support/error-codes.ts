@@ -4,7 +4,7 @@
  */
 import type { CoordinationError, ErrorCode } from '@conclave/core'
 import { textPropertyOf } from '@conclave/core/internal'
-import type { Abortable } from './abort-signals.ts'
+import type { Abortable, LinkedSignal } from './abort-signals.ts'
 
 /** Returns the code of a `CoordinationError`, and `undefined` for any other error. */
 export function codeOf(error: unknown): ErrorCode | undefined {
@@ -53,4 +53,9 @@ export function isAbortFor(reason: unknown, error: unknown): boolean {
 
 function isCoordinationError(error: unknown): error is CoordinationError {
   return textPropertyOf(error, 'name') === 'CoordinationError'
+}
+
+/** Returns true if an owner's signal has aborted because somebody has deleted its znode, as `forceRelease` does. */
+export function isRevoked(signal: LinkedSignal): boolean {
+  return signal.aborted && signal.why === 'lost' && codeOf(signal.reason) === 'NO_NODE'
 }

@@ -207,3 +207,62 @@ test('what a callback has started is free once it has settled', async () => {
 
   expect(await app.lock('b', () => later)).toBe(1)
 })
+
+test.each<[string, (app: App, other: App) => unknown, object]>([
+  ['forceRelease', (_, other) => other.forceRelease('inner'), {}],
+  ['abandonAfterMs', ignore, { maxRunMs: 10, abandonAfterMs: 10 }],
+])('after %s, a callback cannot write although its session lives', async (_, lose, limits) => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+  let outcome: unknown
+  const inner = async (): Promise<void> => {
+    await lose(app, other.app)
+    await group.clock.sleep(1_000)
+    outcome = await app
+      .map('a')
+      .set('late', 1)
+      .catch((error: unknown) => error)
+  }
+  await app.lock('outer', async () => {
+    await app.lock('inner', inner, limits).catch(ignore)
+    await group.clock.sleep(2_000)
+    await app.map('a').set('outer', 1)
+  })
+
+  expect(outcome).toMatchObject({ code: 'ABORTED', outcome: 'not-applied' })
+  expect([await app.map('a').has('late'), await app.map('a').has('outer')]).toEqual([false, true])
+})
+
+test('what a leader has only started writes only while its process leads', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+  let outcome: unknown
+  let ticking: Promise<void> | undefined
+  const tick = async (): Promise<void> => {
+    for (;;) {
+      outcome = await app
+        .map('a')
+        .set('tick', 1)
+        .catch((error: unknown) => error)
+      await group.clock.sleep(500)
+    }
+  }
+  const task = app.lead('a', () => void (ticking ??= tick().catch(ignore)))
+  await group.advance(2_000)
+  expect(outcome).toBeUndefined()
+
+  const rival = other.app.lead('a', ignore)
+  await group.advance(1_000)
+  await expire(group, app)
+  await group.advance(2_000)
+  expect(outcome).toMatchObject(refusal)
+
+  await rival.stop()
+  await group.advance(2_000)
+  expect(outcome).toBeUndefined()
+
+  await task.stop()
+  await expire(group, app)
+  await group.advance(2_000)
+  expect(outcome).toBeUndefined()
+})

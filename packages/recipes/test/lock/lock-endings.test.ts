@@ -250,3 +250,26 @@ test('a caller that waits when its app closes is told that reason', async () => 
     app.close(),
   ])
 })
+
+test('a shutdown stops loops of locks between two locks, long before the end of the grace period', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const aborts: boolean[] = []
+  const loop = async (name: string, stepMs: number): Promise<never> => {
+    for (;;) {
+      await app.lock(name, async ({ signal }) => {
+        await group.clock.sleep(stepMs)
+        await app.lock(`${name}/nested`, () => aborts.push(signal.aborted))
+      })
+    }
+  }
+  const loops = Promise.allSettled([loop('a', 300), loop('b', 700)])
+  await group.advance(1_000)
+  const startMs = group.clock.now()
+  await app.close({ graceMs: 20_000 })
+
+  expect(group.clock.now() - startMs).toBeLessThan(5_000)
+  expect(new Set(aborts)).toEqual(new Set([false]))
+  const refused = { reason: { code: 'SESSION_CLOSED' } }
+  expect(await loops).toMatchObject([refused, refused])
+})

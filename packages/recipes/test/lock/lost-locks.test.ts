@@ -1,6 +1,6 @@
 /** A call whose lock was lost rejects, and one whose signal has only aborted does not. */
 import { inspect } from 'node:util'
-import { Lock, type App } from 'conclave/recipes'
+import { Lock, type App, type HeldLock } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from '../members-of.ts'
@@ -88,6 +88,25 @@ test('once rejects only if another member has taken over', async () => {
   expect(await outlast('a', () => undefined)).toBe('secret')
   await expect(outlast('b', () => other.app.once('b', () => 'second'))).rejects.toMatchObject(lost)
   expect(await app.once('b', () => 'third')).toBe('second')
+})
+
+test('the end of a block rejects if its lock was lost', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+  const block = async (meanwhile: (held: HeldLock) => unknown, ttlMs?: number): Promise<string> => {
+    await using held = await app.acquire('a', { ttlMs })
+    await meanwhile(held)
+    await group.advance(100)
+    return 'done'
+  }
+  const expire = async (): Promise<void> => group.expireSession(await app.session())
+  const error = { code: 'LOCK_LOST', outcome: 'unknown' }
+
+  await expect(block(() => undefined, 1_000)).resolves.toBe('done')
+  await expect(block((held) => held.release().then(expire))).resolves.toBe('done')
+  await expect(block(expire)).rejects.toMatchObject(error)
+  await expect(block(() => other.app.forceRelease('a'))).rejects.toMatchObject(error)
+  await expect(block(() => undefined, 10)).rejects.toMatchObject(error)
 })
 
 describe('ttlMs', () => {

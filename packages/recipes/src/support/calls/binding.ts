@@ -3,48 +3,69 @@
  * ended, and a write in the next one could overwrite the work of the next owner.
  *
  * The async context carries the binding. A write that finds one is cancelled when that session ends. So it is never sent
- * in a later session, and can still share a batch with any other write.
+ * in a later session, and can still share a batch with any other write. After `forceRelease` or `abandonAfterMs` the
+ * session lives on, so only the writes that begin later are refused.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { link, listen, type LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
-import { codeOf } from '../error-codes.ts'
+import { codeOf, isRevoked } from '../error-codes.ts'
 
 /** The bindings of the calling callback and of those around it, the outermost first. */
 const callers = new CallerValue<readonly Binding[]>()
 /** Only the sessions of apps are replaced, so the owners in other sessions need no binding. */
 const replaceable = new WeakSet<Session>()
 
-/** One callback, from its call until it has settled. */
-export class Binding {
+/** What a callback owns by. */
+export interface Tenure {
   readonly session: Session
-  /** True once a write has failed because the session has ended. */
+  /** The signal of the callback. */
+  readonly signal: LinkedSignal
+}
+
+/** One callback, from its call until `end`. */
+export class Binding {
+  /** True once a write has failed because the ownership is lost. */
   hasRefused = false
   readonly #name: string
+  #tenure: Tenure
+  #abandonment: Error | undefined
   #isRunning = false
 
   /** `name` is for errors, such as `lock invoice/7`. */
-  constructor(name: string, session: Session) {
+  constructor(name: string, tenure: Tenure) {
     this.#name = name
-    this.session = session
+    this.#tenure = tenure
   }
 
   /** Returns `undefined` if a callback in this session needs no binding. */
-  static of(name: string, session: Session | undefined): Binding | undefined {
+  static of(name: string, session: Session | undefined, signal: LinkedSignal): Binding | undefined {
     return session !== undefined && replaceable.has(session)
-      ? new Binding(name, session)
+      ? new Binding(name, { session, signal })
       : undefined
+  }
+
+  get session(): Session {
+    return this.#tenure.session
   }
 
   get isRunning(): boolean {
     return this.#isRunning
   }
 
+  /** Why another owner may have taken over; `undefined` if none can. */
+  get loss(): unknown {
+    const { session, signal } = this.#tenure
+    if (session.alive.aborted) return session.alive.reason as unknown
+    return isRevoked(signal) ? signal.reason : this.#abandonment
+  }
+
   /** Calls the callback. It and all that it starts are bound until `end`. */
   begin<T>(fn: () => T): T {
-    this.#isRunning = true
+    this.end()
     const outer = callers.get()?.filter(({ isRunning }) => isRunning) ?? []
+    this.#isRunning = true
     return callers.begin([...outer, this], fn)
   }
 
@@ -54,11 +75,21 @@ export class Binding {
     callers.end()
   }
 
-  /** Cancels a call when the session ends, or at once if it has ended. `over` ends that wait. */
+  /** Lets what the callback has started write again, because its process is the owner again. */
+  renew(tenure: Tenure): void {
+    this.#tenure = tenure
+  }
+
+  /** Refuses the further writes of a callback that no longer keeps the next owner waiting. */
+  abandon(reason: Error): void {
+    this.#abandonment = reason
+  }
+
+  /** Cancels a call when the session ends, or at once if the ownership is lost. `over` ends that wait. */
   cancelAtLoss(over: LinkedSignal, cancel: (error: CoordinationError) => void): void {
     const { alive } = this.session
-    if (alive.aborted) cancel(this.#refuse())
-    else over.onRelease(listen(alive, () => cancel(this.#refuse())))
+    if (this.loss !== undefined) cancel(this.#refuse(this.loss))
+    else over.onRelease(listen(alive, () => cancel(this.#refuse(alive.reason))))
   }
 
   /** Runs a write with a signal that also aborts when the session ends. */
@@ -73,16 +104,16 @@ export class Binding {
     }
   }
 
-  /** Throws if the callback still runs, although its session has ended. */
+  /** Throws if the callback still runs, although its ownership is lost. */
   throwIfLost(): void {
-    if (this.#isRunning && this.session.alive.aborted) throw this.#refuse()
+    if (this.#isRunning && this.loss !== undefined) throw this.#refuse(this.loss)
   }
 
-  #refuse(): CoordinationError {
+  #refuse(cause: unknown): CoordinationError {
     this.hasRefused = true
-    const cause: unknown = this.session.alive.reason
-    const message = `the function of ${this.#name} can no longer write, because its session has ended, and another owner may have taken over: ${messageOf(cause)}; let the function end`
-    return new CoordinationError(codeOf(cause) ?? 'SESSION_EXPIRED', message, { cause })
+    const message = `the function of ${this.#name} can no longer write, because another owner may have taken over: ${messageOf(cause)}; let the function end`
+    const code = this.session.alive.aborted ? (codeOf(cause) ?? 'SESSION_EXPIRED') : 'ABORTED'
+    return new CoordinationError(code, message, { cause })
   }
 }
 
@@ -96,9 +127,10 @@ export class Bindings {
     replaceable.add(session)
   }
 
-  /** Returns the binding of the calling code. Of nested callbacks, the outermost has the oldest session. */
+  /** Returns the binding of the calling code. Of nested callbacks, one that is lost counts, or else the outermost, which has the oldest session. */
   current(): Binding | undefined {
-    return callers.get()?.find((one) => one.isRunning && this.#sessions.has(one.session))
+    const own = callers.get()?.filter((one) => one.isRunning && this.#sessions.has(one.session))
+    return own?.find(({ loss }) => loss !== undefined) ?? own?.[0]
   }
 }
 

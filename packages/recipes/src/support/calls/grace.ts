@@ -6,11 +6,17 @@ import { Wakeup } from '../wakeup.ts'
  * The polling interval. Blocked calls keep the grace period open this long, because one may be about to get its lock.
  */
 const pollMs = 250
+/** How long new calls alone keep the grace period open. A loop of locks would otherwise use it up, and be aborted midway. */
+const tailMs = 2_000
 
 export class Grace {
   readonly #clock: Clock
   readonly #wakeup: Wakeup
   #runningCount = 0
+  /** How many of the running calls have begun after `give`. */
+  #lateCount = 0
+  /** Since when only those have been running. */
+  #tailSinceMs: number | undefined
   /** How many of the running calls are blocked on another owner. */
   #waitingCount = 0
   /** The number of times that a call or a run has ended, or has begun to wait. */
@@ -30,6 +36,11 @@ export class Grace {
     return this.#sinceMs !== undefined
   }
 
+  /** True once the period only waits for the calls that are running, and no further one should begin. */
+  get isWindingDown(): boolean {
+    return this.#tailSinceMs !== undefined && this.#clock.now() - this.#tailSinceMs >= tailMs
+  }
+
   /** The runs of jobs in progress, with their names. */
   get runs(): ReadonlyMap<Promise<unknown>, string> {
     return this.#runs
@@ -42,11 +53,14 @@ export class Grace {
 
   /** Runs a call, and counts it as in progress. `run` must span its first write to its last. */
   async during<T>(run: () => Promise<T>): Promise<T> {
+    const late = this.#over === undefined ? 0 : 1
     this.#runningCount += 1
+    this.#lateCount += late
     try {
       return await run()
     } finally {
       this.#runningCount -= 1
+      this.#lateCount -= late
       this.#changeCount += 1
       if (this.hasBegun && this.#runningCount === 0) this.#wakeup.wake()
     }
@@ -86,6 +100,7 @@ export class Grace {
 
   async #wait(untilMs: number, cannotFinish: () => boolean): Promise<void> {
     while (this.#runningCount > 0 && this.#clock.now() < untilMs && !cannotFinish()) {
+      if (this.#lateCount === this.#runningCount) this.#tailSinceMs ??= this.#clock.now()
       const changeCount = this.#changeCount
       await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + pollMs))
       if (this.#waitingCount === this.#runningCount && this.#changeCount === changeCount) return

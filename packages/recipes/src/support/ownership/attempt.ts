@@ -58,6 +58,8 @@ export interface Invocation {
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
   /** The session that holds the ownership. The callback writes only in it, and a closing peer keeps it open meanwhile. */
   readonly session?: Session | undefined
+  /** A binding that outlasts the callback, and that the recipe ends. Default: one that ends with the callback. */
+  readonly binding?: Binding | undefined
   /** The signal that the callback receives. */
   readonly signal: LinkedSignal
   /** Aborts `signal` when the task is stopped, the app shuts down, or the enclosing ownership ends. */
@@ -112,8 +114,9 @@ export async function attempt<T>(
     return current.threw(error)
   } finally {
     // A function that is abandoned still runs.
-    if (current.abandoned === undefined) binding?.end()
-    else void Promise.allSettled([running]).then(() => binding?.end())
+    if (current.abandoned !== undefined)
+      void Promise.allSettled([running]).then(() => binding?.end())
+    else if (invocation.binding === undefined) binding?.end()
     supervisor.end(current)
     current.over.abort(undefined)
     releaseSession?.()
@@ -143,7 +146,8 @@ export class Attempt {
   constructor(supervisor: Supervisor, invocation: Invocation) {
     this.#supervisor = supervisor
     this.invocation = invocation
-    this.binding = Binding.of(invocation.name, invocation.session)
+    this.binding =
+      invocation.binding ?? Binding.of(invocation.name, invocation.session, invocation.signal)
     const { rerun, signal, stopping, limits } = invocation
     if (rerun !== undefined) this.#interruptionWatch = supervisor.interruptions?.watch()
     if (limits?.abandonAfterMs !== undefined) {
@@ -307,6 +311,7 @@ export class Attempt {
     after(this.#supervisor.clock, ms, this.over, () => {
       const message = `${name} was abandoned: its function still runs ${String(ms)} ms (abandonAfterMs) after its signal aborted; let it end when that happens (${messageOf(signal.reason)})`
       this.#abandonment = new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
+      this.binding?.abandon(this.#abandonment)
       this.#abandon?.(this.#abandonment)
     })
   }

@@ -7,3 +7,9 @@ export function lostError(what: string, cause: unknown, result: unknown): Coordi
   const message = `${what} was lost before its function had ended, so another owner may have run at the same time: ${messageOf(cause)}; check what the function has done before you repeat it. The field result of this error has what it returned`
   return new CoordinationError('LOCK_LOST', message, { outcome: 'unknown', cause, result })
 }
+
+/** Returns the error at the end of an `await using` block whose lock was lost. */
+export function lostHandleError(what: string, cause: unknown): CoordinationError {
+  const message = `${what} was lost before the end of its block, so another owner may have run at the same time: ${messageOf(cause)}; check what the block has done before you repeat it`
+  return new CoordinationError('LOCK_LOST', message, { outcome: 'unknown', cause })
+}
