@@ -165,7 +165,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const isOver = this.#finalError !== undefined
     const listed = view.configuration?.members ?? this.#options.members
     const members = this.#addresses.shown(listed)
-    const own = { id: this.id, isServing: !isOver && status.ready }
+    const isClosing = this.#closing !== undefined
+    const own = { id: this.id, isServing: !isOver && status.ready, isClosing }
     const ready = !isOver && isReady(status)
     const reason = this.#finalError?.message ?? status.reason
     // While an automatic recovery is pending, the lost voters count as replaced: do not report them as unreachable.

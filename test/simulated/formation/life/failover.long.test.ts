@@ -407,6 +407,17 @@ test('three replicas keep their votes while their leader restarts after an excep
   expect(statusOf(other.replica).configurationVersion).toBe(configurationVersion)
 })
 
+test('a leader that is handing over promises no failover', async () => {
+  const { world, service, leader } = await running('bucket', 3)
+  const tolerated = (): number => statusOf(leader.replica).failuresTolerated
+  expect(tolerated()).toBe(1)
+  const closed = service.close(leader)
+  await world.advance(5)
+
+  expect([statusOf(leader.replica).role, tolerated()]).toEqual(['leader', 0])
+  await closed
+})
+
 test('an idle pair makes at most nine requests a minute to a bucket', async () => {
   const { world, deployment } = await running('bucket')
   const { requestCount } = deployment.bucket

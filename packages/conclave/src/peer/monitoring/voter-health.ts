@@ -8,12 +8,19 @@ type VoterHealth = Pick<
   'failuresTolerated' | 'silentVoters' | 'missingVoters' | 'pair' | 'failoverFailure'
 >
 
-/** `members` are those in force, and `isServing` is false for a peer that has stopped, or has no leader. */
+interface OwnState {
+  readonly id: number
+  /** False for a peer that has stopped, or has no leader. */
+  readonly isServing: boolean
+  readonly isClosing: boolean
+}
+
+/** `members` are those in force. */
 export function voterHealthOf(
   view: CoreView,
   members: readonly Member[],
   others: OtherPeers,
-  { id: ownId, isServing }: { readonly id: number; readonly isServing: boolean },
+  { id: ownId, isServing, isClosing }: OwnState,
 ): VoterHealth {
   const isAlive = (id: number): boolean =>
     id === ownId ? !view.isDiskHung : others.seemsSynced(id)
@@ -25,7 +32,10 @@ export function voterHealthOf(
   ]
   const alive = new Set(members.map(({ id }) => id).filter(isAlive))
   const { isPair = false, failure } = view.archive?.failover ?? {}
-  const tolerated = failure === undefined ? failuresTolerated(members, alive) + Number(isPair) : 0
+  // A kill during a leader's hand-over needs an election and the casting vote in a row, which can exceed the promise (U17).
+  const isHandingOver = view.status.leader === ownId && isClosing
+  const tolerated =
+    failure === undefined && !isHandingOver ? failuresTolerated(members, alive) + Number(isPair) : 0
   const failoverFailure = failure ?? view.formation?.withheldVote
   return {
     failuresTolerated: isServing ? Math.max(0, tolerated) : 0,
