@@ -63,13 +63,13 @@ const kills: ProgramOf<Extent> = ({ rounds }, say) =>
         await shop.start(env)
         await relay.stall('GET')
         await shop.stop('SIGKILL')
-        assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED/, 'the kill came after the restore')
+        assert.deepEqual(shop.counts, [], 'the kill came after the restore')
         hits.restores += 1
       }
       await shop.start(env)
       const found = await shop.serving()
       assert.ok(found >= highest, `the counter went from ${highest} to ${found}`)
-      assert.match(shop.output, /CONCLAVE_RESTARTED/)
+      assert.doesNotMatch(shop.output, /CONCLAVE_RESTARTED/)
     }
     say(`${rounds} kills of all lose nothing`)
     say(`${hits.uploads} of them hit an upload, and ${hits.restores} more kills hit a restore`)
