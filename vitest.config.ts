@@ -126,7 +126,7 @@ const deferred = [
   'packages/conclave/test/zookeeper/{zookeeper-moves,zookeeper-oddities,zookeeper-order,zookeeper-outstanding}',
   'packages/conclave/test/zookeeper/{zookeeper-port,zookeeper-read-only,zookeeper-reconfig,zookeeper-tls}',
   'packages/conclave/test/zookeeper/{zookeeper-watches,zookeeper-words}',
-  'packages/recipes/test/table/limiter-checkpoints',
+  'packages/recipes/test/limiter/limiter-checkpoints',
   'packages/sim/test/runner/shrink',
   'packages/storage/test/directory/{former-owner,moved-directory,one-owner,system-files}',
   'packages/storage/test/snapshot/{database-lock,kept-addon,keyspace,level-compactor,level-manifest,level-reader}',

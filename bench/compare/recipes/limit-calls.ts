@@ -2,8 +2,13 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Calls } from './callers.ts'
 
-/** All keys together may take 10 million a second. A process tells the others of a key after each 500 takes within a window. */
+/** All keys together may take 10 million a second. */
 export const rate = { limit: 10_000, perMs: 10_000 }
+/** What most limiters for Redis run. */
+export const countScript = `local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('PEXPIRE', KEYS[1], 60000) end
+return {count, redis.call('PTTL', KEYS[1])}`
+let calls: Calls = {}
 const keys = Array.from({ length: 10_000 }, (_, at) => `10.0.${at >> 8}.${at & 255}`)
 let keyCount = 0
 

@@ -11,7 +11,7 @@ import {
   type Calls,
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
-import { limitCallsOf, rate } from './limit-calls.ts'
+import { countScript, limitCallsOf, rate } from './limit-calls.ts'
 import { routeCallsOf } from './route-calls.ts'
 import { redisSessionStore } from './redis-sessions.ts'
 import { sessionReaderOf } from './session-calls.ts'
@@ -24,12 +24,6 @@ export type RedisRequest =
 const lockMs = 10_000
 const value = Buffer.alloc(100)
 const message = 'x'.repeat(100)
-/** What most limiters for Redis run. */
-const fixedWindow = `local count = redis.call('INCR', KEYS[1])
-if count == 1 then redis.call('PEXPIRE', KEYS[1], 60000) end
-return {count, redis.call('PTTL', KEYS[1])}`
-let calls: Calls = {}
-
 answerRequests(async (request: RedisRequest): Promise<unknown> => {
   if (request.type !== 'connect') return answerCallers(request, calls)
   const servers = request.ports.map((port) => new Redis(port, '127.0.0.1'))
@@ -51,7 +45,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   await subscriber.subscribe('announced', 'messages')
   const held = `held-${String(process.pid)}`
   await redlock.acquire([`locks/${held}`], 24 * 3_600_000)
-  const script = (await redis.script('LOAD', fixedWindow)) as string
+  const script = (await redis.script('LOAD', countScript)) as string
   const take = (name: string): Promise<unknown> => redis.evalsha(script, 1, `limits/${name}`)
   const announce = (): Promise<unknown> => redis.publish('announced', String(machineMs()))
   calls = {

@@ -132,3 +132,38 @@ test('a refund without a quorum is reported, and does not reject: express-rate-l
 
   expect(errors).toMatchObject([['limiter login', { code: 'TIMEOUT' }]])
 })
+
+test('a full exact store counts further keys as the default store does, and evicts nothing', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const errors: unknown[] = []
+  const onError = (error: unknown) => errors.push(error)
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError })
+  const store = expressRateLimitStore(app, 'logins', { exact: true, maxKeys: 2 })
+  store.init({ limit: 2, windowMs: 60_000 })
+  const hitsOf = async (key: string) => (await store.increment(key)).totalHits
+  const hits: number[] = []
+  for (const key of ['a', 'b', 'ada', 'ada', 'a']) hits.push(await hitsOf(key))
+  await store.resetKey('b')
+  hits.push(await hitsOf('ada'))
+  await store.resetKey('ada')
+  hits.push(await hitsOf('ada'))
+
+  expect(hits).toEqual([1, 1, 1, 2, 2, 3, 1])
+  expect(errors).toMatchObject([{ code: 'LIMIT_EXCEEDED' }])
+})
+
+test.each([5, () => 5])(
+  'simultaneous requests at two replicas stop at the limit %s',
+  async (limit) => {
+    await using group = await ensemble({ peers: 1 })
+    const stores = [await appOf(group), await appOf(group)].map((app) =>
+      expressRateLimitStore(app, 'api'),
+    )
+    for (const store of stores) store.init({ limit, windowMs: 60_000 })
+    const counts = await Promise.all(
+      Array.from({ length: 20 }, (_, at) => stores[at % 2]!.increment('k')),
+    )
+
+    expect(counts.filter(({ totalHits }) => totalHits <= 5)).toHaveLength(5)
+  },
+)

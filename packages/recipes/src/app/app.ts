@@ -14,7 +14,7 @@ import {
   retentionIn,
   type DirectChannelsOptions,
 } from '../channels/direct-channels.ts'
-import { DirectRouter } from '../channels/direct-router.ts'
+import { DirectRouter, requireRelay } from '../channels/direct-router.ts'
 import type { RelayPlace } from '../channels/relay-line.ts'
 import { Routers } from '../channels/routers.ts'
 import { Election } from '../election/election.ts'
@@ -156,8 +156,10 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#closer = new Closer(reconnecting, host.owned)
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     this.#tables = new Tables(reconnecting)
-    this.#localLimiters = new LocalLimiters(reconnecting, (name, options) =>
-      this.topic(name, options),
+    this.#localLimiters = new LocalLimiters(
+      reconnecting,
+      (name, options) => this.topic(name, options),
+      () => this.#findDirectRouter(),
     )
     let onRegistered: () => void
     this.#registered = new Promise((resolve) => (onRegistered = resolve))
@@ -518,8 +520,7 @@ export class App<Peer = any> implements AsyncDisposable {
     // The topic's own check would accept `channels/undefined`.
     encodeName(name, 'the channels')
     if (isDirect(options)) {
-      this.#directRouter ??= new DirectRouter(this.#reconnecting, this.#host.findRelay?.())
-      return new DirectChannels(this.#directRouter, name)
+      return new DirectChannels(requireRelay(this.#findDirectRouter(), 'direct channels'), name)
     }
     this.#routers ??= new Routers(this.#reconnecting)
     return new Channels(this.#routers, name, this.topic(`channels/${name}`, retentionIn(options)))
@@ -755,6 +756,11 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /** Returns the path of a named recipe, such as `/billing/locks/invoice%2F7`. */
+  #findDirectRouter(): DirectRouter | undefined {
+    const relay = this.#directRouter === undefined ? this.#host.findRelay?.() : undefined
+    return (this.#directRouter ??= relay && new DirectRouter(this.#reconnecting, relay))
+  }
+
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
   }

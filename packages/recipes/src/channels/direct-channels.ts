@@ -12,7 +12,7 @@ import type { TopicOptions } from '../topic/topic.ts'
 import { checkChannel, checkSubscription } from './arguments.ts'
 import type { DirectGapReason } from './backlog.ts'
 import type { ListenerOptions } from './channels.ts'
-import { DirectRouter } from './direct-router.ts'
+import { DirectRouter, requireRelay } from './direct-router.ts'
 import type { RelayPlace } from './relay-line.ts'
 import type { ChannelSubscription } from './router.ts'
 
@@ -144,5 +144,5 @@ export function guestChannels<T>(
 ): DirectChannels<T> {
   const closing = link(signal)
   const host = { clock: systemClock, closing, drained: closing, onError: warnOfError }
-  return new DirectChannels(new DirectRouter(host, relay), name)
+  return new DirectChannels(new DirectRouter(host, requireRelay(relay, 'direct channels')), name)
 }

@@ -33,6 +33,13 @@ export interface DirectRouterHost
   lastMessages?: Promise<void> | undefined
 }
 
+/** Returns the relay or its router. Throws `UNIMPLEMENTED` without one. `what` needs it, such as `direct channels`. */
+export function requireRelay<T>(relay: T | undefined, what: string): T {
+  if (relay !== undefined) return relay
+  const message = `${what} need a replica's relay, which zk:// and a function that opens sessions do not reach; pass join() the options of a replica or a client, a peer, or 'unix:DIR', or leave out direct`
+  throw new CoordinationError('UNIMPLEMENTED', message)
+}
+
 export class DirectRouter {
   readonly appPath: string
   readonly #host: DirectRouterHost
@@ -52,13 +59,7 @@ export class DirectRouter {
   /** The listeners of the last message's key, until a listener comes or goes. */
   #found: { readonly key: string; readonly channel: string; readonly all: Listener[] } | undefined
 
-  /** Throws `UNIMPLEMENTED` without a relay. */
-  constructor(host: DirectRouterHost, relay: RelayPlace | undefined) {
-    if (relay === undefined) {
-      const message =
-        "direct channels need a replica's relay, which zk:// and a function that opens sessions do not reach; pass join() the options of a replica or a client, a peer, or 'unix:DIR', or leave out direct"
-      throw new CoordinationError('UNIMPLEMENTED', message)
-    }
+  constructor(host: DirectRouterHost, relay: RelayPlace) {
     this.appPath = relay.appPath
     this.#host = host
     this.#budget = new BacklogBudget((name) => {
@@ -75,6 +76,11 @@ export class DirectRouter {
     host.drained.onRelease(() => {
       host.lastMessages = this.#line.close()
     })
+  }
+
+  /** False while a call would wait for a connection. */
+  get isOpen(): boolean {
+    return this.#line.isOpen
   }
 
   /** `bytes` are only valid during the call. */

@@ -1,6 +1,6 @@
 /**
  * The interface and types that both rate limiter backends share. exact-counts.ts replicates each *take* (a request for
- * quota) before it answers. local-counts.ts decides in memory, and publishes afterwards.
+ * quota) before it answers. local-counts.ts decides in memory, and agrees with the other processes.
  */
 import type { Call } from '@conclave/core'
 
@@ -54,6 +54,8 @@ export interface Hit {
   readonly step: 1 | 0 | -1
   /** If set, hit number n beyond the limit restarts the window, with the length `perMs * growth ** (n - 1)`. */
   readonly growth?: number | undefined
+  /** True if the limit is unknown, so that each hit needs its exact number. */
+  readonly isRanked?: boolean | undefined
 }
 
 /** The state of a fixed window. */

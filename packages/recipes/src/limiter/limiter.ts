@@ -44,9 +44,9 @@ export interface LimiterOptions extends SizeLimits {
   /** The length of the window, in ms, by the clock of the ensemble's leader. Required. */
   readonly perMs: number
   /**
-   * With `false`, each process decides by itself and tells the others afterwards. A call then waits for nothing and
-   * needs no quorum, but all processes together can exceed the limit. Beyond `maxKeys` it forgets the keys that have
-   * taken least, and `maxBytes` does not apply. Default: true.
+   * With `false`, the processes count in memory, and agree without the log. A call needs no quorum, and the limit holds
+   * between the processes that are in contact. Beyond `maxKeys` it forgets the keys that have taken least, and `maxBytes`
+   * does not apply. Default: true.
    */
   readonly exact?: boolean | undefined
   /**
@@ -122,7 +122,7 @@ export class Limiter {
   /**
    * @internal Takes 1 for an HTTP request.
    *
-   * When processes compete for a key, they take turns for fairness, so a take can be refused although quota is free.
+   * Beside a process without a relay, those that compete for a key take turns, so a take can be refused although quota is free.
    * The refusal reports the free quota as `sharedRoom`. To avoid a needless 429, the request then waits and retries: with
    * 3 units free, up to 3 requests wait. A request whose wait times out returns its last refusal, with `sharedRoom`.
    */

@@ -1,17 +1,17 @@
 /**
- * The backend of a rate limiter with `exact: false`. Each take is decided from in-memory counts, and exchange.ts
- * publishes it to the other processes afterwards. See docs/decisions/0046-limiters-that-decide-in-the-process.md.
+ * The backend of a rate limiter with `exact: false`. Each take is decided from in-memory counts. relay/ keeps those exact
+ * between the processes that are in contact (ADR 0081). log/ records them in a topic, for later processes, and for those
+ * without a relay (ADR 0046).
  *
  * Invariant: this process alone never exceeds a key's limit, whatever the other processes do, unless the key was
  * evicted.
  *
- * Under overload, all processes see quota become free at once, and each would take all of it. So while a key is being
- * refused (*contention*), a process takes only a share of the free quota until its takes are published, and processes
- * take turns for the last units.
- *
- * A *take* is one request's use of quota. A *tally* holds the takes of one key, from all processes.
+ * A *take* is one request's use of quota. A *tally* holds the takes of one key, from all processes. To *publish* is to
+ * send to the topic.
  */
 import { CoordinationError, type Call } from '@conclave/core'
+import type { DirectRouter } from '../channels/direct-router.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { nameOf } from '../table/layout.ts'
 import {
@@ -24,11 +24,14 @@ import {
   type Usage,
   type WindowCount,
 } from './counts.ts'
-import { isDigest } from './digests.ts'
-import type { Delta } from './messages.ts'
-import { Exchange, pause, type LimiterLocation } from './exchange.ts'
+import { Exchange, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
+import { Turns } from './log/turns.ts'
+import { bytesOf, type Delta } from './messages.ts'
+import type { Agreement } from './relay/agreement.ts'
+import { Carrier, type CarrierHost } from './relay/carrier.ts'
+import { silentTicks, tickMs } from './relay/contacts.ts'
 import { Tallies } from './tallies.ts'
-import type { Contention, Tally } from './tally.ts'
+import type { Tally } from './tally.ts'
 
 /**
  * When to publish a key, as fractions of its limit. With a limit of 100, a process publishes after every 5 takes, and
@@ -36,70 +39,91 @@ import type { Contention, Tally } from './tally.ts'
  * over its limit.
  */
 const publishParts = { unpublished: 1 / 20, busy: 1 / 2 }
-/** Each duration is a fraction of the window, capped at `maxMs`. */
-const times = {
-  /** Contention lasts this long beyond a refused caller's retry time. */
-  contention: { part: 1 / 10, maxMs: 1_000 },
-  /** How long each contending process has to take free quota before the next one may. */
-  turn: { part: 1 / 100, maxMs: 100 },
-  /**
-   * A process that has not read back its own message within this time assumes that it is isolated, and stops holding
-   * back. A leader election is shorter.
-   */
-  silence: { part: 1 / 4, maxMs: 3_000 },
-}
+/** A refused caller is told to come back up to this much later, so that no process always asks first for free quota. */
+const spread = { part: 1 / 100, maxMs: 20 }
+/** Bounds what a process tells a newcomer, far below the limit of a direct message. */
+const maxUnloggedBytes = 8 * 1024 * 1024
 /** The maximum number of keys plus takes in one message, which comes to at most 130 KB. */
 const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
   readonly waitQueues: Counts['waitQueues'] = new Map()
   readonly admitWaiters: Counts['admitWaiters'] = new Map()
-  /** True if a caller has given `hashKeys`. */
-  hashesKeys = false
+  readonly #sessions: TableSessions
   readonly #tallies: Tallies
   readonly #exchange: Exchange
+  readonly #turns: Turns
+  readonly #agreement: Agreement | undefined
+  readonly #loaded: Promise<void>
 
-  constructor(sessions: TableSessions, location: LimiterLocation, maxKeys: number) {
+  /** `router` is `undefined` for an app without a relay. */
+  constructor(
+    sessions: TableSessions,
+    location: LimiterLocation,
+    maxKeys: number,
+    router: DirectRouter | undefined,
+  ) {
+    this.#sessions = sessions
     this.#tallies = new Tallies(maxKeys)
-    this.#exchange = new Exchange(sessions, location, {
+    const listener: ExchangeListener = {
       hasDeltas: () => this.#tallies.hasDue,
-      capture: () => this.#capture(),
+      blankTallies: () => this.#tallies.blank(),
       onClosing: () => this.#tallies.markAllDue(),
       takeDeltas: (number) => this.#takeDeltas(number),
-      onMessage: (sender, sentMs, deltas) => this.#onMessage(sender, sentMs, deltas),
+      onMessage: (...message) => this.#onMessage(...message),
+    }
+    const exchange = (this.#exchange = new Exchange(
+      sessions,
+      location,
+      listener,
+      router !== undefined,
+    ))
+    this.#turns = new Turns(exchange)
+    const host: CarrierHost = {
+      id: exchange.id,
+      nowMs: () => exchange.nowMs,
+      readUpTo: (id) => exchange.readUpTo(id),
+      unlogged: () => ({ logged: exchange.logged, deltas: this.#unpublished() }),
+      onDelta: (delta, sentMs) => this.#merge(delta, sentMs),
+    }
+    const carrier = router && new Carrier(sessions, router, location.name, host, this.#tallies)
+    this.#agreement = carrier?.agreement
+    // The topic comes first, because a refund must follow the take that it returns.
+    this.#loaded = exchange.caughtUp.then(() => carrier && this.#join(carrier))
+  }
+
+  /** Stores digests instead of keys from now on. */
+  hashKeys(): void {
+    this.#tallies.hashNames()
+  }
+
+  take(request: LimiterRequest): Admission | Promise<Admission> {
+    return this.#agree(request, request.cost, request.rate.limit, (tally, nowMs) => {
+      const { cost, rate } = request
+      tally.window = undefined
+      const isHeldBack = this.#turns.mustHoldBack(tally, cost, nowMs)
+      if (tally.used + cost > rate.limit || isHeldBack) return this.#refuse(tally, cost, nowMs)
+      this.#add(tally, cost, nowMs + rate.perMs)
+      return usageOf(tally, 0, rate, nowMs)
     })
   }
 
-  take({ key, cost, rate, call }: LimiterRequest): Admission {
-    refuseAborted(call)
-    const { nowMs } = this.#exchange
-    const tally = this.#tallies.use(nameOf(key), rate, nowMs)
-    tally.rate = rate
-    tally.window = undefined
-    if (tally.contention !== undefined && nowMs > tally.contention.untilMs)
-      tally.contention = undefined
-    if (tally.used + cost > rate.limit || this.#mustHoldBack(tally, cost, nowMs)) {
-      return this.#refuse(tally, cost, nowMs)
+  count(request: LimiterRequest, hit: Hit): WindowCount | Promise<WindowCount> {
+    const { rate } = request
+    const count = (tally: Tally, nowMs: number): WindowCount => {
+      tally.window ??= 'fixed'
+      if (hit.step === -1) this.#giveBack(tally, 1)
+      const extensionMs = extensionOf(hit, tally.used + 1, rate)
+      if (extensionMs !== undefined) {
+        tally.extend(nowMs + extensionMs, tally.used)
+        tally.window = 'extended'
+      }
+      if (hit.step === 1) this.#add(tally, 1, tally.lastEndMs ?? nowMs + rate.perMs)
+      return { hits: tally.used, resetMs: Math.round((tally.lastEndMs ?? nowMs) - nowMs) }
     }
-    tally.add(nowMs + rate.perMs, cost, true, rate)
-    this.#maybePublish(tally)
-    return usageOf(tally, 0, rate, nowMs)
-  }
-
-  count({ key, rate }: LimiterRequest, hit: Hit): WindowCount {
+    if (hit.step === 1) return this.#agree(request, 1, hit.isRanked ? undefined : rate.limit, count)
     const { nowMs } = this.#exchange
-    const tally = this.#tallies.use(nameOf(key), rate, nowMs)
-    tally.rate = rate
-    tally.window ??= 'fixed'
-    if (hit.step === 1) tally.add(tally.lastEndMs ?? nowMs + rate.perMs, 1, true, rate)
-    if (hit.step === -1) tally.returned += tally.remove(1)
-    const extensionMs = extensionOf(hit, tally.used, rate)
-    if (extensionMs !== undefined) {
-      tally.extend(nowMs + extensionMs, tally.used)
-      tally.window = 'extended'
-    }
-    this.#maybePublish(tally)
-    return { hits: tally.used, resetMs: Math.round((tally.lastEndMs ?? nowMs) - nowMs) }
+    return count(this.#tallyOf(request, nowMs), nowMs)
   }
 
   peek({ key, cost, rate, call }: LimiterRequest): Usage {
@@ -108,69 +132,77 @@ export class LocalCounts implements Counts {
     return usageOf(this.#tallies.find(nameOf(key), nowMs), cost, rate, nowMs)
   }
 
-  giveBack({ key, cost, rate, call }: LimiterRequest): void {
-    refuseAborted(call)
-    const tally = this.#tallies.use(nameOf(key), rate, this.#exchange.nowMs)
-    const published = tally.remove(cost)
-    // A reset also clears the unpublished takes of other processes.
-    tally.returned += cost === Infinity ? cost : published
-    tally.contention = undefined
-    this.#maybePublish(tally)
+  giveBack(request: LimiterRequest): void {
+    this.#giveBack(this.#tallyOf(request, this.#exchange.nowMs), request.cost)
   }
 
   ready(call: Call | undefined): Promise<void> {
-    return this.#exchange.ready(call)
+    return this.#exchange.ready(this.#loaded, call)
   }
 
-  /**
-   * Returns true if a take that fits the limit must be refused, to leave quota to contending processes.
-   *
-   * Takes that the others may not have seen (*unconfirmed*) may use half of an equal share: with 60 free and 3
-   * processes, that is 10. Beyond the share, a take needs all earlier takes confirmed, and this process's turn.
-   */
-  #mustHoldBack(tally: Tally, cost: number, nowMs: number): boolean {
-    const { contention, rate, used } = tally
-    if (contention === undefined) return false
-    const { waitingSinceMs, confirmedUpTo } = this.#exchange
-    const count = this.#exchange.contenders.countAt(nowMs)
-    if (count === 1 || nowMs - waitingSinceMs > timeOf(times.silence, rate)) return false
-    const unconfirmed = tally.unconfirmed(confirmedUpTo)
-    const share = (rate.limit - used + unconfirmed) / (2 * count)
-    if (unconfirmed + cost <= share) return false
-    return unconfirmed > 0 || nowMs < this.#turnMs(contention, rate, nowMs)
+  /** Resolves when this process has the takes of the others. A relay that is slow delays that no longer than a silent process. */
+  async #join(carrier: Carrier): Promise<void> {
+    carrier.join().catch(() => this.#sessions.closing.aborted || this.#exchange.onNoRelay())
+    const limits = { timeoutMs: 2 * silentTicks * tickMs }
+    await new Deadline(limits, this.#sessions.clock, 'ready').awaitAtMost(carrier.arrived)
   }
 
-  /** Starts or extends the key's contention, and returns a refusal that says to retry at this process's turn. */
-  #refuse(tally: Tally, cost: number, nowMs: number): Admission {
-    const { rate } = tally
-    const freeMs = tally.freeMs(rate.limit - cost)
-    const contention = contentionOf(tally, nowMs)
-    if (freeMs > nowMs) contention.turnsFromMs = freeMs
-    const waitMs = this.#turnMs(contention, rate, nowMs) - nowMs
-    const retryAfterMs = Math.ceil(waitMs > 0 ? waitMs : pause.minMs)
-    contention.ownUntilMs = nowMs + retryAfterMs + timeOf(times.contention, rate)
-    contention.untilMs = Math.max(contention.untilMs, contention.ownUntilMs)
-    // Announce the contention and publish all takes, so that the other processes leave this one a share.
-    this.#exchange.competeUntil(contention.ownUntilMs)
+  #tallyOf({ key, rate, call }: LimiterRequest, nowMs: number): Tally {
+    refuseAborted(call)
+    const tally = this.#tallies.use(nameOf(key), rate, nowMs)
+    tally.rate = rate
+    return tally
+  }
+
+  /** Calls `decide` as soon as no take of another process can change its result. */
+  #agree<T>(
+    request: LimiterRequest,
+    cost: number,
+    limit: number | undefined,
+    decide: (tally: Tally, nowMs: number) => T,
+  ): T | Promise<T> {
+    const [agreement, exchange] = [this.#agreement, this.#exchange]
+    const { nowMs } = exchange
+    const tally = this.#tallyOf(request, nowMs)
+    if (agreement === undefined || agreement.mayDecide(tally, cost, limit))
+      return decide(tally, nowMs)
+    return new Promise((resolve, reject) => {
+      agreement.ask(tally, cost, limit, () => {
+        const decidedMs = exchange.nowMs
+        if (request.call?.signal?.aborted === true) reject(abortedError(request.call.signal))
+        else resolve(decide(this.#tallyOf(request, decidedMs), decidedMs))
+      })
+    })
+  }
+
+  #add(tally: Tally, cost: number, endMs: number): void {
+    tally.add(endMs, cost, true, tally.rate)
+    this.#agreement?.onTaken(tally, cost, endMs)
     this.#maybePublish(tally)
-    const { remaining, resetMs } = usageOf(tally, cost, rate, nowMs)
-    // Quota that would suffice, but is left to other processes, is reported as `sharedRoom` instead of `remaining`.
-    const sharedRoom = remaining < cost ? 0 : remaining
-    return {
-      isAllowed: false,
-      remaining: remaining - sharedRoom,
-      retryAfterMs,
-      resetMs,
-      sharedRoom,
-    }
   }
 
-  /** Returns when this process's turn begins. Turns go round-robin, starting after the process that took last. */
-  #turnMs({ turnsFromMs, lastTaker }: Contention, rate: Rate, nowMs: number): number {
-    return (
-      turnsFromMs +
-      this.#exchange.contenders.placeAfter(lastTaker, nowMs) * timeOf(times.turn, rate)
-    )
+  #giveBack(tally: Tally, cost: number): void {
+    const { used } = tally
+    const published = tally.remove(cost, true)
+    // A reset also clears the takes of other processes that this one has not heard of.
+    tally.returned += cost === Infinity ? cost : published
+    tally.contention = undefined
+    this.#agreement?.onReturned(tally, cost === Infinity ? cost : used - tally.used)
+    this.#maybePublish(tally)
+  }
+
+  #refuse(tally: Tally, cost: number, nowMs: number): Admission {
+    const usage = usageOf(tally, cost, tally.rate, nowMs)
+    if (this.#exchange.isCarrier) {
+      const refusal = this.#turns.refuse(tally, cost, usage, nowMs)
+      this.#maybePublish(tally)
+      return refusal
+    }
+    if (this.#agreement?.contacts.count === 1) return usage
+    const spreadMs = Math.min(tally.rate.perMs * spread.part, spread.maxMs)
+    const retryAfterMs =
+      usage.retryAfterMs + Math.round(this.#sessions.entropy.fraction() * spreadMs)
+    return { ...usage, retryAfterMs }
   }
 
   #maybePublish(tally: Tally): void {
@@ -179,54 +211,55 @@ export class LocalCounts implements Counts {
     this.#exchange.send()
   }
 
-  /** With `hashKeys`, replaces the keys by their digests. */
-  #maybeHash(): void {
-    if (this.hashesKeys) this.#tallies.hashNames()
-  }
-
-  #capture(): Delta[] {
-    this.#maybeHash()
+  #unpublished(): Delta[] {
     const { nowMs } = this.#exchange
-    return this.#tallies.published(nowMs).map((tally) => tally.capture(nowMs))
-  }
-
-  #takeDeltas(number: number): Delta[] {
-    if (this.#tallies.hasDue) this.#maybeHash()
-    const { nowMs, confirmedUpTo } = this.#exchange
     const all: Delta[] = []
-    let itemCount = 0
-    for (const tally of this.#tallies.due()) {
-      tally.expire(nowMs)
-      if (tally.unpublished === 0 && tally.returned === 0) continue
-      const delta = tally.takeDelta(nowMs, number, confirmedUpTo)
+    let bytes = 0
+    for (const tally of this.#tallies.heaviestFirst(nowMs, hasUnpublished)) {
+      const delta = tally.unpublishedDelta(nowMs)
+      if ((bytes += bytesOf(delta)) > maxUnloggedBytes) break
       all.push(delta)
-      itemCount += 1 + delta[4].length / 2
-      if (itemCount >= maxMessageItems) break
     }
     return all
   }
 
-  /** Merges the takes of another process. Any message, even our own, restarts the turns after its sender. */
-  #onMessage(sender: string, sentMs: number, all: readonly Delta[]): void {
-    const { nowMs, id } = this.#exchange
-    for (const delta of all) {
-      const [name, limit, perMs, returned, , isRefusing] = delta
-      if (sentMs + perMs <= nowMs) continue
-      // Once any process hashes its keys, all do, so that they count under the same names.
-      if (isDigest(name)) this.#tallies.hashNames()
-      const rate = { limit, perMs }
-      const tally = this.#tallies.use(name, rate, nowMs)
-      if (sender !== id) {
-        tally.merge(delta, sentMs, nowMs)
-        if (returned === Infinity) tally.contention = undefined
-        else if (isRefusing) contentionOf(tally, sentMs + timeOf(times.contention, rate))
-        this.#maybePublish(tally)
-      }
-      if (tally.contention === undefined) continue
-      tally.contention.turnsFromMs = Math.max(nowMs, tally.freeMs(tally.rate.limit - 1))
-      tally.contention.lastTaker = sender
+  #takeDeltas(number: number): { deltas: Delta[]; isFull: boolean } {
+    const { nowMs, confirmedUpTo } = this.#exchange
+    const deltas: Delta[] = []
+    let itemCount = 0
+    for (const tally of this.#tallies.due()) {
+      tally.expire(nowMs)
+      if (!hasUnpublished(tally)) continue
+      const delta = tally.takeDelta(nowMs, number, confirmedUpTo)
+      deltas.push(delta)
+      itemCount += 1 + delta[4].length / 2
+      if (itemCount >= maxMessageItems) return { deltas, isFull: true }
     }
+    return { deltas, isFull: false }
   }
+
+  #merge(delta: Delta, sentMs: number): void {
+    const tally = this.#tallies.merge(delta, sentMs, this.#exchange.nowMs)
+    if (tally !== undefined) this.#maybePublish(tally)
+  }
+
+  /** Handles a message of the topic. */
+  #onMessage(sender: string, number: number, sentMs: number, all: readonly Delta[]): void {
+    const { nowMs, id, isCarrier } = this.#exchange
+    const isNews = sender !== id && this.#agreement?.contacts.covers(sender, number) !== true
+    for (const delta of isNews || isCarrier ? all : []) {
+      if (isNews) this.#merge(delta, sentMs)
+      if (!isCarrier || sentMs + delta[2] <= nowMs) continue
+      const tally = this.#tallies.use(delta[0], { limit: delta[1], perMs: delta[2] }, nowMs)
+      this.#turns.onDelta(tally, delta, sender, sentMs)
+      this.#maybePublish(tally)
+    }
+    this.#agreement?.onProgress()
+  }
+}
+
+function hasUnpublished({ unpublished, returned }: Tally): boolean {
+  return unpublished > 0 || returned > 0
 }
 
 function isDue({ used, unpublished, returned, contention, rate: { limit } }: Tally): boolean {
@@ -234,13 +267,6 @@ function isDue({ used, unpublished, returned, contention, rate: { limit } }: Tal
   return (
     returned > 0 || (isBusy ? unpublished > 0 : unpublished >= limit * publishParts.unpublished)
   )
-}
-
-/** Returns the key's contention, after creating or extending it to last at least until `untilMs`. */
-function contentionOf(tally: Tally, untilMs: number): Contention {
-  tally.contention ??= { untilMs, ownUntilMs: -Infinity, turnsFromMs: -Infinity, lastTaker: '' }
-  tally.contention.untilMs = Math.max(tally.contention.untilMs, untilMs)
-  return tally.contention
 }
 
 function usageOf(tally: Tally | undefined, cost: number, { limit }: Rate, nowMs: number): Usage {
@@ -255,15 +281,11 @@ function usageOf(tally: Tally | undefined, cost: number, { limit }: Rate, nowMs:
   }
 }
 
-function timeOf({ part, maxMs }: { part: number; maxMs: number }, { perMs }: Rate): number {
-  return Math.min(perMs * part, maxMs)
+function refuseAborted(call: Call | undefined): void {
+  if (call?.signal?.aborted === true) throw abortedError(call.signal)
 }
 
-function refuseAborted(call: Call | undefined): void {
-  if (call?.signal?.aborted !== true) return
+function abortedError({ reason: cause }: { readonly reason: unknown }): CoordinationError {
   const message = 'the call of a limiter was cancelled: its signal aborted'
-  throw new CoordinationError('ABORTED', message, {
-    outcome: 'not-applied',
-    cause: call.signal.reason,
-  })
+  return new CoordinationError('ABORTED', message, { outcome: 'not-applied', cause })
 }

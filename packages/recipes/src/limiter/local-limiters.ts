@@ -1,11 +1,12 @@
 /** Keeps the counts of each limiter with `exact: false`, so that all `Limiter` objects of one name share them. */
 import { CoordinationError } from '@conclave/core'
+import type { DirectRouter } from '../channels/direct-router.ts'
 import { SharedMap } from '../map/shared-map.ts'
 import type { Tables } from '../table/table.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { Layout } from '../table/layout.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
-import type { LimiterLocation } from './exchange.ts'
+import type { LimiterLocation } from './log/exchange.ts'
 import { LocalCounts } from './local-counts.ts'
 
 const maxLimiters = 1_000
@@ -14,9 +15,15 @@ const maxLimiters = 1_000
 export class LocalLimiters {
   readonly #sessions: TableSessions
   readonly #topic: (name: string, options?: TopicOptions) => Topic
+  readonly #findRouter: () => DirectRouter | undefined
   readonly #all = new Map<string, LocalCounts>()
 
-  constructor(sessions: TableSessions, topic: (name: string, options?: TopicOptions) => Topic) {
+  constructor(
+    sessions: TableSessions,
+    topic: (name: string, options?: TopicOptions) => Topic,
+    findRouter: () => DirectRouter | undefined,
+  ) {
+    this.#findRouter = findRouter
     this.#sessions = sessions
     this.#topic = topic
   }
@@ -30,7 +37,7 @@ export class LocalLimiters {
     hashesKeys: boolean,
   ): LocalCounts {
     const counts = this.#all.get(name) ?? this.#begin(tables, name, path, maxKeys)
-    counts.hashesKeys ||= hashesKeys
+    if (hashesKeys) counts.hashKeys()
     return counts
   }
 
@@ -51,7 +58,7 @@ export class LocalLimiters {
       checkpoint,
       checkpointPath,
     }
-    const counts = new LocalCounts(this.#sessions, location, maxKeys)
+    const counts = new LocalCounts(this.#sessions, location, maxKeys, this.#findRouter())
     this.#all.set(name, counts)
     return counts
   }

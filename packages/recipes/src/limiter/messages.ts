@@ -16,7 +16,7 @@ export type Delta = [
 ]
 
 /**
- * One published message. `sentMs` is on the leader's clock. The sender contends for quota until `sentMs + competingMs`.
+ * One message of the topic. `sentMs` is on the leader's clock. The sender contends for quota until `sentMs + competingMs`.
  */
 export type Message = [
   sender: string,
@@ -24,6 +24,8 @@ export type Message = [
   sentMs: number,
   competingMs: number,
   deltas: Delta[],
+  /** True if the sender uses the relay. Any other process learns of takes only from the topic. */
+  hasRelay?: boolean,
 ]
 
 /** Returns an upper estimate of the size of a delta in MessagePack. */
@@ -40,7 +42,7 @@ export function isMessage(value: unknown): value is Message {
   return hasHead && Array.isArray(deltas) && deltas.every(isDelta)
 }
 
-function isDelta(value: unknown): boolean {
+export function isDelta(value: unknown): boolean {
   if (!Array.isArray(value)) return false
   const [name, limit, perMs, returned, takes] = value as unknown[]
   const hasHead = typeof name === 'string' && isCount(limit) && isCount(perMs)

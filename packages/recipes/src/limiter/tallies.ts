@@ -8,7 +8,8 @@
  */
 import { Buffer } from 'node:buffer'
 import type { Rate } from './counts.ts'
-import { digestOf } from './digests.ts'
+import { digestOf, isDigest } from './digests.ts'
+import type { Delta } from './messages.ts'
 import { Tally } from './tally.ts'
 
 /** The fraction of keys that a full limiter evicts at once, to amortize the search. */
@@ -42,6 +43,8 @@ export class Tallies {
 
   /** Like `find`, but creates a missing tally. */
   use(given: string, rate: Rate, nowMs: number): Tally {
+    // Once any process hashes its keys, all do, so that they count under the same names.
+    if (!this.#isHashed && isDigest(given)) this.hashNames()
     const name = this.#isHashed ? digestOf(given) : given
     const known = this.find(name, nowMs)
     if (known !== undefined) return known
@@ -50,6 +53,22 @@ export class Tallies {
     const tally = new Tally(Buffer.from(name, 'latin1').toString('latin1'), rate)
     this.#all.set(tally.name, tally)
     return tally
+  }
+
+  /** Counts the delta that another process has sent at `sentMs`. Returns `undefined` if its window has passed. */
+  merge(delta: Delta, sentMs: number, nowMs: number): Tally | undefined {
+    const [name, limit, perMs] = delta
+    if (sentMs + perMs <= nowMs) return undefined
+    const tally = this.use(name, { limit, perMs }, nowMs)
+    tally.merge(delta, sentMs, nowMs)
+    return tally
+  }
+
+  /** Returns empty counts with the same size and kind of names. */
+  blank(): Tallies {
+    const blank = new Tallies(this.#maxKeys)
+    blank.#isHashed = this.#isHashed
+    return blank
   }
 
   /** Names all keys by their digests from now on. */
@@ -61,12 +80,12 @@ export class Tallies {
     for (const tally of all) this.#all.set((tally.name = digestOf(tally.name)), tally)
   }
 
-  /** Returns the keys that have published takes in their windows, the heaviest first. */
-  published(nowMs: number): Tally[] {
+  /** Returns the keys that have takes in their windows or unpublished refunds, of those that `isWanted` accepts. */
+  heaviestFirst(nowMs: number, isWanted?: (tally: Tally) => boolean): Tally[] {
     const all = [...this.#all.values()]
     for (const tally of all) tally.expire(nowMs)
     return all
-      .filter(({ used, unpublished }) => used > unpublished)
+      .filter((tally) => tally.used + tally.returned > 0 && isWanted?.(tally) !== false)
       .sort((a, b) => weightOf(b) - weightOf(a))
   }
 
@@ -125,7 +144,7 @@ export class Tallies {
   }
 }
 
-/** Unpublished refunds (`returned`) count as one take, so that a sweep does not drop their key as unused. */
-function weightOf({ used, returned, rate }: Tally): number {
-  return (used + Math.min(returned, 1)) / rate.limit
+/** A sweep must not drop a key as unused while it has unpublished refunds (`returned`) or open asks. */
+function weightOf({ used, returned, rate, asks }: Tally): number {
+  return asks !== undefined ? Infinity : (used + Math.min(returned, 1)) / rate.limit
 }

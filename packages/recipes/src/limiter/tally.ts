@@ -4,6 +4,7 @@
  */
 import type { Rate } from './counts.ts'
 import type { Delta } from './messages.ts'
+import type { OpenAsk } from './relay/agreement.ts'
 
 /** The window is divided into this many slots. The takes of a slot are merged, and expire with the latest of them. */
 const slotCount = 64
@@ -27,6 +28,10 @@ export class Tally {
   contention: Contention | undefined
   /** Set if the key counts in a fixed window. `extended` lasts until the new end of the window is published. */
   window: 'fixed' | 'extended' | undefined
+  /** The cost of this process's takes that another process in contact has not confirmed over the relay. */
+  unconfirmedCost = 0
+  /** The asks of all processes for this key that are not decided, the earliest first; never empty. */
+  asks: OpenAsk[] | undefined
   /** The number of the last message that included this key, and the key's total cost in flight when it was sent. */
   #sentIn = 0
   #sentCost = 0
@@ -92,7 +97,8 @@ export class Tally {
     const rate = { limit, perMs }
     const isFixed = typeof windowHits === 'number'
     // A refund must not remove later takes. Earlier ones expire within one window of `sentMs`, plus one slot.
-    if (returned > 0) this.remove(returned, isFixed ? Infinity : sentMs + perMs + perMs / slotCount)
+    const upToMs = isFixed ? Infinity : sentMs + perMs + perMs / slotCount
+    if (returned > 0) this.remove(returned, false, upToMs)
     // `takes` is a flat list of pairs: the remaining lifetime in ms, and the cost.
     for (let at = 0; at + 1 < takes.length; at += 2) {
       const endMs = sentMs + (takes[at] ?? 0)
@@ -105,14 +111,19 @@ export class Tally {
     if (isFixed) this.window ??= 'fixed'
   }
 
-  /** Refunds `cost` from the newest takes that expire by `upToMs`. Returns how much of it had been published. */
-  remove(cost: number, upToMs = Infinity): number {
+  /**
+   * Refunds `cost` from the newest takes that expire by `upToMs`. Returns how much of it had been published. The refund of
+   * another process spares the unpublished takes of this one, which would otherwise never reach the topic.
+   */
+  remove(cost: number, isOwn: boolean, upToMs = Infinity): number {
     let left = cost
     let published = 0
     for (const slot of this.#slots.toReversed()) {
       if (slot.endMs > upToMs) continue
       const part = Math.min(left, slot.cost)
-      const unpublished = Math.min(part, slot.unpublished)
+      const unpublished = isOwn
+        ? Math.min(part, slot.unpublished)
+        : Math.max(0, part + slot.unpublished - slot.cost)
       slot.cost -= part
       slot.unpublished -= unpublished
       this.used -= part
@@ -138,42 +149,48 @@ export class Tally {
     return this.unpublished + (this.#sentIn > confirmedUpTo ? this.#sentCost : 0)
   }
 
+  /** Returns the changes of this process that are not in the topic. */
+  unpublishedDelta(nowMs: number): Delta {
+    const takes: number[] = []
+    for (const { endMs, unpublished } of this.#slots)
+      if (unpublished > 0) takes.push(Math.ceil(endMs - nowMs), unpublished)
+    return this.deltaOf(nowMs, this.returned, takes, this.window === 'extended')
+  }
+
   /** Returns the unpublished changes as a delta for message `number`, and marks them as published. */
   takeDelta(nowMs: number, number: number, confirmedUpTo: number): Delta {
-    const { returned } = this
-    const takes: number[] = []
-    for (const slot of this.#slots) {
-      if (slot.unpublished > 0) takes.push(Math.ceil(slot.endMs - nowMs), slot.unpublished)
-      slot.unpublished = 0
-    }
+    const delta = this.unpublishedDelta(nowMs)
+    for (const slot of this.#slots) slot.unpublished = 0
     this.#sentCost = this.unconfirmed(confirmedUpTo)
     this.#sentIn = number
     this.unpublished = 0
     this.returned = 0
-    const delta = this.#deltaOf(nowMs, returned, takes)
     if (this.window === 'extended') this.window = 'fixed'
     return delta
   }
 
-  /** Returns the sum of all deltas that have been published, for a checkpoint. */
+  /** Returns all takes as one delta, for a checkpoint. */
   capture(nowMs: number): Delta {
-    const takes: number[] = []
-    for (const { endMs, cost, unpublished } of this.#slots) {
-      if (cost > unpublished) takes.push(Math.ceil(endMs - nowMs), cost - unpublished)
-    }
-    // Add unpublished refunds back, because the next message will subtract them.
-    if (takes.length > 0 && this.returned < Infinity) takes.push((takes.pop() ?? 0) + this.returned)
+    const takes = this.#slots.flatMap(({ endMs, cost }) => [Math.ceil(endMs - nowMs), cost])
     return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes, false]
   }
 
-  #deltaOf(nowMs: number, returned: number, takes: number[]): Delta {
+  /** `isExtended` is true if one of the takes has moved the end of a fixed window. */
+  deltaOf(nowMs: number, returned: number, takes: number[], isExtended: boolean): Delta {
     const { name, rate, window } = this
     if (window === undefined) {
       const isRefusing = nowMs <= (this.contention?.ownUntilMs ?? -Infinity)
       return [name, rate.limit, rate.perMs, returned, takes, isRefusing]
     }
-    const windowHits = window === 'extended' ? this.used : 0
-    return [name, rate.limit, this.#spanMs(nowMs), returned, takes, false, windowHits]
+    return [
+      name,
+      rate.limit,
+      this.#spanMs(nowMs),
+      returned,
+      takes,
+      false,
+      isExtended ? this.used : 0,
+    ]
   }
 
   /** Returns the length of the window, which exceeds `perMs` if it was extended. */

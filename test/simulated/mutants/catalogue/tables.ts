@@ -8,6 +8,9 @@ const inLimiters = failing(seeds, 'limiter keeps its invariant')
 const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map.test.ts', name)
 const limiterTest = (name: string): InTests =>
   failing('packages/recipes/test/table/limiter.test.ts', name)
+const inAgreement = (name: string): InTests =>
+  failing('test/simulated/limiters/agreement.test.ts', name)
+const inBursts = inAgreement('never exceed a limit together')
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
@@ -139,5 +142,69 @@ export const tableMutants: readonly Mutant[] = [
     'a wait that was allowed never lets the next one go',
     ['limiter/limiter.ts', '        releaseNext(taken.remaining)\n', ''],
     inLimiters,
+  ),
+  mutant(
+    'X2400',
+    'a process takes all room alone',
+    [
+      'limiter/relay/agreement.ts',
+      '(count - 1) * unconfirmedCost + count * cost <= limit - used',
+      'cost <= limit - used',
+    ],
+    inBursts,
+  ),
+  mutant(
+    'X2401',
+    'a process decides alone beside an open ask',
+    ['limiter/relay/agreement.ts', ' || asks !== undefined) return false', ') return false'],
+    inBursts,
+  ),
+  mutant(
+    'X2402',
+    'a process decides alone although it lacks a batch',
+    ['limiter/relay/agreement.ts', ' || isBehind || ', ' || '],
+    inAgreement('through a third'),
+  ),
+  mutant(
+    'X2403',
+    'an ask ignores the earlier ones',
+    [
+      'limiter/relay/agreement.ts',
+      'if (earlierCost === 0) return true',
+      'if (earlierCost >= 0) return true',
+    ],
+    inBursts,
+  ),
+  mutant(
+    'X2404',
+    'an ask awaits no confirmation',
+    [
+      'limiter/relay/agreement.ts',
+      'if (!this.contacts.isConfirmed(number)) return false',
+      'if (number === Infinity) return false',
+    ],
+    inBursts,
+  ),
+  mutant(
+    'X2405',
+    'a confirmation counts although a batch before it is lost',
+    [
+      'limiter/relay/contacts.ts',
+      'this.#wantSoon()\n    else this.#onConfirmed',
+      'this.#wantSoon()\n    this.#onConfirmed',
+    ],
+    inAgreement('behind a lost batch'),
+  ),
+  mutant(
+    'X2406',
+    'a newcomer decides before it has the takes of the others',
+    ['limiter/relay/arrival.ts', '  holdsCallers = true', '  holdsCallers = false'],
+    inBursts,
+  ),
+  mutant(
+    'X2407',
+    'a frozen process is awaited for ever',
+    ['limiter/relay/contacts.ts', 'contact.isInContact && this.#isSilent(contact)', 'false'],
+    inAgreement('a frozen process'),
   ),
 ]

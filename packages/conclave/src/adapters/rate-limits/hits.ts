@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { requireApp } from '../../options/require-app.ts'
-import { FirstRequests } from './first-requests.ts'
+import { StoreLimiters } from './store-limiters.ts'
 
 const maxRefusedKeys = 10_000
 /**
@@ -19,16 +19,14 @@ const maxRefusedKeys = 10_000
  * that a last-moment refund still finds it.
  */
 const spareMs = 100
-/** The maximum number of cached limiters, one for each combination of limit and window. */
-const maxRates = 1_000
 /** A longer key is hashed, so that a client cannot make the store fail, or keep much memory. */
 const maxKeyLength = 256
 
 /** Options of the stores for rate limiters. The limit and the window are those of the framework. */
 export interface RateLimitStoreOptions {
   /**
-   * With `true`, each request waits for a quorum, and the limit is never exceeded. See `LimiterOptions`. Default:
-   * false.
+   * With `true`, each allowed request waits for a commit, and the limit also holds between replicas that have lost
+   * contact. Keys beyond `maxKeys` are counted as without it. Default: false.
    */
   readonly exact?: boolean | undefined
   /**
@@ -50,7 +48,7 @@ export interface Rate {
    * If set, every hit counts in a fixed window. With `growth`, each excess hit restarts the window and multiplies its
    * length.
    */
-  readonly fixed?: { readonly growth?: number } | undefined
+  readonly fixed?: { readonly growth?: number; readonly isRanked?: boolean } | undefined
 }
 
 /**
@@ -58,7 +56,7 @@ export interface Rate {
  * once.
  */
 export function unknownLimit(perMs: number): Rate {
-  return { limit: 1, perMs, fixed: {} }
+  return { limit: 1, perMs, fixed: { isRanked: true } }
 }
 
 export interface Count {
@@ -71,36 +69,27 @@ export interface Count {
 }
 
 export class Hits {
-  readonly #app: App
-  readonly #name: string
-  readonly #options: Omit<RateLimitStoreOptions, 'timeoutMs'>
   readonly #call: { readonly timeoutMs: number } | undefined
-  readonly #limiters = new Map<string, Limiter>()
+  readonly #limiters: StoreLimiters
   /** The refusal count of each key, kept until the key regains capacity. Oldest first. */
   readonly #refused = new Map<string, { count: number; untilMs: number }>()
-  readonly #firstRequests: FirstRequests
 
   /** `what` names the public function, for error messages. */
   constructor(what: string, app: App, name: string, options: RateLimitStoreOptions = {}) {
     requireApp(app, what)
     checkOptions(options, ['exact', 'hashKeys', 'maxKeys', 'timeoutMs'], what)
     const { exact = false, hashKeys, maxKeys, timeoutMs } = options
-    this.#app = app
-    this.#name = name
-    this.#options = { exact, hashKeys, maxKeys }
     this.#call = timeoutMs === undefined ? undefined : { timeoutMs }
     checkCallOptions(this.#call)
-    // This also checks the options.
-    this.#firstRequests = new FirstRequests(app, this.#limiterOf({ limit: 1, perMs: 1 }))
+    this.#limiters = new StoreLimiters(app, name, { exact, hashKeys, maxKeys })
   }
 
   async add(given: string, rate: Rate): Promise<Count> {
     const key = shortKey(given)
     if (rate.limit < 1) return { hits: this.#addRefusal(key, rate.perMs), resetMs: rate.perMs }
     const limit = limitOf(rate)
-    while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
     if (rate.fixed) return this.#countInFixedWindow(key, rate, 1)
-    const taken = await this.#limiterOf(rate).admit(key, this.#call)
+    const taken = await this.#use(key, rate, (limiter) => limiter.admit(key, this.#call))
     if (taken.isAllowed) return { hits: limit - taken.remaining, resetMs: taken.resetMs }
     const { retryAfterMs: resetMs, sharedRoom = 0 } = taken
     return { hits: limit + this.#addRefusal(key, resetMs), resetMs, isHeldBack: sharedRoom > 0 }
@@ -110,9 +99,8 @@ export class Hits {
     if (rate.limit < 1) return { hits: 0, resetMs: 0 }
     const key = shortKey(given)
     const limit = limitOf(rate)
-    while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
     if (rate.fixed) return this.#countInFixedWindow(key, rate, 0)
-    const usage = await this.#limiterOf(rate).peek(key, this.#call)
+    const usage = await this.#use(key, rate, (limiter) => limiter.peek(key, this.#call))
     if (usage.isAllowed) return { hits: limit - usage.remaining, resetMs: usage.resetMs }
     return { hits: limit + this.#refusedCount(key), resetMs: usage.retryAfterMs }
   }
@@ -124,18 +112,23 @@ export class Hits {
     else if (rate.limit >= 1) {
       await (rate.fixed
         ? this.#countInFixedWindow(key, rate, -1)
-        : this.#limiterOf(rate).giveBack(key, this.#call))
+        : this.#use(key, rate, (limiter) => limiter.giveBack(key, this.#call)))
     }
   }
 
   async reset(given: string, rate: Rate): Promise<void> {
     const key = shortKey(given)
     this.#refused.delete(key)
-    await this.#limiterOf(rate).reset(key, this.#call)
+    await this.#use(key, rate, (limiter) => limiter.reset(key, this.#call))
   }
 
   #countInFixedWindow(key: string, rate: Rate, step: 1 | 0 | -1): Promise<Count> {
-    return this.#limiterOf(rate).count(key, { step, growth: rate.fixed?.growth }, this.#call)
+    const hit = { step, ...rate.fixed }
+    return this.#use(key, rate, (limiter) => limiter.count(key, hit, this.#call))
+  }
+
+  #use<T>(key: string, rate: Rate, call: (limiter: Limiter) => Promise<T>): Promise<T> {
+    return this.#limiters.use(key, limitOf(rate), Math.max(1, Math.ceil(rate.perMs)), call)
   }
 
   /** Counts a refusal, and returns the number of refusals since the key last had capacity. */
@@ -159,20 +152,6 @@ export class Hits {
       if (this.#refused.size <= maxRefusedKeys / 2) return
       this.#refused.delete(key)
     }
-  }
-
-  #limiterOf(rate: Rate): Limiter {
-    const id = `${rate.limit}/${rate.perMs}`
-    const known = this.#limiters.get(id)
-    if (known !== undefined) return known
-    const limiter = this.#app.limiterOfAdapter(this.#name, {
-      ...this.#options,
-      limit: limitOf(rate),
-      perMs: Math.max(1, Math.ceil(rate.perMs)),
-    })
-    if (this.#limiters.size >= maxRates) this.#limiters.clear()
-    this.#limiters.set(id, limiter)
-    return limiter
   }
 }
 

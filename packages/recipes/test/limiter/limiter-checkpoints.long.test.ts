@@ -15,13 +15,15 @@ test('a new process counts each take of a long window once, after short windows 
       app.limiterOfAdapter('l', { limit, perMs, exact: false })
     const daily = limiterOf(200, 86_400_000)
     await daily.ready()
-    return { app, daily, brief: limiterOf(5, 100) }
+    return { app, daily, brief: limiterOf(5, 12_000) }
   }
   const old = [await start(), await start()]
-  const keys = Array.from({ length: 950 }, (_, at) => String(at).padEnd(96, 'x'))
   for (let round = 0; round < 65; round += 1) {
-    for (const { daily, brief } of old)
-      await Promise.all([daily.take('ada'), ...keys.map((key) => brief.take(key))])
+    for (const [index, { daily, brief }] of old.entries()) {
+      const keyOf = (at: number): string => `${round}-${index}-${at}`.padEnd(96, 'x')
+      const takes = Array.from({ length: 1_000 }, (_, at) => brief.take(keyOf(at)))
+      await Promise.all([daily.take('ada'), ...takes])
+    }
     await group.advance(250)
   }
   for (const { app } of old) await app.close()

@@ -3,35 +3,43 @@
  * decides what to publish.
  *
  * Messages carry a timestamp of the leader's clock, so a delayed or replayed message counts only for the rest of its
- * window. To bound its write rate, a process has one message in flight at a time, and pauses after each.
+ * window. To bound its write rate, a process has one message in flight at a time, and pauses after each. While all
+ * processes hear each other over the relay, the topic is only the record for later ones, and that pause is 10 s.
  *
  * Three loops run concurrently: one sends, one receives, and one saves *checkpoints*, snapshots of all counts from
  * which a new process starts.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import type { SharedMap } from '../map/shared-map.ts'
-import { listen, orAborted } from '../support/abort-signals.ts'
-import { Backoff } from '../support/backoff.ts'
-import { codeOf, isEnding } from '../support/error-codes.ts'
-import { isTransient } from '../support/writes/retry.ts'
-import { unbound } from '../support/calls/binding.ts'
-import { inSession } from '../support/calls/sessions.ts'
-import { silenceError } from '../support/calls/wait-timeout.ts'
-import { Wakeup } from '../support/wakeup.ts'
-import type { TableSessions } from '../table/table-context.ts'
-import { LeaderClock } from '../table/leader-clock.ts'
-import type { Topic, TopicOptions } from '../topic/topic.ts'
+import type { SharedMap } from '../../map/shared-map.ts'
+import { listen, orAborted } from '../../support/abort-signals.ts'
+import { Backoff } from '../../support/backoff.ts'
+import { codeOf, isEnding } from '../../support/error-codes.ts'
+import { isTransient } from '../../support/writes/retry.ts'
+import { unbound } from '../../support/calls/binding.ts'
+import { inSession } from '../../support/calls/sessions.ts'
+import { silenceError } from '../../support/calls/wait-timeout.ts'
+import { Wakeup } from '../../support/wakeup.ts'
+import type { TableSessions } from '../../table/table-context.ts'
+import { LeaderClock } from '../../table/leader-clock.ts'
+import type { Topic, TopicOptions } from '../../topic/topic.ts'
 import { Contenders } from './contenders.ts'
-import { Checkpoints, retainedBytes } from './checkpoints.ts'
-import { maxWindowMs } from './counts.ts'
-import { isMessage, type Delta, type Message } from './messages.ts'
+import { Checkpoints, retainedBytes, type Snapshot } from './checkpoints.ts'
+import { maxWindowMs } from '../counts.ts'
+import { isMessage, type Delta, type Message } from '../messages.ts'
+import type { Logged } from '../relay/messages.ts'
+import type { Tallies } from '../tallies.ts'
+import { compact } from './compaction.ts'
 
 /** The pause after a message. */
-export const pause = { minMs: 20, perKeyMs: 0.1 }
+export const pause = { minMs: 20, perKeyMs: 0.1, besideRelayMs: 10_000 }
+/** A process without a relay, such as one of 0.10.0, is taken to run for this long after its last message. */
+const topicOnlyMs = 600_000
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
-/** The timeout of the final message at shutdown, and the default timeout of `ready`. */
-const limits = { flushMs: 1_000, readyMs: 4_000 }
+/** The timeouts of the final messages at shutdown and of reading the topic for a checkpoint, and the default one of `ready`. */
+const limits = { flushMs: 1_000, readyMs: 4_000, compactionMs: 60_000 }
+/** Bounds the final messages, to about 20,000 keys. */
+const maxLastMessages = 20
 /** The topic retains messages for the longest window, but at least for `minAgeMs`, and only up to `maxBytes`. */
 const retention = { minAgeMs: 600_000, maxBytes: retainedBytes }
 
@@ -44,14 +52,19 @@ const spareMs = 5_000
 /** The callbacks from the exchange into its limiter. */
 export interface ExchangeListener {
   readonly hasDeltas: () => boolean
-  /** Returns all published counts, the heaviest keys first. */
-  readonly capture: () => Delta[]
+  /** Returns empty counts, in which a checkpoint is summed. */
+  readonly blankTallies: () => Tallies
   /** Marks all unpublished usage for sending, so that the final message includes it. */
   readonly onClosing: () => void
-  /** Returns the deltas for the message with this number. */
-  readonly takeDeltas: (number: number) => Delta[]
+  /** Returns the deltas for the message with this number. `isFull` means that more are waiting. */
+  readonly takeDeltas: (number: number) => { readonly deltas: Delta[]; readonly isFull: boolean }
   /** Receives each message, including this process's own. `sentMs` is converted to the local clock (`nowMs`). */
-  readonly onMessage: (sender: string, sentMs: number, deltas: readonly Delta[]) => void
+  readonly onMessage: (
+    sender: string,
+    number: number,
+    sentMs: number,
+    deltas: readonly Delta[],
+  ) => void
 }
 
 /** The name and storage locations of a limiter. */
@@ -75,6 +88,8 @@ export class Exchange {
   confirmedUpTo = 0
   /** When this process began waiting to read back its own message; `Infinity` if none is outstanding. */
   waitingSinceMs = -Infinity
+  /** Resolves when this process has replayed all messages from before its start. */
+  readonly caughtUp: Promise<void>
   readonly #sessions: TableSessions
   readonly #location: LimiterLocation
   readonly #listener: ExchangeListener
@@ -83,11 +98,14 @@ export class Exchange {
   readonly #checkpoints: Checkpoints
   readonly #checkpointDue: Wakeup
   #restoring: Promise<void> | undefined
-  readonly #caughtUp: Promise<void>
   #onCaughtUp = (): void => undefined
   #sentCount = 0
   #sentMs = -Infinity
   #competingUntilMs = -Infinity
+  #hasRelay: boolean
+  #topicOnlyUntilMs = -Infinity
+  /** The earliest time of the next message, beside the relay. */
+  #nextRecordMs = -Infinity
   /** Initially true: the first message is a marker. Once it is read back, the topic's backlog has been replayed. */
   #mustSend = true
   #maxAgeMs = retention.minAgeMs
@@ -95,7 +113,13 @@ export class Exchange {
   #reportedCode: string | undefined
 
   /** Starts the exchange, which runs until the app closes. */
-  constructor(sessions: TableSessions, location: LimiterLocation, listener: ExchangeListener) {
+  constructor(
+    sessions: TableSessions,
+    location: LimiterLocation,
+    listener: ExchangeListener,
+    hasRelay: boolean,
+  ) {
+    this.#hasRelay = hasRelay
     this.id = sessions.entropy.id().slice(0, 16)
     this.contenders = new Contenders(this.id)
     this.#sessions = sessions
@@ -108,7 +132,7 @@ export class Exchange {
     this.#wakeup = new Wakeup(sessions.clock)
     this.#checkpoints = new Checkpoints(location.checkpoint)
     this.#checkpointDue = new Wakeup(sessions.clock)
-    this.#caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
+    this.caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
     // Rejects only at shutdown.
     sessions.during(location.name, undefined, () => this.#run()).catch(() => undefined)
   }
@@ -116,6 +140,27 @@ export class Exchange {
   /** The local time, for durations only. */
   get nowMs(): number {
     return this.#leaderClock.localMs
+  }
+
+  /** True if this or another process depends on the topic for the takes of the others. */
+  get isCarrier(): boolean {
+    return !this.#hasRelay || this.nowMs < this.#topicOnlyUntilMs
+  }
+
+  get logged(): Logged {
+    return [this.#sentCount, this.confirmedUpTo < this.#sentCount]
+  }
+
+  /** Returns the number of a process's last message that the counts include. */
+  readUpTo(sender: string): number {
+    return this.#checkpoints.readUpTo(sender)
+  }
+
+  /** Tells the others that this process has no relay after all. */
+  onNoRelay(): void {
+    this.#hasRelay = false
+    this.#mustSend = true
+    this.#wakeup.wake()
   }
 
   /** Sends a message soon, even if there are no deltas. */
@@ -132,12 +177,15 @@ export class Exchange {
     this.send()
   }
 
-  /** Resolves when this process has replayed all messages from before its start. */
-  async ready({ signal, timeoutMs = limits.readyMs }: Call = {}): Promise<void> {
+  /** Waits for a promise that follows `caughtUp`. */
+  async ready(
+    loaded: Promise<void>,
+    { signal, timeoutMs = limits.readyMs }: Call = {},
+  ): Promise<void> {
     const { clock } = this.#sessions
     const what = `ready of ${this.#location.name}`
     await this.#sessions
-      .during(what, { signal, timeoutMs }, (ending) => orAborted(this.#caughtUp, ending))
+      .during(what, { signal, timeoutMs }, (ending) => orAborted(loaded, ending))
       .catch((cause: unknown) => {
         if (codeOf(cause) !== 'TIMEOUT') throw cause
         const path = this.#location.topic().path
@@ -161,7 +209,11 @@ export class Exchange {
     this.#listener.onClosing()
     const { currentSession } = this.#sessions
     if (currentSession?.state !== 'connected' || !this.#listener.hasDeltas()) return
-    if (this.#leaderClock.isKnown(currentSession)) await this.#publish(limits.flushMs).published
+    if (!this.#leaderClock.isKnown(currentSession)) return
+    const last: Promise<unknown>[] = []
+    while (this.#listener.hasDeltas() && last.length < maxLastMessages)
+      last.push(this.#publish(limits.flushMs).published)
+    await Promise.all(last)
   }
 
   /** Runs the step in a loop, with backoff after errors. Rejects when the app closes. */
@@ -184,6 +236,8 @@ export class Exchange {
 
   async #sendNext(signal: AbortSignal): Promise<void> {
     if (!this.#mustSend && !this.#listener.hasDeltas()) return this.#wakeup.wait(Infinity)
+    const earlyMs = this.isCarrier ? 0 : this.#nextRecordMs - this.nowMs
+    if (earlyMs > 0) return this.#wakeup.wait(this.#sessions.clock.now() + earlyMs)
     this.#sentMs = this.nowMs
     this.waitingSinceMs = Math.min(this.waitingSinceMs, this.#sentMs)
     await this.#learnTime(signal)
@@ -196,10 +250,11 @@ export class Exchange {
   }
 
   #publish(timeoutMs: number): { published: Promise<unknown>; keyCount: number } {
-    const deltas = this.#listener.takeDeltas((this.#sentCount += 1))
+    const { deltas, isFull } = this.#listener.takeDeltas((this.#sentCount += 1))
+    if (deltas.length > 0 && !isFull) this.#nextRecordMs = this.nowMs + pause.besideRelayMs
     const sentMs = Math.ceil(this.#leaderClock.latestMs)
     const competingMs = Math.max(0, Math.ceil(this.#competingUntilMs - this.nowMs))
-    const message: Message = [this.id, this.#sentCount, sentMs, competingMs, deltas]
+    const message: Message = [this.id, this.#sentCount, sentMs, competingMs, deltas, this.#hasRelay]
     this.#noteWindows(deltas)
     // Set `maxAgeMs` only once the longest window is known. Otherwise a new process would shorten the retention.
     const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
@@ -217,7 +272,7 @@ export class Exchange {
       if ((await inSession(this.#sessions, signal, find)) === undefined) return
       const checkpoint = await this.#checkpoints.load({ signal, timeoutMs: Infinity })
       if (checkpoint !== undefined)
-        this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas]])
+        this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas], true])
     }
     return (this.#restoring ??= restore().catch((error: unknown) => {
       // After a permanent error, skip the checkpoint, and rely on the topic alone.
@@ -230,15 +285,21 @@ export class Exchange {
   async #saveWhenDue(signal: AbortSignal): Promise<void> {
     if (this.confirmedUpTo === 0 || !this.#checkpoints.isDue)
       return this.#checkpointDue.wait(Infinity)
-    await this.#checkpoints.maybeSave(
-      () => ({
-        sentMs: Math.ceil(this.#leaderClock.latestMs),
-        deltas: this.#listener.capture(),
-        own: [this.id, this.#sentCount],
-      }),
-      Math.min(this.#maxAgeMs, maxWindowMs),
-      { signal, timeoutMs: Infinity },
-    )
+    const capture = (): Promise<Snapshot | undefined> => {
+      const [location, tallies] = [this.#location, this.#listener.blankTallies()]
+      const nowMs = Math.floor(this.#leaderClock.earliestMs)
+      const what = `the checkpoint of ${location.name}`
+      return this.#sessions.during(what, { timeoutMs: limits.compactionMs }, (ending) =>
+        compact(
+          { location, tallies, upTo: this.#offset, nowMs },
+          { signal: ending, timeoutMs: Infinity },
+        ),
+      )
+    }
+    await this.#checkpoints.maybeSave(capture, Math.min(this.#maxAgeMs, maxWindowMs), {
+      signal,
+      timeoutMs: Infinity,
+    })
   }
 
   async #listen(signal: AbortSignal): Promise<void> {
@@ -257,12 +318,16 @@ export class Exchange {
     }
   }
 
-  #onMessage([sender, number, leaderMs, competingMs, deltas]: Message): void {
+  #onMessage([sender, number, leaderMs, competingMs, deltas, hasRelay]: Message): void {
     const { nowMs } = this
     const sentMs = nowMs - Math.max(0, this.#leaderClock.earliestMs - leaderMs)
     if (competingMs > 0) this.contenders.onAnnounced(sender, sentMs + competingMs, nowMs)
     this.#noteWindows(deltas)
-    this.#listener.onMessage(sender, sentMs, deltas)
+    if (hasRelay !== true) {
+      if (!this.isCarrier) this.#wakeup.wake()
+      this.#topicOnlyUntilMs = Math.max(this.#topicOnlyUntilMs, sentMs + topicOnlyMs)
+    }
+    this.#listener.onMessage(sender, number, sentMs, deltas)
     if (sender !== this.id) return
     this.confirmedUpTo = number
     this.waitingSinceMs = number === this.#sentCount ? Infinity : this.#sentMs

@@ -8,9 +8,9 @@
  *     7.0 …   the parts of checkpoint 7
  */
 import type { Call } from '@conclave/core'
-import type { SharedMap } from '../map/shared-map.ts'
-import { znodeBytes } from '../topic/limits.ts'
-import { bytesOf, type Delta, type Message } from './messages.ts'
+import type { SharedMap } from '../../map/shared-map.ts'
+import { znodeBytes } from '../../topic/limits.ts'
+import { bytesOf, type Delta, type Message } from '../messages.ts'
 
 /** The size of the topic. It spans four checkpoint intervals, so no counts are lost if one checkpoint fails. */
 export const retainedBytes = 8 * 1024 * 1024
@@ -23,6 +23,11 @@ const maxSenders = retainedBytes / znodeBytes
 export interface Checkpoint {
   readonly sentMs: number
   readonly deltas: readonly Delta[]
+}
+
+/** A checkpoint, with the number of each sender's last message that it includes. */
+export interface Snapshot extends Checkpoint {
+  readonly included: Head['included']
 }
 
 interface Head {
@@ -51,9 +56,18 @@ export class Checkpoints {
     return this.#bytes >= intervalBytes
   }
 
+  get included(): Head['included'] {
+    return [...this.#included]
+  }
+
+  /** Returns the number of the sender's last message that was admitted or loaded; 0 if there is none. */
+  readUpTo(sender: string): number {
+    return this.#included.get(sender) ?? 0
+  }
+
   /** Records a message of the topic. Returns false if the loaded checkpoint includes it. */
   admit([sender, number, , , deltas]: Message): boolean {
-    if (number <= (this.#included.get(sender) ?? 0)) return false
+    if (number <= this.readUpTo(sender)) return false
     this.#included.delete(sender)
     this.#included.set(sender, number)
     if (this.#included.size > maxSenders)
@@ -80,20 +94,21 @@ export class Checkpoints {
 
   /**
    * Stores a checkpoint, unless another process has begun one during this interval. `capture` returns the counts, the
-   * most important first, and `own`, the sender id and number of this process's last message. The counts include that
-   * message even if it is still in flight.
+   * most important first.
    */
   async maybeSave(
-    capture: () => Checkpoint & { readonly own: Head['included'][number] },
+    capture: () => Promise<Snapshot | undefined>,
     ttlMs: number,
     call: Call,
   ): Promise<void> {
     this.#bytes = 0
     if (!(await this.#tryClaim(call))) return
     const number = this.#claim
-    const { sentMs, deltas, own } = capture()
+    const snapshot = await capture()
+    if (snapshot === undefined) return
+    const { sentMs, deltas, included } = snapshot
     const all = partsOf(deltas)
-    const head: Head = { number, sentMs, partCount: all.length, included: [...this.#included, own] }
+    const head: Head = { number, sentMs, partCount: all.length, included }
     await this.#prune(number, call)
     for (const [at, part] of all.entries())
       await this.#map.set(`${number}.${at}`, part, { ...call, ttlMs })
