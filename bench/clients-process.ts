@@ -49,7 +49,7 @@ const options = {
   ensemble: ENSEMBLE,
   secret: SECRET,
   replica: CLIENT === undefined,
-  zookeeper: { host: '0.0.0.0', port: 2181 },
+  zookeeper: { host: '0.0.0.0', port: 2181, requireAuth: false },
 }
 const app = await join(options, '/shop', { closeOnSignals: true })
 const firstUsage = await app.lock('first', usage)

@@ -47,11 +47,7 @@ server.post<{ Params: { room: string } }>('/bookings/:room', async ({ params }, 
 app.schedule('report', '0 3 * * *', ({ plannedAt }) => console.log('report', plannedAt))
 
 // The probes have a port of their own, so neither sessions nor the rate limit apply to them.
-const routes = ['/livez', '/readyz', '/metrics']
-const probes = createServer(httpHandler(app.peer as SharedPeer, { routes })).listen(
-  Number(PROBE_PORT),
-  HOST,
-)
+const probes = createServer(httpHandler(app.peer as SharedPeer)).listen(Number(PROBE_PORT), HOST)
 server.addHook('onClose', () => void probes.close())
 
 await server.listen({ port: Number(PORT), host: HOST })

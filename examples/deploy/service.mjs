@@ -10,9 +10,7 @@ const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET, backup: BAC
 // It does not wait for the ensemble, so that the probes answer meanwhile. /readyz says what is missing.
 const app = await join(options, '/shop', { waitForSession: false })
 
-// Other pods reach this port, and the other routes show paths and session ids without a login.
-const routes = ['/livez', '/readyz', '/metrics']
-createServer(httpHandler(app.peer, { routes })).listen(Number(PROBE_PORT))
+createServer(httpHandler(app.peer)).listen(Number(PROBE_PORT))
 
 app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
   console.log(`${hostname()} writes the report of ${plannedAt.toISOString()}`)

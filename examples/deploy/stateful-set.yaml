@@ -45,8 +45,8 @@ data:
     server.2=conclave-1.conclave-peers:2888:3888
     server.3=conclave-2.conclave-peers:2888:3888
 ---
-# The admin port has no login, and shows paths and session ids. So no pod may reach it: probes come from the node, which
-# a policy never blocks. To read /metrics, add a rule for your monitoring.
+# No pod may reach the admin port: probes come from the node, which a policy never blocks. To read /metrics, add a rule
+# for your monitoring.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

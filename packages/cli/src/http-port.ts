@@ -10,6 +10,9 @@ import { httpHandler, type HttpHandler } from 'conclave/http'
 import type { HttpAddress } from './configuration/serve-options.ts'
 import { log } from './log.ts'
 
+/** What other machines may ask for. ZooKeeper's Helm charts probe with `ruok`. */
+const publicPaths = ['/livez', '/readyz', '/metrics', '/commands/ruok']
+
 export class HttpPort {
   readonly #address: HttpAddress
   readonly #server: Server
@@ -43,13 +46,17 @@ export class HttpPort {
 
   /** Starts routing requests to the opened peer. */
   serve(peer: Peer): void {
-    const pages = dashboard(peer)
-    const routes = httpHandler(peer)
+    const pages = dashboard(peer, { authorize: () => true })
+    const routes = httpHandler(peer, { routes: 'all' })
+    // The admin routes tell nothing that an open port for clients does not tell.
+    const isOpen = peer.status().zookeeper?.exposure !== undefined
     this.#handler = (request, response) => {
-      if (!/^\/(\?|$)/.test(request.url ?? '/')) routes(request, response)
-      else if (isOwnBrowser(request.socket.remoteAddress, request.headers.host)) {
-        pages(request, response)
-      } else refuseRemote(response)
+      const [path = ''] = (request.url ?? '/').split('?')
+      const isPublic = publicPaths.includes(path) || (isOpen && path !== '/')
+      if (!isPublic && !isOwnBrowser(request.socket.remoteAddress, request.headers.host))
+        refuseRemote(response)
+      else if (path === '/') pages(request, response)
+      else routes(request, response)
     }
   }
 
@@ -69,8 +76,8 @@ export class HttpPort {
 }
 
 /**
- * Returns true for a loopback request, direct or tunnelled. Only those get the dashboard, because it shows all
- * world-readable znodes, and the port may be exposed for metrics. The Host header must be `localhost` or an IP address,
+ * Returns true for a loopback request, direct or tunnelled. Only those get the dashboard and the admin routes, which
+ * show znodes and their names, and the port may be exposed for metrics. The Host header must be `localhost` or an IP address,
  * to prevent DNS rebinding.
  */
 export function isOwnBrowser(address = '', host = 'localhost'): boolean {
@@ -82,7 +89,7 @@ export function isOwnBrowser(address = '', host = 'localhost'): boolean {
 function refuseRemote(response: ServerResponse): void {
   response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8' })
   response.end(
-    'The dashboard has no login, so it answers only browsers on this machine. From others, use a tunnel\n' +
+    'The dashboard and the admin routes have no login, so they answer only this machine. From others, use a tunnel\n' +
       '(ssh -L or kubectl port-forward), and open it as localhost.\n',
   )
 }

@@ -1,10 +1,11 @@
 /** The log of `conclave serve`: one line per event on stderr, with the time. */
 import { withoutPasswordsOf } from './configuration/place-url.ts'
+import { onOneLine } from './text/printable.ts'
 
 export type Severity = 'info' | 'warning' | 'error'
 
 export function log(severity: Severity, text: string): void {
-  const line = withoutPasswordsOf(process.argv, text).replace(/[\r\n]+/g, ' ')
+  const line = onOneLine(withoutPasswordsOf(process.argv, text))
   process.stderr.write(`${new Date().toISOString()} ${severity} ${line}\n`)
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The command `conclave`. Only this file ends the process. */
+import { onLines } from './text/printable.ts'
 import { surviveClosedOutput } from './log.ts'
 import { exitCodes } from './frame/exit-codes.ts'
 import { nodeFault } from './frame/node-version.ts'
@@ -24,7 +25,7 @@ run(process.argv.slice(2)).then(
   (code) => process.exit(code),
   (error: unknown) => {
     const text = error instanceof Error ? error.message : String(error)
-    process.stderr.write(`conclave: ${withoutPasswordsOf(process.argv, text)}\n`)
+    process.stderr.write(`conclave: ${onLines(withoutPasswordsOf(process.argv, text))}\n`)
     process.exit(error instanceof UsageError ? exitCodes.misused : exitCodes.refused)
   },
 )

@@ -7,7 +7,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { CoordinationError, open, type Peer } from 'conclave'
 import { configurationOf, type Configuration } from './configuration/configuration.ts'
-import { exposureText, hasFixedMembers, usage } from './configuration/serve-options.ts'
+import { hasFixedMembers, usage } from './configuration/serve-options.ts'
 import { FormationLog } from './formation-log.ts'
 import { HttpPort } from './http-port.ts'
 import { log } from './log.ts'
@@ -106,9 +106,7 @@ async function waitForExit(peer: Peer, closing: () => Promise<void>): Promise<nu
   return 0
 }
 
-async function openPeer({ options: given, source }: Configuration): Promise<Peer> {
-  // An explicit `requireAuth: false` silences the library's open-port warning. `logPeerEvents` logs it instead.
-  const options = { ...given, zookeeper: { requireAuth: false, ...given.zookeeper } }
+async function openPeer({ options, source }: Configuration): Promise<Peer> {
   try {
     const warn = (text: string): void => log('warning', text)
     // With discovery, `onWait` reports a refused recovery that `conclave recover --next-start` had requested.
@@ -131,6 +129,9 @@ function flagsFor(message: string): string {
   if (message.startsWith('option secret is missing')) {
     return '. The flags for these are --secret-file; --tls-cert, --tls-key and --tls-ca; and --insecure'
   }
+  if (message.startsWith('option zookeeper.requireAuth is missing')) {
+    return '. The flags for these are --require-auth and --no-require-auth; zoo.cfg has enforce.auth.enabled'
+  }
   return message.includes('users in zookeeper.sasl') ? '. The flag for users is --jaas-file' : ''
 }
 
@@ -147,8 +148,6 @@ function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
   const places = clientAddressesOf(options, peer.status().zookeeper).join(' and ')
   const name = hasFixedMembers(options) ? `peer ${String(peer.id)}` : 'this replica'
   log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
-  const exposure = exposureText(peer.status().zookeeper)
-  if (exposure !== undefined && options.zookeeper?.requireAuth !== false) log('warning', exposure)
   peer.on('role', (role, epoch) => log('info', `${role}, epoch ${String(epoch)}`))
   peer.on('membership', (membership, version) =>
     log('info', `membership ${membership}, configuration ${String(version)}`),

@@ -107,7 +107,7 @@ describe('an ACL as text', () => {
 describe('a zoo.cfg', () => {
   async function read(lines: readonly string[], ...flags: string[]) {
     const folder = await folderWith({
-      'zoo.cfg': ['dataDir=.', 'clientPort=1', ...lines].join('\n'),
+      'zoo.cfg': ['dataDir=.', 'clientPort=1', ...lines, 'clientPortAddress=127.0.0.1'].join('\n'),
       'good.conf': jaas,
       'kerberos.conf': 'Server { a.Krb5LoginModule required useKeyTab=true; };',
       'quorum.conf': 'QuorumServer { a.Module required user_peer="p"; };',

@@ -82,7 +82,10 @@ test('a server shows the dashboard, answers probes and commands, and starts alth
   expect(await read('/?znode=/')).toContain('zookeeper')
   const change = { method: 'POST', headers: { 'conclave-dashboard': 'change' } }
   expect((await fetch(url, change)).status).toBe(403)
-  expect(await statusFor(url, 'evil.example')).toBe(403)
+  for (const path of ['/', '/v1/sessions', '/ask/dump'])
+    expect(await statusFor(url + path, 'evil.example'), path).toBe(403)
+  for (const path of ['/readyz', '/metrics', '/ask/ruok'])
+    expect(await statusFor(url + path, 'evil.example'), path).toBe(200)
   expect((await fetch(`${url}/v1/handover`, { method: 'POST' })).status).toBe(403)
   first.signal('SIGTERM')
   expect(await first.ended).toBe(0)

@@ -111,8 +111,12 @@ describe('serve --check', () => {
     const file = join(folder, 'zoo.cfg')
     const servers = [1, 2, 3].map((id) => `server.${String(id)}=127.0.0.1:${String(id)}001:1002\n`)
     await writeFile(file, `dataDir=${folder}/data\nclientPort=2999\n${servers.join('')}`)
-    const { code, out } = await startCommand(['serve', '--check', '--config', file]).ended
+    const check = ['serve', '--check', '--config', file]
+    const refused = await startCommand(check).ended
+    const { code, out } = await startCommand([...check, '--no-require-auth']).ended
 
+    expect(refused.code).toBe(2)
+    expect(refused.notes).toMatch(/requireAuth is missing.*--no-require-auth/)
     expect(code).toBe(0)
     expect(out).toContain('peer 2 of 3, voter\n')
     expect(out).toMatch(/^clients at \S+:2999$/m)

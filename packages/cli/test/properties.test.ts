@@ -68,7 +68,11 @@ describe('a properties file', () => {
 
 describe('a warning names the line of', () => {
   const notesFor = async (line: string | Buffer): Promise<readonly string[]> => {
-    const text = Buffer.concat([Buffer.from('clientPort=1\n'), Buffer.from(line)])
+    const text = Buffer.concat([
+      Buffer.from('clientPort=1\n'),
+      Buffer.from(line),
+      Buffer.from('\nclientPortAddress=::1'),
+    ])
     const { notes } = await readZooCfg(join(await folderWith({ 'zoo.cfg': text }), 'zoo.cfg'))
     return notes.map((note) => note.replace(/^.*zoo\.cfg/, ''))
   }
@@ -82,7 +86,7 @@ describe('a warning names the line of', () => {
 
   test('a path with a backslash at its end, which does not continue before another setting', async () => {
     const path = join(await folderWith({}), 'data\\')
-    const text = `dataDir=${path}\ntickTime=400\nclientPort=1`
+    const text = `dataDir=${path}\ntickTime=400\nclientPort=1\nclientPortAddress=::1`
     const folder = await folderWith({ 'zoo.cfg': text })
     const { options, notes } = await readZooCfg(join(folder, 'zoo.cfg'))
 

@@ -24,7 +24,7 @@ test('three servers with the sample zoo.cfg form an ensemble that survives the e
       const cfg = sampleZooCfg({ dataDir: join(folder, 'data'), clientPort, servers })
       const words = '4lw.commands.whitelist=srvr, mntr, stat, ruok, conf, envi, isro\n'
       const files = await folderWith({ 'zoo.cfg': cfg + words })
-      return conclave('serve', '--config', join(files, 'zoo.cfg'))
+      return conclave('serve', '--config', join(files, 'zoo.cfg'), '--host', '127.0.0.1')
     }),
   )
   await vi.waitFor(() => {

@@ -140,7 +140,7 @@ test('a key store may have spaces between its parts, and its passphrase in a fil
   const store = ['ssl.keyStore.location=pem', 'ssl.keyStore.passwordPath=passphrase']
   const lines = ['dataDir=.', 'secureClientPort=0', 'ssl.clientAuth=none', ...store]
   const folder = await folderWith({
-    'zoo.cfg': [...lines, 'ssl.keyStore.password=old'].join('\n'),
+    'zoo.cfg': [...lines, 'ssl.keyStore.password=old', 'secureClientPortAddress=::1'].join('\n'),
     pem: `${key}\r\n${cert} \r\n${cert}`,
     passphrase: `${mark}secret\r\n`,
   })

@@ -147,6 +147,20 @@ describe('a zoo.cfg', () => {
     expect(listed.options).toMatchObject({ id: 3, ensemble: { length: 3 } })
   })
 
+  test('that is standalone and names no address stays on loopback, until it says who is admitted', async () => {
+    const lines = ['dataDir=.', 'clientPort=2181']
+    for (const unnamed of [lines, ['dataDir=.', 'server.1=localhost:2888:3888;2181']]) {
+      expect(await read(unnamed)).toMatchObject({
+        options: { zookeeper: { host: '127.0.0.1' } },
+        notes: [expect.stringContaining('so it listens on 127.0.0.1')],
+      })
+    }
+    expect(await read([...lines, 'enforce.auth.enabled=false'])).toMatchObject({
+      options: { zookeeper: { host: '::', requireAuth: false } },
+      notes: [],
+    })
+  })
+
   test('as the container image writes it, with three servers', async () => {
     const listed = [1, 2, 3].map((id) => `server.${String(id)}=zoo${String(id)}:2888:3888;2181`)
     const folder = await folderWith({
@@ -211,7 +225,10 @@ describe('a zoo.cfg', () => {
   test('gets a warning for an ignored setting, unless a peer always behaves like that', async () => {
     const lines = ['forceSync=yes', 'forceSync=no', 'ssl.crl=false', 'ssl.crl=true', 'toString=1']
     const warnings = await Promise.all(
-      lines.map(async (line) => (await read(['dataDir=.', 'clientPort=1', line])).notes),
+      lines.map(
+        async (line) =>
+          (await read(['dataDir=.', 'clientPort=1', line, 'clientPortAddress=::1'])).notes,
+      ),
     )
 
     expect(warnings.map((notes) => notes.map((note) => note.replace(/^.*cfg:3: /, '')))).toEqual([
@@ -337,6 +354,8 @@ test('what a peer does not follow in a zoo.cfg is reported, and the rest works',
   expect(notes.map((note) => /:(\d: .*) is ignored/.exec(note)?.[1])).toEqual([
     '4: the secure client address 2281',
     '2: standaloneEnabled',
+    // That it stays on loopback.
+    undefined,
     '3: lead',
   ])
 })

@@ -55,17 +55,6 @@ export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opene
   }
 }
 
-const exposuresWarnedOf = new Set<string>()
-
-function warnOfExposure(exposure: string | undefined): void {
-  if (exposure === undefined || exposuresWarnedOf.has(exposure)) return
-  exposuresWarnedOf.add(exposure)
-  warn(
-    'CONCLAVE_OPEN_PORT',
-    `${exposure}. Set zookeeper.requireAuth (docs/security.md): to true, or to false on a network that you trust`,
-  )
-}
-
 /**
  * A peer with discovery or a backup reopens when its store is replaced, for example by a recovery. It then waits this long for its
  * directory, which a tool may have locked briefly in the meantime.
@@ -80,7 +69,6 @@ export async function openWith(
   const resolved = resolveOptions(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir } = resolved
-  if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = sharing?.readyThread

@@ -142,28 +142,31 @@ describe('open', () => {
     await expect(open(options as never)).rejects.toThrow(words)
   })
 
-  test('warns once of an unprotected port beyond loopback', async () => {
-    const warnings: string[] = []
-    const note = ({ message }: Error): number => warnings.push(message)
-    process.on('warning', note)
-    onTestFinished(() => void process.off('warning', note))
-    const signal = AbortSignal.abort()
+  test('refuses a port beyond loopback, unless requireAuth is stated', async () => {
+    // Nothing is opened after an abort.
+    const options = {
+      id: 1,
+      dir: 'unused',
+      ensemble: 'standalone',
+      signal: AbortSignal.abort(),
+    } as const
     const secure = { ...certificate('server'), ca: authority, port: 0 }
     for (const zookeeper of [
       { port: 0 },
       { port: 0, host: '10.0.0.1', ...guarded },
       { port: 0, host: '10.0.0.2', requireAuth: false },
       { host: '10.0.0.3', secure },
+    ])
+      await expect(open({ ...options, zookeeper })).rejects.toMatchObject({ code: 'ABORTED' })
+    for (const zookeeper of [
       { port: 0, host: '10.0.0.4', sasl: guarded.sasl },
       { port: 0, host: '10.0.0.4' },
+      { secure: { ...secure, host: '10.0.0.4', clientAuth: 'want' as const } },
     ]) {
-      // Nothing is opened after an abort.
-      const opening = open({ id: 1, dir: 'unused', ensemble: 'standalone', zookeeper, signal })
-      await expect(opening).rejects.toMatchObject({ code: 'ABORTED' })
+      await expect(open({ ...options, zookeeper })).rejects.toThrow(
+        /requireAuth is missing, so .* on 10.0.0.4 admits anybody/,
+      )
     }
-    await new Promise(setImmediate)
-
-    expect(warnings).toEqual([expect.stringContaining('on 10.0.0.4 admits anybody')])
   })
 })
 

@@ -25,7 +25,7 @@ test('a list of the dashboard has pages, which keep the search', async () => {
   const create = (at: number): Promise<unknown> =>
     session.create(`/shop/jobs/a-${at + 10}`, '{"state":"idle"}', { parents: true })
   await Promise.all(Array.from({ length: 30 }, (_, at) => create(at)))
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
 
   expect(await read(pages, 'find=a-')).toContain('href="?find=a-&amp;jobs=2#jobs"')
   for (const [page, count] of [
@@ -56,7 +56,7 @@ describe('the page of a job', () => {
 
   test('shows a pause and a requested run, with their texts escaped', async () => {
     await using group = await ensemble({ peers: 1 })
-    const pages = dashboard(await peerWithJob(group), { writable: true })
+    const pages = dashboard(await peerWithJob(group), { authorize: () => true, writable: true })
 
     expect([await statusOf(pages, 'pause'), await statusOf(pages, 'runNow')]).toEqual([200, 200])
     await group.advance(100)
@@ -68,7 +68,7 @@ describe('the page of a job', () => {
 
   test('offers and accepts no action unless the dashboard is writable', async () => {
     await using group = await ensemble({ peers: 1 })
-    const pages = dashboard(await peerWithJob(group))
+    const pages = dashboard(await peerWithJob(group), { authorize: () => true })
 
     expect(await statusOf(pages, 'runNow')).toBe(403)
     expect(await read(pages, `job=${path}`)).not.toContain('<button')
@@ -76,7 +76,7 @@ describe('the page of a job', () => {
 
   test('refuses a znode that is not a job', async () => {
     await using group = await ensemble({ peers: 1 })
-    const pages = dashboard(await peerWithJob(group), { writable: true })
+    const pages = dashboard(await peerWithJob(group), { authorize: () => true, writable: true })
 
     expect(await statusOf(pages, 'pause', '/shop/once/migration')).toBe(409)
     expect(await read(pages, 'job=/shop')).toContain('There is no job at /shop')
@@ -90,7 +90,7 @@ test('the dashboard has stored schedules page by page, and those that have faile
   await Promise.all(Array.from({ length: 29 }, (_, at) => reports.set(`k${at}`, '0 3 1 1 *')))
   await reports.set('a/<b>', new Date(group.clock.now()))
   await group.advance(3_000)
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
   const first = await read(pages, 'plans=/shop/schedules/report')
   const [, next = ''] = /href="\?([^"]*)">Next/.exec(first) ?? []
   const second = await read(pages, next.replace('&amp;', '&'))

@@ -26,14 +26,19 @@ async function sharedTwice(given?: OpenOptions): Promise<readonly [SharedPeer, S
 }
 
 async function page(peer: SharedPeer, query: string): Promise<string> {
-  return (await dashboard(peer).fetch(new Request(`http://127.0.0.1/${query}`))).text()
+  return (
+    await dashboard(peer, { authorize: () => true }).fetch(new Request(`http://127.0.0.1/${query}`))
+  ).text()
 }
 
 test('all routes answer in both processes, even while the peer moves', async () => {
   const [host, other] = await sharedTwice()
   await other.ready()
   const paths = ['/livez', '/readyz', '/metrics', '/commands/ruok', '/v1/status', '/v1/sessions']
-  const [ofHost, ofOther] = [await serve(httpHandler(host)), await serve(httpHandler(other))]
+  const [ofHost, ofOther] = [
+    await serve(httpHandler(host, { routes: 'all' })),
+    await serve(httpHandler(other, { routes: 'all' })),
+  ]
   const failures = async (ask: typeof ofHost): Promise<readonly string[]> => {
     const answers = await Promise.all(paths.map((path) => ask('GET', path)))
     expect(answers[2]?.body).toContain('conclave_znodes{peer="1"}')
@@ -115,7 +120,7 @@ test('the plugin for Fastify takes a shared peer, and closes it only in its proc
 test('without a leader, probes and pages say why; with one, changes reach the peer', async () => {
   const [first, second] = await ensembleOptions(2, { thread: 'inline' })
   const [, other] = await sharedTwice(first)
-  const ask = await serve(httpHandler(other))
+  const ask = await serve(httpHandler(other, { routes: 'all' }))
   expect(await ask('GET', '/readyz')).toMatchObject({ status: 503 })
   expect(await ask('GET', '/livez')).toMatchObject({ status: 200 })
   expect(await page(other, '')).toContain('only while it has a leader')

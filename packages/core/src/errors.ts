@@ -2,6 +2,7 @@
  * The errors of the public API: one class, one closed table of codes. docs/errors.md has a heading for
  * each code, and a test compares the two.
  */
+import { onOneLine } from './quoting.ts'
 
 /**
  * Says whether a failed write took effect. `not-applied`: it did not, and never will. `unknown`: it may
@@ -163,7 +164,7 @@ export class CoordinationError extends Error {
 
   /** Creates an error, for tests of code that handles errors. */
   constructor(code: ErrorCode, message: string, details: CoordinationErrorDetails = {}) {
-    super(message, details.cause === undefined ? undefined : { cause: details.cause })
+    super(onOneLine(message), details.cause === undefined ? undefined : { cause: details.cause })
     this.code = code
     this.outcome = details.outcome ?? 'not-applied'
     this.retryable = errorCodes[code].retryable

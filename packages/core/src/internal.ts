@@ -247,6 +247,7 @@ export {
   zeroZxid,
   type Zxid,
 } from './zxid.ts'
+export { onOneLine, shellWord, unprintable } from './quoting.ts'
 export { show, showType } from './show.ts'
 export { TransientMap, TransientSet } from './transient.ts'
 export {

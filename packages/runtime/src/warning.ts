@@ -3,21 +3,22 @@
  * prints on a line of its own, so that programs can match the message. Listeners see only their own thread's warnings.
  */
 import { emitWarning } from 'node:process'
+import { onOneLine } from '@conclave/core/internal'
 
 /** `code` must have a heading in docs/warnings.md. */
 export function warn(code: string, message: string): void {
-  emitWarning(message, { type: 'ConclaveWarning', code, detail: linkTo(code) })
+  emitWarning(onOneLine(message), { type: 'ConclaveWarning', code, detail: linkTo(code) })
 }
 
 /** `warn` for `conclave/testing`, whose warnings have a name of their own. */
 export function warnInTest(code: string, message: string): void {
-  emitWarning(message, { type: 'ConclaveTestWarning', code, detail: linkTo(code) })
+  emitWarning(onOneLine(message), { type: 'ConclaveTestWarning', code, detail: linkTo(code) })
 }
 
 /** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
 export function warnAtExit(code: string, message: string): void {
   const fields = { name: 'ConclaveWarning', code, detail: linkTo(code) }
-  process.emit('warning', Object.assign(new Error(message), fields))
+  process.emit('warning', Object.assign(new Error(onOneLine(message)), fields))
 }
 
 function linkTo(code: string): string {

@@ -113,7 +113,7 @@ function failedIn(outcomes: ReadonlyMap<string, Outcome>): string[] {
 }
 
 const ours = await settled('conclave serve', {
-  CONCLAVE_COMMAND: JSON.stringify([process.execPath, program, 'serve']),
+  CONCLAVE_COMMAND: JSON.stringify([process.execPath, program, 'serve', '--host', '127.0.0.1']),
   // kazoo wants one, and does not use it.
   ZOOKEEPER_CLASSPATH: 'none',
 })

@@ -68,7 +68,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     zookeeper: omitUndefined({
       port: numberFlag(values.port, '--port'),
       host: values.host,
-      requireAuth: values['require-auth'],
+      requireAuth: requireAuthIn(values),
       fourLetterWords: values.words?.split(',').map((word) => word.trim()),
     }),
   }
@@ -107,6 +107,12 @@ function parsed(args: readonly string[]) {
   } catch (error) {
     throw flagFault(error, { command: 'serve', flags: serveFlags })
   }
+}
+
+function requireAuthIn(values: ReturnType<typeof parsed>): boolean | undefined {
+  if (values['no-require-auth'] !== true) return values['require-auth']
+  if (values['require-auth'] !== true) return false
+  throw new UsageError('--require-auth and --no-require-auth contradict each other: pass one')
 }
 
 function numberFlag(value: string | undefined, flag: string): number | undefined {

@@ -15,6 +15,9 @@ export const serveFlags = {
   host: { value: 'ADDRESS', about: 'address for clients; :: means all addresses of this machine' },
   'jaas-file': { value: 'FILE', about: 'the users of SASL: a JAAS file with a section Server' },
   'require-auth': { about: 'admit only clients that authenticate, by SASL or with a certificate' },
+  'no-require-auth': {
+    about: 'admit every client beyond loopback too, on a network that you trust',
+  },
   id: { value: 'NUMBER', about: 'number of this peer in a list of members; default: 1' },
   ensemble: {
     value: 'WHERE',

@@ -17,6 +17,8 @@ const knownProviders =
 export interface AccessFlags {
   /** The value of `--jaas-file`. */
   readonly jaasFile?: string | undefined
+  /** The values of `--host`, `--require-auth` and `--no-require-auth`. */
+  readonly zookeeper?: Pick<ZooKeeperOptions, 'host' | 'requireAuth'>
   /** Skips the client settings, for commands such as `restore` that serve no clients. */
   readonly ignoresClients?: boolean
 }
@@ -119,10 +121,13 @@ interface Renewable<Options, Credentials> {
 /** Returns the options of the TLS port for clients, or `undefined` if there is none. */
 export async function securePortIn(
   cfg: Properties,
+  defaultHost: string,
 ): Promise<Renewable<SecureOptions, Credentials> | undefined> {
   const port = cfg.integer('secureClientPort', 0, 65_535)
-  const host = listenHostOf(cfg.text('secureClientPortAddress'))
   const auth = clientAuthIn(cfg, 'ssl.clientAuth')
+  const needsCertificate = auth === undefined || auth === 'need'
+  const named = cfg.text('secureClientPortAddress')
+  const host = listenHostOf(named ?? (needsCertificate ? undefined : defaultHost))
   const files = storesIn(cfg, 'ssl', port === undefined ? undefined : 'secureClientPort')
   if (port === undefined || files === undefined) return undefined
   if (files.trustStore === undefined && auth !== 'none') {

@@ -24,6 +24,7 @@ import { accessIn, linkTlsIn, securePortIn, type AccessFlags } from './zoo-cfg-s
 const defaultTickMs = 3_000
 const longestSessionMs = 60_000
 const maxPeerId = 255
+const loopback = '127.0.0.1'
 
 /** A server with its voting weight and group. */
 type ListedServer = ServerLine & VoteWeight
@@ -46,8 +47,7 @@ export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise
   const self = servers.find((server) => server.id === id)
   checkPeerType(cfg, self, notes)
   const times = timesIn(cfg, notes)
-  const secure = flags.ignoresClients === true ? undefined : await securePortIn(cfg)
-  const clientPlace = clientAddressIn(cfg, self, cfg.text('secureClientPort') !== undefined)
+  const { ports, secure } = await clientPortsIn(cfg, { self, isStandalone }, flags, notes)
   const links = await linkTlsIn(cfg)
   const tls = isStandalone ? undefined : links
   const options: OpenOptions = {
@@ -60,13 +60,10 @@ export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise
     ...(tls === undefined ? {} : { tls: tls.options }),
     timing: times.timing,
     zookeeper: {
-      ...clientPlace,
-      host: listenHostOf(clientPlace.host),
-      ...(secure === undefined ? {} : { secure: secure.options }),
+      ...ports,
       ...times.zookeeper,
       maxClientCnxns: cfg.integer('maxClientCnxns', 0) ?? 60,
       fourLetterWords: wordsIn(cfg, notes),
-      ...(await accessIn(cfg, flags, notes)),
       reconfigEnabled: cfg.flag('reconfigEnabled') ?? false,
       readOnlyMode: cfg.flag('readonlymode.enabled') ?? false,
       settings: {
@@ -156,20 +153,40 @@ function memberOf(server: ListedServer): Exclude<OpenOptions['ensemble'], 'stand
   return { id, host, port, role, ...omitUndefined({ weight, group, clientAddress }) }
 }
 
-/** Returns the address for clients: `clientPort`, or the part after `;` in the line of this server. */
-function clientAddressIn(
+/**
+ * Returns the ports for clients, and who may use them. Without an address, ZooKeeper listens on all. A standalone server
+ * that says nothing of authentication stays on loopback instead. A member of an ensemble is refused by `open`, because
+ * its clients are on other machines.
+ */
+async function clientPortsIn(
   cfg: Properties,
-  self: ServerLine | undefined,
-  isSecure: boolean,
-): { readonly host: string; readonly port?: number } {
+  { self, isStandalone }: { readonly self: ServerLine | undefined; readonly isStandalone: boolean },
+  flags: AccessFlags,
+  notes: string[],
+) {
+  const access = await accessIn(cfg, flags, notes)
+  const isStated = (flags.zookeeper?.requireAuth ?? access.requireAuth) !== undefined
+  const defaultHost = isStandalone && !isStated ? loopback : everyAddress
+  const secure = flags.ignoresClients === true ? undefined : await securePortIn(cfg, defaultHost)
   const port = cfg.integer('clientPort', 0, 65_535) ?? self?.client?.port
-  const host = cfg.text('clientPortAddress') ?? self?.client?.host ?? '0.0.0.0'
-  if (port === undefined && !isSecure) {
+  if (port === undefined && cfg.text('secureClientPort') === undefined) {
     throw new UsageError(
       `${cfg.file}: clientPort is missing: set the port for clients, as clientPort=2181`,
     )
   }
-  return port === undefined ? { host } : { host, port }
+  // A line that ends in `;2181` has the host 0.0.0.0, although it names none.
+  const listed = self?.client?.host === '0.0.0.0' ? undefined : self?.client?.host
+  const named = cfg.text('clientPortAddress') ?? listed
+  const isPlainUnnamed = port !== undefined && (flags.zookeeper?.host ?? named) === undefined
+  const isSecureUnnamed =
+    secure?.options.host === loopback && cfg.text('secureClientPortAddress') === undefined
+  if (defaultHost === loopback && (isPlainUnnamed || isSecureUnnamed)) {
+    notes.push(
+      `${cfg.file}: a port for clients has no address, so it listens on ${loopback}: to serve other machines, set enforce.auth.enabled to true, or to false on a network that you trust`,
+    )
+  }
+  const host = listenHostOf(named ?? defaultHost)
+  return { ports: { host, ...omitUndefined({ port, secure: secure?.options }), ...access }, secure }
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Runs one command: parses its arguments, opens and closes the session, and turns errors into exit codes. */
 import { withoutPasswordsOf } from '../configuration/place-url.ts'
 import { secondsFlag, UsageError } from '../configuration/usage.ts'
-import { onLines } from '../text/printable.ts'
+import { onOneLine } from '../text/printable.ts'
 import { parseArguments } from './arguments.ts'
 import type { Command, Ensemble } from './command.ts'
 import { Connection } from './connection.ts'
@@ -31,7 +31,7 @@ export async function runCommand(
   args: readonly string[],
   { screen: plainScreen, signals, ensemble, timeoutMs: shellTimeoutMs }: Dependencies,
 ): Promise<number> {
-  const screen = hidingPasswordsOf(args, plainScreen)
+  const screen = safeScreenFor(args, plainScreen)
   let connection: Connection | undefined
   let closingMs = defaultTimeoutMs
   const withAdvice = (code: number): number => {
@@ -83,7 +83,9 @@ export async function runCommand(
     if (errorCode === 'TIMEOUT') closingMs = Math.min(closingMs, lastAttemptMs)
     const code = interruptedCode(signals)
     if (code !== undefined) return code
-    screen.note(`conclave: ${onLines(explanationOf(error, command.name))}`)
+    const text = withoutPasswordsOf(args, `conclave: ${explanationOf(error, command.name)}`)
+    // Only advice on usage has line breaks of its own.
+    for (const line of error instanceof UsageError ? text.split('\n') : [text]) screen.note(line)
     return withAdvice(exitCodeOf(error, command.isWriting === true))
   } finally {
     await connection?.close(closingMs)
@@ -96,12 +98,15 @@ function interruptedCode({ ending }: Signals): number | undefined {
   return reason instanceof Interruption ? reason.exitCode : undefined
 }
 
-/** Stdout has the user's data, which may be such a URL on purpose. Only the value of `--dir` gets there by mistake. */
-function hidingPasswordsOf(args: readonly string[], screen: Screen): Screen {
+/**
+ * Hides passwords, and keeps each note on one line.
+ * Stdout has the user's data, which may be such a URL on purpose. Only the value of `--dir` gets there by mistake.
+ */
+function safeScreenFor(args: readonly string[], screen: Screen): Screen {
   const dirs = args.filter((one, at) => one.startsWith('--dir=') || args[at - 1] === '--dir')
   return {
     ...screen,
-    note: (text) => screen.note(withoutPasswordsOf(args, text)),
+    note: (text) => screen.note(onOneLine(withoutPasswordsOf(args, text))),
     write: (data) => screen.write(typeof data === 'string' ? withoutPasswordsOf(dirs, data) : data),
   }
 }

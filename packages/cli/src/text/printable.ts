@@ -2,24 +2,23 @@
  * Formats output as lines, JSON and tables. Escapes control characters, so that znode contents cannot inject terminal
  * sequences or hide text.
  */
+import { onOneLine, unprintable } from 'conclave/internal-text'
 
-/** Control characters, line separators, and marks that change the direction of text. */
-const unsafe = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu
+export { onOneLine, shellWord } from 'conclave/internal-text'
 
-/** Returns text on one line, with escapes such as `\n` and `\x1b` for unsafe characters. */
-export function onOneLine(text: string): string {
-  return text.replace(unsafe, escapeOf)
-}
-
-/** Returns text with its line breaks and tabs, and with escapes for other unsafe characters. */
+/** Returns text with its line breaks and tabs, and with escapes for other unprintable characters. */
 export function onLines(text: string): string {
-  return text.replace(unsafe, (one) => (one === '\n' || one === '\t' ? one : escapeOf(one)))
+  return text.replace(/[^\n\t]+/g, onOneLine)
 }
 
-/** Returns one line of JSON. Also escapes the unsafe characters that `JSON.stringify` leaves as they are. */
+/** Returns one line of JSON. Also escapes the unprintable characters that `JSON.stringify` leaves as they are. */
 export function jsonLine(value: unknown): string {
-  const text = JSON.stringify(value)
-  return `${text.replace(unsafe, (one) => `\\u${hex(one, 4)}`)}\n`
+  return `${printableJson(JSON.stringify(value))}\n`
+}
+
+/** Returns lines of JSON with the same meaning, and without unprintable characters. */
+export function printableJson(lines: string): string {
+  return lines.replace(unprintable, (one) => (one === '\n' ? one : `\\u${hex(one, 4)}`))
 }
 
 /** Converts the values that JSON cannot represent: `undefined`, bigints and bytes. */
@@ -35,13 +34,6 @@ export function printable(value: unknown): unknown {
 /** Returns JSON with escapes for all characters outside ASCII, so that it means the same in every code page. */
 export function asciiJson(json: string): string {
   return json.replace(/[\u0080-\uffff]/g, (one) => `\\u${hex(one, 4)}`)
-}
-
-const shortEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\t': '\\t', '\r': '\\r' }
-
-function escapeOf(one: string): string {
-  const isShort = one.charCodeAt(0) < 0x100
-  return shortEscapes[one] ?? (isShort ? `\\x${hex(one, 2)}` : `\\u${hex(one, 4)}`)
 }
 
 function hex(one: string, digits: number): string {

@@ -5,7 +5,7 @@ import {
   type ClientAccess,
   type ListenPlace,
 } from '@conclave/zookeeper'
-import { show, type Timing } from '@conclave/core/internal'
+import { CoordinationError, show, type Timing } from '@conclave/core/internal'
 import {
   badOption,
   flagOption,
@@ -40,8 +40,8 @@ export interface ZooKeeperOptions {
   /**
    * Admits only clients that authenticate: as a user of `sasl`, or with a certificate that `secure.ca` has signed. Pass
    * a list to accept only the named schemes. `digest` never counts, because it accepts any password. Processes that use
-   * the peer's socket files need no credentials. `false` also silences the warning about a port that other machines can
-   * reach. Default: every client is admitted.
+   * the peer's socket files need no credentials. `false` admits every client. Required if other machines
+   * can reach a port that needs no certificate. Default: every client is admitted, on loopback.
    */
   readonly requireAuth?: boolean | readonly ('sasl' | 'x509')[] | undefined
   /**
@@ -148,10 +148,17 @@ function checkedPort(given: unknown, timing: Timing): ZooKeeperPort {
     secure: secure === undefined ? null : secureOption(secure, host),
   }
   const access = accessOption(bag, places.secure)
+  const exposure = exposureOf([places.plain, places.secure], access)
+  if (exposure !== undefined && bag['requireAuth'] === undefined) {
+    throw new CoordinationError(
+      'BAD_OPTION',
+      `option zookeeper.requireAuth is missing, so ${exposure}. Set it to true, or to false on a network that you trust (docs/security.md)`,
+    )
+  }
   return {
     ...places,
     access,
-    exposure: exposureOf([places.plain, places.secure], access),
+    exposure,
     maxClientCnxns: countOption(bag, 'maxClientCnxns', {
       missing: defaultEndpointLimits.maxAddressConnections,
       what: 'the maximum number of connections from one address, 0 for no limit',

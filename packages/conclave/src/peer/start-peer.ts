@@ -4,6 +4,7 @@
  * system's clock (open-here.ts), or memory and virtual time (testing/).
  */
 import {
+  shellWord,
   CoordinationError,
   countAlike,
   formatMembers,
@@ -234,7 +235,7 @@ function formationOptions(
   const wasStandalone = members.some((one) => (one.address ?? one.directoryId) === undefined)
   const refusal =
     wasStandalone && discovery.source.type !== 'registry'
-      ? `has the data of a standalone peer: to begin the ensemble with it, run \`conclave recover --dir ${dir}\` on one replica; start the others on empty directories`
+      ? `has the data of a standalone peer: to begin the ensemble with it, run \`conclave recover --dir ${shellWord(dir)}\` on one replica; start the others on empty directories`
       : countAlike(members)
         ? null
         : 'belongs to an ensemble with weights or groups: open it with its list, and remove those with reconfigure() first'

@@ -4,7 +4,13 @@
  * One process, the *host*, runs the peer; `PeerKeeper` opens it in another process when the host exits. Every process,
  * including the host, reaches the peer through Unix sockets in the data directory.
  */
-import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
+import {
+  shellWord,
+  assert,
+  CoordinationError,
+  defaultCloseMs,
+  messageOf,
+} from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import type { RelayAccess } from '@conclave/net'
 import { assertOwner } from '@conclave/storage'
@@ -122,7 +128,7 @@ export async function shareBy(
 function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly WaitReason[] {
   if (peer !== undefined) return waitReasonsOf(peer.status())
   if (place === 'elsewhere') {
-    const text = `the peer runs in another process, and serves no session; \`conclave status --dir ${dir}\` says why`
+    const text = `the peer runs in another process, and serves no session; \`conclave status --dir ${shellWord(dir)}\` says why`
     return [{ key: 'hosted elsewhere', text }]
   }
   const text = `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`

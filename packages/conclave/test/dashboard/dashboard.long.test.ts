@@ -14,7 +14,7 @@ import { openPeer, temporaryFolder } from '../workspace.ts'
 
 async function standalone(options?: DashboardOptions): Promise<{ peer: Peer; pages: Dashboard }> {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-  const pages = dashboard(peer, options)
+  const pages = dashboard(peer, { authorize: () => true, ...options })
   await peer.ready()
   return { peer, pages }
 }
@@ -71,7 +71,7 @@ describe('the dashboard', () => {
     await using group = await ensemble({ peers: 1 })
     const app = await join(group.peer(1), '/shop', { clock: group.clock })
     await app.map('<b>codes').set('k', new Uint8Array(2_048))
-    const pages = dashboard(group.peer(1))
+    const pages = dashboard(group.peer(1), { authorize: () => true })
 
     expect(await read(pages, 'find=codes')).toMatch(/&lt;b&gt;codes[^]*map[^]*2\.0 KiB[^]*1 key/)
   })
@@ -290,14 +290,14 @@ test('the dashboard says that it leaves out a protected service, and shows it wi
   await pages.fetch(post({ action: 'pause', znode: '/shop/jobs/invoices' }))
   expect(await job.nextRun({ read: 'linearizable' })).toBeUndefined()
 
-  const stranger = dashboard(peer)
+  const stranger = dashboard(peer, { authorize: () => true })
   await vi.waitFor(async () => expect(await read(stranger, '')).toContain('may not read'), 60_000)
   expect(await read(stranger, '')).not.toMatch(/No job yet|No process has/)
 })
 
 test('the dashboard shows skipped times of jobs and stored schedules, and operates one schedule', async () => {
   await using group = await ensemble({ peers: 1, startsAt: Date.now() - 600_000 })
-  const pages = dashboard(group.peer(1), { writable: true })
+  const pages = dashboard(group.peer(1), { authorize: () => true, writable: true })
   const start = (): ReturnType<typeof join> =>
     join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
   const due = new Date(group.clock.now() + 120_000)
@@ -350,7 +350,10 @@ test('the top names the failing jobs, and their pages have the causes', async ()
   expect(await page()).toMatch(
     /^\s*<p class="notice bad">\s*1 job needs\s+attention:\s+<a[^>]+>report<\/a> \(failed\)/,
   )
-  for (const text of [await page(), await read(dashboard(group.peer(1)), 'job=/shop/jobs/report')])
+  for (const text of [
+    await page(),
+    await read(dashboard(group.peer(1), { authorize: () => true }), 'job=/shop/jobs/report'),
+  ])
     expect(text).toContain('Error: no mail; cause: Error: refused (ECONNREFUSED)')
   await job.pause()
   expect(await page()).not.toContain('attention')

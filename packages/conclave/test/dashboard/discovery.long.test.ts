@@ -17,7 +17,7 @@ async function textOf(pages: Dashboard, query = '?part=main'): Promise<string> {
 test('the page says what a replica waits for, then who votes and why, and a second ensemble first', async () => {
   const replicas = new Replicas({ thread: 'inline' })
   const peer = await openReplica(await replicas.next({ zone: 'north' }))
-  const pages = dashboard(peer)
+  const pages = dashboard(peer, { authorize: () => true })
   await vi.waitFor(() => expect(peer.status().waitsFor).toMatch(/\b3\b/), patience)
   const waiting = await textOf(pages)
   expect(waiting).toContain('as this replica sees it This replica is not a member yet.')

@@ -15,14 +15,16 @@ async function pageOf(pages: ReturnType<typeof dashboard>, query: string): Promi
 test('a map shows each of its keys once, with its expiry and without its value', async () => {
   await using group = await ensemble({ peers: 1, realTime: true })
   const map = (await join(group.peer(1), '/shop', { clock: group.clock })).map('codes')
-  const keys = Array.from({ length: 120 }, (_, at) => `user/${at}`)
+  const keys = Array.from({ length: 120 }, (_, at) => `user/${at}/${'a-token'.repeat(4)}`)
   await Promise.all(keys.map((key, at) => map.set(key, 'a-secret', { ttlMs: at ? 1e6 : Infinity })))
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
   const first = await pageOf(pages, 'znode=/shop/maps/codes')
   const both =
     first + (await pageOf(pages, `znode=/shop/maps/codes&${/from=[\d-]+/.exec(first)?.[0]}`))
 
-  expect(both.match(/user\/\d+/g)?.sort()).toEqual(keys.sort())
+  expect(both.match(/user\/[^<]*/g)?.sort()).toEqual(
+    keys.map((key) => `${key.slice(0, 12)}…`).sort(),
+  )
   expect([both.match(/"Expires">\s*<time/g)?.length, both.match(/never/g)?.length]).toEqual([
     119, 1,
   ])
@@ -36,7 +38,7 @@ test('no page shows the id or the data of a session', async () => {
   await new Promise((done) => fastifySessionStore(app, 'web').set('a-credential', session, done))
   const keys = '/shop/maps/web/keys'
   const [bucket] = await (await app.session()).children(keys)
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
 
   for (const path of [
     '/shop/maps/web',
@@ -56,7 +58,9 @@ test("an application's own znodes keep their pages, even if they are named like 
   for (const path of ['/maps', '/maps/castle', '/maps/castle/keys', '/maps/castle/keys/1'])
     await session.create(path, 'a-drawbridge')
 
-  expect(await pageOf(dashboard(group.peer(1)), 'znode=/maps/castle')).toContain('a-drawbridge')
+  expect(
+    await pageOf(dashboard(group.peer(1), { authorize: () => true }), 'znode=/maps/castle'),
+  ).toContain('a-drawbridge')
 })
 
 test('a recovery is shown by the other replicas, also after its own has left', async () => {
@@ -72,7 +76,7 @@ test('a recovery is shown by the other replicas, also after its own has left', a
     patience,
   )
   await recovered.close()
-  const pages = dashboard(await service.add())
+  const pages = dashboard(await service.add(), { authorize: () => true })
 
   await vi.waitFor(async () => {
     expect(await pageOf(pages, '')).toContain('Another replica reports: writes after zxid 1:5')

@@ -7,7 +7,9 @@ import { Registry } from 'prom-client'
 import { expect, test } from 'vitest'
 
 async function pageOf(peer: Peer): Promise<string> {
-  const page = await (await dashboard(peer).fetch(new Request('http://here/?part=main'))).text()
+  const page = await (
+    await dashboard(peer, { authorize: () => true }).fetch(new Request('http://here/?part=main'))
+  ).text()
   const tone = /<h1 class="(\w+)"/.exec(page)?.[1] ?? ''
   return `${tone}: ${page.replace(/<[^>]*>/g, ' ').replace(/\s+/g, ' ')}`
 }

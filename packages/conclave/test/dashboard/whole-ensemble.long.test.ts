@@ -17,7 +17,7 @@ async function textOf(pages: Dashboard): Promise<string> {
 
 test('the page shows the role, lag and loop delay of every peer', async () => {
   await using group = await ensemble()
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
   await group.advance(1_500)
 
   const page = await textOf(pages)
@@ -30,7 +30,7 @@ test('the page shows the role, lag and loop delay of every peer', async () => {
 
 test('a lost session of another peer is shown, with its process and its cause', async () => {
   await using group = await ensemble()
-  const pages = dashboard(group.peer(1))
+  const pages = dashboard(group.peer(1), { authorize: () => true })
   const session = await group.peer(2).session({ sessionTimeoutMs: 10_000 })
   await new Group(session, '/shop/members').join({ name: 'web-<2>' })
   await group.advance(100)

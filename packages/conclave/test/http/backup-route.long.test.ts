@@ -25,7 +25,7 @@ describe('GET /v1/backup', () => {
     const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
     await peer.ready({ timeoutMs: 60_000 })
     const port = await listen(httpHandler(peer, { writable: true }))
-    const readOnly = await listen(httpHandler(peer))
+    const readOnly = await listen(httpHandler(peer, { routes: 'all' }))
 
     const response = await download(port)
     expect(response.headers['content-type']).toBe('application/octet-stream')

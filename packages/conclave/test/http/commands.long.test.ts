@@ -25,7 +25,7 @@ async function withClient(): Promise<{ readonly peer: Peer; readonly ask: Ask }>
   client.watch('/app', { depth: 'node' })
   // The watch is there before a later call of the session is answered.
   await client.get('/app')
-  return { peer, ask: await serve(httpHandler(peer)) }
+  return { peer, ask: await serve(httpHandler(peer, { routes: 'all' })) }
 }
 
 describe('a command of the AdminServer', () => {
@@ -133,7 +133,7 @@ describe('a command of the AdminServer', () => {
   test('shows the ensemble, and says when the peer does not serve', async () => {
     const options = await ensembleOptions(2, { zookeeper: { port: 0 } })
     const first = await openPeer(options[0] as never)
-    const ask = await serve(httpHandler(first))
+    const ask = await serve(httpHandler(first, { routes: 'all' }))
     expect(await run(ask, 'srvr')).toEqual({
       command: 'srvr',
       error: 'This ZooKeeper instance is not currently serving requests',

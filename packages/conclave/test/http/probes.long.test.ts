@@ -41,6 +41,6 @@ test('with the option routes, the handler has no others', async () => {
   for (const path of ['/v1/sessions', '/commands/ruok'])
     expect((await ask('GET', path)).status).toBe(404)
   expect(() => httpHandler(peer, { routes: ['/healthz'] })).toThrow(
-    /expected a list with some of \/livez/,
+    /expected 'all', or a list with some of \/livez/,
   )
 })

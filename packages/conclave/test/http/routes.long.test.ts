@@ -12,13 +12,13 @@ async function standalone(): Promise<Peer> {
 }
 
 async function asking(options?: HttpHandlerOptions): Promise<Ask> {
-  return serve(httpHandler(await standalone(), options))
+  return serve(httpHandler(await standalone(), { routes: 'all', ...options }))
 }
 
 describe('routes', () => {
   test('the status is JSON with zxids as strings', async () => {
     const peer = await standalone()
-    const ask = await serve(httpHandler(peer))
+    const ask = await serve(httpHandler(peer, { routes: 'all' }))
     await (await peer.session()).create('/applied')
 
     const { status, headers, body } = await ask('GET', '/v1/status')
@@ -63,7 +63,7 @@ describe('routes', () => {
   })
 
   test('with `next`, unknown paths go to the application', async () => {
-    const handler = httpHandler(await standalone())
+    const handler = httpHandler(await standalone(), { routes: 'all' })
     const ask = await serve((req, res) => handler(req, res, () => res.end('the application')))
 
     expect((await ask('GET', '/nothing')).body).toBe('the application')

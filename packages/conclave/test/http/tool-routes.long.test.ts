@@ -7,7 +7,7 @@ import { serve, serveOneConnection, type Ask } from './http-client.ts'
 async function standalone(writable: boolean): Promise<Ask> {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
   await peer.ready({ timeoutMs: 60_000 })
-  return serve(httpHandler(peer, { writable }))
+  return serve(httpHandler(peer, { routes: 'all', writable }))
 }
 
 describe('routes that change something', () => {
@@ -86,7 +86,7 @@ test('the sessions have text ids, their hosts and their ephemerals', async () =>
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
   const session = await peer.session()
   await session.create('/owner', '', { mode: 'ephemeral' })
-  const ask = await serve(httpHandler(peer))
+  const ask = await serve(httpHandler(peer, { routes: 'all' }))
 
   await vi.waitFor(async () => {
     const { body } = await ask('GET', '/v1/sessions')

@@ -119,7 +119,10 @@ describe('the options of open', () => {
 
   test('an IPv6 address may be in brackets', () => {
     const { network, zookeeper } = resolveOptions(
-      having({ listen: { host: '[::1]' }, zookeeper: { port: 0, host: '[fe80::1%eth0]' } }),
+      having({
+        listen: { host: '[::1]' },
+        zookeeper: { port: 0, host: '[fe80::1%eth0]', requireAuth: false },
+      }),
     )
 
     expect(network?.listen.host).toBe('::1')

@@ -150,7 +150,7 @@ describe('the port', () => {
   })
 
   test('the host :: serves clients over IPv4, and over IPv6 if this machine has it', async () => {
-    const { port } = await served({ host: '::' })
+    const { port } = await served({ host: '::', requireAuth: false })
     const hasIPv6 = Object.values(networkInterfaces()).some((all) =>
       all?.some(({ address }) => address === '::1'),
     )

@@ -3,6 +3,7 @@
  * failure. The public API calls a task `Work`.
  */
 import type { Session } from '@conclave/core'
+import { onOneLine } from '@conclave/core/internal'
 import type { JobFigures } from '../jobs/runs/reports.ts'
 import { link, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
@@ -188,7 +189,7 @@ export class RepeatedWork {
     own?.onAsked()
     const maxWaitMs =
       own !== undefined && (supervisor.isOnStack() || !isTraceable()) ? ownStopMs : stuckMs
-    this.#stopping.abort(new Error(`${this.name} was stopped`))
+    this.#stopping.abort(new Error(onOneLine(`${this.name} was stopped`)))
     // Yield twice, so that the caller's `await` shows in the async stack trace. A caller that returns this promise
     // needs the second microtask.
     await Promise.resolve()

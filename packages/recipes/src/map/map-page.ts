@@ -48,6 +48,17 @@ export async function readMapPage(
   return { entries, next }
 }
 
+/** Returns when the entry of a key expires, or `undefined` if the map has none. As in a page, that time may have passed. */
+export async function readMapEntry(
+  session: Session,
+  path: string,
+  key: string,
+  call: Call,
+): Promise<{ readonly expiresMs: number } | undefined> {
+  const [znode] = await session.findAll([new Layout(path).pathOf(key)], call)
+  return decodeEntry(znode)
+}
+
 function valueOf(payload: Uint8Array): unknown {
   try {
     return unpackValue(payload)

@@ -47,6 +47,7 @@ import { pageCodec } from '../codec/page-codec.ts'
 import { takeLock, unlock } from '../directory/directory-lock.ts'
 import { identityName, restoringName, storeParts as parts } from '../directory/store-switch.ts'
 import { lockFiles } from '../directory/directory-lock.ts'
+import { keepOutOfGit } from '../directory/git-ignore.ts'
 import { isSystemFile } from '../directory/system-files.ts'
 import {
   makeDirectory,
@@ -152,6 +153,7 @@ async function restoreLocked(
       await rename(join(building, name), join(path, name))
       await syncDirectory(path)
     }
+    await keepOutOfGit(path)
     // The directory is complete. Remains in `restoring/` do no harm.
     await removeDirectory(building).catch(() => undefined)
     return restored

@@ -39,6 +39,7 @@ import { hasEnded, isElsewhere, type ProcessDescription } from './former-owner.t
 import { isMissing, makeDirectory, syncDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type StoreDirectory } from '../files/place.ts'
 import { identityName, keptPattern, restoringName, switchStores } from './store-switch.ts'
+import { keepOutOfGit } from './git-ignore.ts'
 import { isSystemFile } from './system-files.ts'
 
 /**
@@ -192,6 +193,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     if (switchingFrom !== null) await switchStores(path, switchingFrom, switchingTo)
     const found = await readIdentity(path)
     if (found !== null) assertIdentity(found, options)
+    await keepOutOfGit(path)
     const identity = identityFor(options, found ?? newIdentity(options.peerId))
     const directory = new Directory(path, lock, identity, former && formerHasEnded ? [former] : [])
     if (found === null || format(identity) !== format(found)) await directory.change({})

@@ -52,7 +52,7 @@ describe('directory', () => {
       peerId: 1,
     })
     await directory.close()
-    expect(readdirSync(path).sort()).toEqual(['conclave.json', 'lock'])
+    expect(readdirSync(path).sort()).toEqual(['.gitignore', 'conclave.json', 'lock'])
   })
 
   test('keeps changes of its identity', async () => {

@@ -58,7 +58,13 @@ describe('store', () => {
       damaged: null,
     })
     await Promise.all([store.close(), store.close()])
-    expect(readdirSync(dir).sort()).toEqual(['conclave.json', 'lock', 'log', 'snapshot'])
+    expect(readdirSync(dir).sort()).toEqual([
+      '.gitignore',
+      'conclave.json',
+      'lock',
+      'log',
+      'snapshot',
+    ])
   })
 
   test('a restart finds the snapshot, and the pages after it as history', async () => {

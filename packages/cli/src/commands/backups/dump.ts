@@ -5,7 +5,7 @@ import type { Unreadable } from 'conclave/backup'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileResponsive } from '../../frame/silence.ts'
-import { asciiJson, jsonLine, onOneLine } from '../../text/printable.ts'
+import { asciiJson, printableJson, jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { progressOn, sourceFrom } from './backup-file.ts'
 
@@ -42,7 +42,8 @@ makes load fail too.`,
           signal.throwIfAborted()
           output.isBegun = true
           // Windows PowerShell decodes what it redirects or pipes with the console's code page.
-          await screen.write(screen.isTerminal ? lines : asciiJson(Buffer.from(lines).toString()))
+          const escape = screen.isTerminal ? printableJson : asciiJson
+          await screen.write(escape(Buffer.from(lines).toString()))
         }
       })
     } catch (error) {

@@ -8,10 +8,11 @@ import {
   serveFlags,
   type ServeOptions,
 } from '../../configuration/serve-options.ts'
+import { withoutPassword } from '../../configuration/place-url.ts'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Flags, type FlagValues } from '../../frame/command.ts'
-import { jsonLine, onLines, tableOf } from '../../text/printable.ts'
+import { shellWord, jsonLine, onLines, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { addressText } from '../ensemble/words.ts'
 import { sourceFrom } from './backup-file.ts'
@@ -66,10 +67,11 @@ async function restoreOptionsFrom(given: FlagValues<typeof restoreFlags>): Promi
   if (!hasFixedMembers(options)) {
     // With discovery, restoring takes two commands on purpose. With one, a script that runs it on every replica would
     // create one ensemble per replica.
+    const dir = shellWord(withoutPassword(options.dir))
     throw new UsageError(
       `with discovery, restore on one replica only, without --ensemble and --config:
-  conclave restore FILE --dir ${options.dir}
-  conclave recover --dir ${options.dir}
+  conclave restore FILE --dir ${dir}
+  conclave recover --dir ${dir}
 Then start it, and start the other replicas with empty directories. Stop the previous ensemble first.`,
     )
   }

@@ -14,7 +14,7 @@ import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { jsonLine, onOneLine, printable } from '../../text/printable.ts'
+import { shellWord, jsonLine, onOneLine, printable } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { historyText, jobsText, storedSchedulesText } from './job-tables.ts'
 import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
@@ -96,7 +96,7 @@ async function controlOf(
   const control = new recipes.PlanControl(await invocation.ensemble.session(), path, key)
   if ((await control.get(invocation.limits)) !== undefined) return control
   throw new UsageError(
-    onOneLine(`${path} has no plan ${key}; conclave jobs plans ${path} lists them`),
+    onOneLine(`${path} has no plan ${key}; conclave jobs plans ${shellWord(path)} lists them`),
   )
 }
 
@@ -174,7 +174,7 @@ async function remove(
 
 function hintFor({ schedules }: Overview, given: string): string | undefined {
   if (!schedules.some(({ name, path }) => name === given || path === given)) return undefined
-  return `${given} has stored schedules: name one with --key; conclave jobs plans ${given} lists them`
+  return `${given} has stored schedules: name one with --key; conclave jobs plans ${shellWord(given)} lists them`
 }
 
 function scheduledIn({ jobs: all }: Overview): readonly JobState[] {

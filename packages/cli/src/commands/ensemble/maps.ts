@@ -7,7 +7,7 @@ import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { jsonLine, onOneLine, printable, tableOf } from '../../text/printable.ts'
+import { shellWord, jsonLine, onOneLine, printable, tableOf } from '../../text/printable.ts'
 import { withAclOf } from '../owners/app-path.ts'
 import { valueFrom } from '../znodes/value-argument.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
@@ -154,6 +154,8 @@ function confirm({ screen, isJson }: MapsInvocation, key: string, result: string
 }
 
 function refuseMissing({ screen, values: [, map = ''] }: MapsInvocation): number {
-  screen.note(onOneLine(`conclave: there is no such key; conclave maps keys ${map} lists them`))
+  screen.note(
+    onOneLine(`conclave: there is no such key; conclave maps keys ${shellWord(map)} lists them`),
+  )
   return exitCodes.refused
 }

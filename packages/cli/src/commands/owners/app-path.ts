@@ -6,7 +6,7 @@ import type { Session } from 'conclave'
 import type { Invocation, Limits } from '../../frame/command.ts'
 import { UsageError } from '../../configuration/usage.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
-import { onOneLine } from '../../text/printable.ts'
+import { shellWord, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { childPath } from '../znodes/walk.ts'
 
@@ -79,7 +79,7 @@ async function checkPath(
   if (!(await hasMembers(session, joined, limits))) return
   screen.note(
     onOneLine(
-      `warning: this does not exclude the service at ${joined}, where ${name} is ${await pathOf(joined, folder, name)}; for that, write ${name} --app ${joined}`,
+      `warning: this does not exclude the service at ${joined}, where ${name} is ${await pathOf(joined, folder, name)}; for that, write ${shellWord(name)} --app ${shellWord(joined)}`,
     ),
   )
 }

@@ -17,6 +17,7 @@ import { inspected } from '../../peer/monitoring/inspection.ts'
 import type { Peer, Status } from '../../peer/api/peer.ts'
 import { isShared, type SharedPeer } from '../../peer/api/shared-peer.ts'
 import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
+import { gateOption } from './access.ts'
 import { change, changeProblem } from './changes.ts'
 import {
   fromFetchRequest,
@@ -38,7 +39,15 @@ import { capitalized } from './words.ts'
 import { missingZnode, znodePage } from './znode-page.ts'
 
 /** Options of `dashboard`. */
-export interface DashboardOptions {
+export interface DashboardOptions<Incoming = IncomingMessage | Request> {
+  /**
+   * Gets each request, as it was passed to the handler, and returns `true` to admit it. All others get 403. Default:
+   * only a browser on this machine that came through no proxy is admitted, and nobody through `fetch` or if `NODE_ENV`
+   * is `production`.
+   */
+  readonly authorize?:
+    | ((request: Incoming) => boolean | undefined | PromiseLike<boolean | undefined>)
+    | undefined
   /**
    * Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default:
    * false.
@@ -59,25 +68,29 @@ export interface Dashboard {
 }
 
 /** Takes `app.peer` where its type includes `undefined`, as in Fastify. Throws `BAD_ARGUMENT` if there is no peer. */
-export function dashboard(
+export function dashboard<Incoming = IncomingMessage | Request>(
   peer: Peer | SharedPeer | undefined,
-  options?: DashboardOptions,
+  options?: DashboardOptions<Incoming>,
 ): Dashboard
 /**
  * Returns a handler with pages that show the peer and its ensemble: who leads, who has which lock, when jobs have run,
- * and the tree. It has no authentication: mount it behind your application's.
+ * and the tree. Pass `authorize` to say who may see them.
  *
  * Create it right after the peer, so that it sees all elections. It needs no closing.
  */
 // `Parameters` takes the last overload, and wrappers pass its peer on.
-// oxlint-disable-next-line typescript/unified-signatures
-export function dashboard(peer: Peer | SharedPeer, options?: DashboardOptions): Dashboard
+export function dashboard<Incoming = IncomingMessage | Request>(
+  // oxlint-disable-next-line typescript/unified-signatures
+  peer: Peer | SharedPeer,
+  options?: DashboardOptions<Incoming>,
+): Dashboard
 export function dashboard(
   peer: Peer | SharedPeer | undefined,
   options: DashboardOptions = {},
 ): Dashboard {
   const bag = requireBag(options, 'the second argument of dashboard()')
-  refuseUnknownKeys(bag, ['writable', 'auth'])
+  refuseUnknownKeys(bag, ['authorize', 'writable', 'auth'])
+  const refusalOf = gateOption(bag['authorize'])
   const isWritable = flagOption(bag['writable'], 'writable')
   const pages = new Pages(
     peer ?? inspected(peer),
@@ -85,15 +98,22 @@ export function dashboard(
     authOption(bag['auth']),
     machineClock,
   )
+  const answerTo = async (
+    request: IncomingMessage | Request,
+    read: PageRequest,
+  ): Promise<Answer> => {
+    const refusal = await refusalOf(request)
+    return refusal === undefined ? pages.answer(read) : plain(403, refusal)
+  }
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
-    pages
-      .answer(fromNodeRequest(request))
+    answerTo(request, fromNodeRequest(request))
       .then((answer) => send(request, response, answer))
       // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
   return Object.assign(handle, {
-    fetch: async (request: Request) => responseOf(await pages.answer(fromFetchRequest(request))),
+    fetch: async (request: Request) =>
+      responseOf(await answerTo(request, fromFetchRequest(request))),
   })
 }
 

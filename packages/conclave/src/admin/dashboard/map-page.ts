@@ -1,15 +1,15 @@
 /**
  * The dashboard page of a map: its keys and their expiry. It replaces the pages of the map's znodes, because their names
- * and data can be credentials. So it shows no value, and not the key of a web session.
+ * and data can be credentials. So it shows no value, only the start of a key, and nothing of a web session's.
  */
 import type { Session } from '@conclave/core'
-import { readMapPage, type MapPage } from '@conclave/recipes'
+import { readMapEntry, readMapPage, type MapPage } from '@conclave/recipes'
 import { znodeHref } from './links.ts'
-import { html, moment, type Markup } from './markup.ts'
+import { hidden, html, moment, type Markup } from './markup.ts'
 import { breadcrumbs } from './znode-page.ts'
 
 const pageSize = 100
-const maxKeyLength = 200
+const maxShownLength = 12
 const timeoutMs = 5_000
 
 /** Returns the page of the map that is at `path`, or that has its entries there; `undefined` if there is none. */
@@ -25,9 +25,22 @@ export async function mapPage(
   const page = await readMapPage(session, mapPath, [bucket, offset], pageSize, { timeoutMs })
   if (page === undefined) return undefined
   const { entries, next } = page
+  const key = query.get('key') ?? ''
+  const found = key === '' ? undefined : await readMapEntry(session, mapPath, key, { timeoutMs })
   return html`${breadcrumbs(mapPath)}
     <section>
       <h2>Keys</h2>
+      <form class="finder" method="get" role="search" data-own="key ${mapPath}">
+        ${hidden({ znode: mapPath })}
+        <input
+          type="search"
+          name="key"
+          autocomplete="off"
+          aria-label="Look up a whole key"
+          placeholder="Look up a whole key"
+        />
+      </form>
+      ${key !== '' && html`<p role="status">${lookupText(key, found?.expiresMs)}</p>`}
       ${entries.length === 0 ? html`<p class="empty">This map has no keys.</p>` : keyTable(entries)}
       ${
         next &&
@@ -66,6 +79,14 @@ function isSession(value: unknown): boolean {
   return typeof value === 'string' && /"(cookie|session)":\{/.test(value)
 }
 
+function lookupText(key: string, expiresMs: number | undefined): Markup {
+  if (expiresMs === undefined) return html`The map has no key <code>${key}</code>.`
+  const expiry = expiresMs === Infinity ? 'never' : moment(expiresMs, 'seconds')
+  return html`The map has the key <code>${key}</code>. Expires: ${expiry}.`
+}
+
+/** A key can be a token, or a short code. So at least half of it stays hidden. */
 function shortened(key: string): string {
-  return key.length <= maxKeyLength ? key : `${key.slice(0, maxKeyLength)}…`
+  const start = key.slice(0, Math.min(maxShownLength, Math.floor(key.length / 2)))
+  return `${start.replace(/[\ud800-\udbff]$/, '')}…`
 }

@@ -52,10 +52,11 @@ export interface HttpHandlerOptions {
    */
   readonly writable?: boolean | undefined
   /**
-   * The only routes that it answers, such as `['/livez', '/readyz', '/metrics']` for a port that others can reach.
-   * `/commands` includes each command. Default: all.
+   * The routes that it answers, such as `['/livez']`, or `'all'` for a port that only operators reach: the admin routes
+   * show the names of locks, and the addresses of replicas. `/commands` includes each command. Default: `/livez`,
+   * `/readyz` and `/metrics`; with `writable`, all.
    */
-  readonly routes?: readonly string[] | undefined
+  readonly routes?: readonly string[] | 'all' | undefined
 }
 
 /** Handles a request. Frameworks like Express pass `next`, which is called if the path is none of our routes. */
@@ -103,8 +104,8 @@ export function httpHandler(
   options?: HttpHandlerOptions,
 ): HttpHandler
 /**
- * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
- * `http.createServer()`. It has no login: let only operators reach it.
+ * Returns a handler with the probes and metrics of a peer. Mount it in any framework, or pass it to
+ * `http.createServer()`. It has no login, so let only operators reach a handler with more `routes`.
  */
 // `Parameters` takes the last overload, and wrappers pass its peer on.
 // oxlint-disable-next-line typescript/unified-signatures
@@ -137,7 +138,7 @@ function handlerOf(
   refuseUnknownKeys(bag, ['basePath', 'writable', 'routes'])
   const basePath = basePathOption(bag['basePath'])
   const isWritable = flagOption(bag['writable'], 'writable')
-  const { served, answerTo } = responderOf(routesOption(bag['routes']))
+  const { served, answerTo } = responderOf(routesOption(bag['routes'], isWritable))
   return (request, response, next) => {
     const path = pathOf(request.url)
     const name = routePath(path, basePath)
@@ -156,12 +157,13 @@ function handlerOf(
   }
 }
 
-function routesOption(given: unknown): readonly string[] {
+function routesOption(given: unknown, isWritable: boolean): readonly string[] {
   const all = [...routes.keys()]
-  if (given === undefined) return all
+  if (given === undefined) return isWritable ? all : ['/livez', '/readyz', '/metrics']
+  if (given === 'all') return all
   if (Array.isArray(given) && given.every((one: string) => routes.has(one)))
     return [...(given as string[])]
-  throw badOption('routes', given, `expected a list with some of ${all.join(', ')}`)
+  throw badOption('routes', given, `expected 'all', or a list with some of ${all.join(', ')}`)
 }
 
 function routeAt(path: string, served: readonly string[]): Route | undefined {

@@ -2,7 +2,7 @@
 import { messageOf } from '@conclave/core/internal'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
-import { statementsFor } from './postgres-statements.ts'
+import { sqlName, statementsFor } from './postgres-statements.ts'
 
 /** The source of the password has failed. The message has its own advice. */
 export class NoPassword extends Error {}
@@ -45,7 +45,7 @@ export function postgresFailure(error: unknown, place: PostgresTable, isCreating
 export function adviceOnPublications(names: readonly string[], place: PostgresTable): string {
   const { login, schema, table } = place
   const statement = statementsFor(place).createTable.replace(/\s+/g, ' ')
-  return `the table ${schema}.${table} was not created, because the publication ${names.join(', ')} would include it, and a subscriber that lacks it would stop applying all changes. Run this on every subscriber, and then in this database as ${JSON.stringify(login.user)}: \`${statement}\``
+  return `the table ${schema}.${table} was not created, because the publication ${names.join(', ')} would include it, and a subscriber that lacks it would stop applying all changes. Run this on every subscriber, and then in this database as ${sqlName(login.user)}: \`${statement}\``
 }
 
 function adviceOnStatement(
@@ -53,16 +53,18 @@ function adviceOnStatement(
   { login, schema, table }: PostgresTable,
   isCreating: boolean,
 ): string | undefined {
-  const [role, name] = [JSON.stringify(login.user), `${schema}.${table}`]
+  const [role, name] = [sqlName(login.user), `${schema}.${table}`]
+  // A schema may have the name of a keyword, such as `user`.
+  const sqlSchema = sqlName(schema)
   switch (codeOf(error)) {
     case '42501':
       if (/permission denied to set/.test(messageOf(error)))
         return 'the user may not choose this role or parameter: check the setting options in the URL, and PGOPTIONS'
       if ((error as { readonly severity?: string }).severity === 'FATAL')
-        return `the user may not connect: run \`GRANT CONNECT ON DATABASE "${login.database}" TO ${role}\``
+        return `the user may not connect: run \`GRANT CONNECT ON DATABASE ${sqlName(login.database)} TO ${role}\``
       return isCreating
-        ? `the user may not create the table ${name}: let the database's owner run \`CREATE SCHEMA IF NOT EXISTS ${schema}; GRANT USAGE, CREATE ON SCHEMA ${schema} TO ${role}\`, or name a schema that the user owns, with conclave.table=SCHEMA.${table}`
-        : `access is denied: let the table's owner run \`GRANT USAGE ON SCHEMA ${schema} TO ${role}; GRANT SELECT, INSERT, UPDATE, DELETE ON ${name} TO ${role}\`. A client needs only USAGE and SELECT`
+        ? `the user may not create the table ${name}: let the database's owner run \`CREATE SCHEMA IF NOT EXISTS ${sqlSchema}; GRANT USAGE, CREATE ON SCHEMA ${sqlSchema} TO ${role}\`, or name a schema that the user owns, with conclave.table=SCHEMA.${table}`
+        : `access is denied: let the table's owner run \`GRANT USAGE ON SCHEMA ${sqlSchema} TO ${role}; GRANT SELECT, INSERT, UPDATE, DELETE ON ${sqlSchema}.${sqlName(table)} TO ${role}\`. A client needs only USAGE and SELECT`
     case '42703':
       return `the table ${name} is not Conclave's: name one that does not exist yet in conclave.table`
     case '25006':

@@ -66,7 +66,7 @@ export class PostgresSession {
       password,
       options,
       application_name: applicationName,
-      ssl: tls !== null && tlsOptionsOf(tls),
+      ssl: tls !== null && tlsOptionsOf(tls, server.host),
       enableChannelBinding: this.#needsChannelBinding,
       types: asText,
     })
@@ -196,12 +196,17 @@ function closeOf(socket: Duplex): Promise<void> {
 }
 
 /** Reads the files for each connection, because they may have been renewed. */
-function tlsOptionsOf({ verifies, files, passphrase }: PostgresTls): ConnectionOptions {
+function tlsOptionsOf(
+  { verifies, files, passphrase }: PostgresTls,
+  host: string,
+): ConnectionOptions {
   const contents = Object.entries(files).flatMap(([name, path]) =>
     path === undefined ? [] : [[name, savedText(readFileSync(path))] as const],
   )
   return {
     ...Object.fromEntries(contents),
+    // Older versions of pg pass no host for an IP address, and Node then checks the certificate against `localhost`.
+    host,
     passphrase,
     rejectUnauthorized: verifies !== 'nothing',
     ...(verifies !== 'host' && { checkServerIdentity: () => undefined }),

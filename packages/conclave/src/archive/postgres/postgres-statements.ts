@@ -60,7 +60,7 @@ function putFencedIn(table: string, version: string): NamedStatement {
 }
 
 export function statementsFor({ schema, table }: PostgresTable): Statements {
-  const name = `"${schema}"."${table}"`
+  const name = `${sqlName(schema)}.${sqlName(table)}`
   // A copy from a template can take over the name of its database, but not the oid.
   const origin = `concat_ws('-',
     (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
@@ -79,7 +79,7 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
   return {
     // IF NOT EXISTS would need the right to create schemas. Large objects are compressed already.
     createTable: `DO $$ BEGIN
-      IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
+      IF to_regnamespace('${sqlName(schema)}') IS NULL THEN CREATE SCHEMA ${sqlName(schema)}; END IF;
       CREATE TABLE ${name} (${columns});
       ALTER TABLE ${name} ALTER bytes SET STORAGE EXTERNAL;
     END $$`,
@@ -140,4 +140,9 @@ function onBackends(name: string): Pick<Statements, 'blockers' | 'endBackend'> {
     endBackend: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
       WHERE pid = $1 AND extract(epoch FROM xact_start)::text = $2`,
   }
+}
+
+/** Quotes the name of a role, a database, a schema or a table, for a statement that we run or suggest. */
+export function sqlName(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
 }

@@ -164,8 +164,9 @@ function tlsOf(lookUp: Lookup, refuse: Refuse): PostgresTls | null {
 
 function sslModeOf(lookUp: Lookup, hasSystemRoot: boolean): string {
   if (hasSystemRoot) return 'verify-full'
+  // `ssl` is a setting of pg, which verifies the certificate and its host.
   const ssl = lookUp('ssl')
-    ?.replace(/^(true|1)$/, 'require')
+    ?.replace(/^(true|1)$/, 'verify-full')
     .replace(/^(false|0)$/, 'disable')
   return lookUp('sslmode') ?? ssl ?? (env['PGSSLMODE'] || 'prefer')
 }

@@ -115,6 +115,7 @@ test.each([
   ['a forbidden role', `${shop}?options=-c%20role%3Dpostgres`, 'check the setting options'],
   ['an unknown parameter', `${shop}?options=-c%20speed%3D1`, 'check the setting options'],
   ['an unknown authority', `${shop}?sslmode=verify-full`, 'sslrootcert'],
+  ['an unknown authority with ssl=true', `${shop}?ssl=true`, 'not trusted'],
   ['another authority', `${shop}?sslmode=require&sslrootcert=${pem('stranger')}`, 'not trusted'],
   ['a missing file', `${shop}?sslrootcert=${pem('missing')}`, 'cannot be read'],
   ['a standby', standby.address, 'use the URL of the primary'],

@@ -13,7 +13,7 @@
  * The *record* is the znode with the state and result of the run. A *member* is any process that uses the same key.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { shellWord, onOneLine, messageOf } from '@conclave/core/internal'
 import {
   after,
   link,
@@ -338,7 +338,7 @@ export class OnceRun<T> {
       session,
       signal: ownership.ending,
       stopping: this.#cancelled,
-      rerun: `delete its record with \`conclave rm ${path} --recursive\` to run it again`,
+      rerun: `delete its record with \`conclave rm ${shellWord(path)} --recursive\` to run it again`,
     } as const
     const ending = await attempt(
       supervisor,
@@ -458,7 +458,7 @@ function valueOf<T>(outcome: Outcome<T>): T | undefined {
 /** Builds the error for a failure that an earlier run has recorded. */
 function failureOf(stored: StoredRun, path: string): Error {
   const advice = 'fix the cause, then delete this znode'
-  return new Error(`once ${path} ${describeFailure(stored)}; ${advice}`)
+  return new Error(onOneLine(`once ${path} ${describeFailure(stored)}; ${advice}`))
 }
 
 /**

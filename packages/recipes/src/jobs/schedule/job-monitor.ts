@@ -6,6 +6,7 @@
  * times.
  */
 import { CoordinationError } from '@conclave/core'
+import { onOneLine } from '@conclave/core/internal'
 import type { Clock } from '../../support/clock.ts'
 import type { Problem } from '../../support/problem.ts'
 import { iso } from '../runs/history.ts'
@@ -94,7 +95,7 @@ export class JobMonitor {
     } else if (stored.state === seen?.state) return
     if (stored.state === 'done') this.#failing = undefined
     if (stored.state !== 'failed' && stored.state !== 'interrupted') return
-    const error = new Error(`the job at ${this.#job.path} ${describeFailure(stored)}`)
+    const error = new Error(onOneLine(`the job at ${this.#job.path} ${describeFailure(stored)}`))
     this.#failing = { type: 'failing', error }
     this.#maybeReportLoss(stored)
   }

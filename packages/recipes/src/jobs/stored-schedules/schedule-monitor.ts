@@ -4,7 +4,7 @@
  * throws are reported one by one.
  */
 import { CoordinationError } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { onOneLine, messageOf } from '@conclave/core/internal'
 import type { Clock } from '../../support/clock.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Problem } from '../../support/problem.ts'
@@ -78,7 +78,7 @@ export class ScheduleMonitor {
     if (stored.state === 'done') this.forget(path)
     if (stored.state !== 'failed' && !isLost(stored)) return
     this.#failing.add(path)
-    this.#failure = new Error(`the plan at ${path} ${describeFailure(stored)}`)
+    this.#failure = new Error(onOneLine(`the plan at ${path} ${describeFailure(stored)}`))
   }
 
   /** Reports an error of the function. */

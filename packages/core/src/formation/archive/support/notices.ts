@@ -1,4 +1,5 @@
 /** The warnings of a leader that becomes the owner of the archive, and those of cautions.ts. Status texts are in reasons.ts. */
+import { shellWord } from '../../../quoting.ts'
 import type { ArchiveOptions, Chain } from '../../../step/archive.ts'
 import { maxEpoch } from '../../../zxid.ts'
 import type { Warning } from '../../support/notices.ts'
@@ -13,7 +14,7 @@ export function replacedChainWarning(
   { upToMs }: Chain,
 ): Warning {
   const time = formatTime(upToMs)
-  const message = `the data that an operator has restored or recovered replaces the data at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${label} ${time}\`, and add any settings of the option backup to that URL`
+  const message = `the data that an operator has restored or recovered replaces the data at ${label}, which has writes up to ${time}. Those that this data lacks are lost. To undo that, run \`conclave backups rewind ${shellWord(label)} ${time}\`, and add any settings of the option backup to that URL`
   return { type: 'warn', code: 'CONCLAVE_RESTARTED', message }
 }
 

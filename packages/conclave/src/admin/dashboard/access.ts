@@ -1,0 +1,55 @@
+/** Decides who may see the dashboard: whoever `authorize` admits, and without it only a developer at this machine. */
+import type { IncomingMessage } from 'node:http'
+import { env } from 'node:process'
+import { messageOf } from '@conclave/core/internal'
+import { badOption, warn } from '@conclave/runtime'
+import { isLoopback } from '../../options/network-options.ts'
+
+type Incoming = IncomingMessage | Request
+
+/** Returns why a request is refused, or `undefined` if it is admitted. Never rejects. */
+export type Gate = (request: Incoming) => Promise<string | undefined>
+
+const remedy =
+  'To admit others, pass authorize to dashboard(): a function that gets the request, and returns true for an administrator.'
+
+const proxyHeader = /^(via|forwarded|x-forwarded-.+|x-original-.+|.+-(real|client|connecting)-ip)$/
+
+/** Returns the gate for the option `authorize`. Throws `BAD_OPTION`. */
+export function gateOption(authorize: unknown): Gate {
+  if (authorize === undefined) return async (request) => refusalByDefault(request)
+  if (typeof authorize !== 'function')
+    throw badOption('authorize', authorize, 'expected a function that gets the request')
+  const decide = authorize as (request: Incoming) => unknown
+  let hasWarned = false
+  return async (request) => {
+    try {
+      // Only `true` counts: the response of a redirect to the login is truthy too.
+      if ((await decide(request)) === true) return undefined
+    } catch (error) {
+      const message = `the dashboard has refused a request, because authorize has thrown: ${messageOf(error)}`
+      if (!hasWarned) warn('CONCLAVE_AUTHORIZE_FAILED', message)
+      hasWarned = true
+    }
+    return 'You may not see this page: authorize has not returned true.'
+  }
+}
+
+function refusalByDefault(request: Incoming): string | undefined {
+  if (env['NODE_ENV'] === 'production') return `In production, this page answers nobody. ${remedy}`
+  // Such a request has only headers, and its sender chooses those.
+  if (!('socket' in request))
+    return `A Request does not say where it comes from, so this page answers nobody. ${remedy}`
+  if (isFromThisMachine(request)) return undefined
+  return `This page answers only a browser on this machine, at localhost and without a proxy. ${remedy}`
+}
+
+function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
+  // By default, nginx adds no header and replaces `Host`. But it speaks HTTP/1.0, which no browser does.
+  const isProxied =
+    httpVersion === '1.0' || Object.keys(headers).some((one) => proxyHeader.test(one))
+  // Another name may be that of a site which has pointed its DNS at this machine.
+  const host = String(headers.host ?? headers[':authority']).replace(/:\d+$|[[\]]/g, '')
+  const address = socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''
+  return !isProxied && isLoopback(address) && isLoopback(host)
+}
