@@ -8,7 +8,6 @@ export const rate = { limit: 10_000, perMs: 10_000 }
 export const countScript = `local count = redis.call('INCR', KEYS[1])
 if count == 1 then redis.call('PEXPIRE', KEYS[1], 60000) end
 return {count, redis.call('PTTL', KEYS[1])}`
-let calls: Calls = {}
 const keys = Array.from({ length: 10_000 }, (_, at) => `10.0.${at >> 8}.${at & 255}`)
 let keyCount = 0
 

@@ -24,6 +24,8 @@ export type RedisRequest =
 const lockMs = 10_000
 const value = Buffer.alloc(100)
 const message = 'x'.repeat(100)
+let calls: Calls = {}
+
 answerRequests(async (request: RedisRequest): Promise<unknown> => {
   if (request.type !== 'connect') return answerCallers(request, calls)
   const servers = request.ports.map((port) => new Redis(port, '127.0.0.1'))
