@@ -68,7 +68,7 @@ answerRequests(async (request: LimitsRequest) => {
     case 'status':
       return app.peer.status().peer
     case 'zxid':
-      return Number(BigInt(await (await app.session()).sync()) % 2n ** 32n)
+      return (await app.session()).sync()
     case 'burst': {
       const take = await takeOf(request)
       const takes = Array.from({ length: request.count }, () => take(request.key))

@@ -102,7 +102,7 @@ export {
   type PrefixOptions,
 } from './map/shared-map.ts'
 export { Limiter, type LimiterOptions, type TakeOptions } from './limiter/limiter.ts'
-export type { Take, Usage } from './limiter/counts.ts'
+export type { Take, Usage } from './limiter/counting/counts.ts'
 export type { SizeLimits } from './table/table.ts'
 export type { StoreState } from './overview/stores.ts'
 export { SaveWait } from './support/calls/save-wait.ts'

@@ -6,8 +6,8 @@ import { Random, Scheduler } from '@conclave/sim'
 import { Agreement } from '../../../packages/recipes/src/limiter/relay/agreement.ts'
 import { tickMs } from '../../../packages/recipes/src/limiter/relay/contacts.ts'
 import type { Message } from '../../../packages/recipes/src/limiter/relay/messages.ts'
-import { Tallies } from '../../../packages/recipes/src/limiter/tallies.ts'
-import type { Tally } from '../../../packages/recipes/src/limiter/tally.ts'
+import { Tallies } from '../../../packages/recipes/src/limiter/counting/tallies.ts'
+import type { Tally } from '../../../packages/recipes/src/limiter/counting/tally.ts'
 
 /** No take leaves the window during a run. */
 const perMs = 3_600_000

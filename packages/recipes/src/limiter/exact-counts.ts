@@ -14,8 +14,8 @@ import {
   type Hit,
   type Usage,
   type WindowCount,
-} from './counts.ts'
-import { digestOf } from './digests.ts'
+} from './counting/counts.ts'
+import { digestOf } from './counting/digests.ts'
 import { costAfter, readGrants, windowOf, withoutLatest } from './grants.ts'
 import { Taker, usageOf } from './taker.ts'
 

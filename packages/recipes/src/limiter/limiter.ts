@@ -28,7 +28,7 @@ import {
   type Take,
   type Usage,
   type WindowCount,
-} from './counts.ts'
+} from './counting/counts.ts'
 import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 

@@ -23,15 +23,15 @@ import {
   type Rate,
   type Usage,
   type WindowCount,
-} from './counts.ts'
+} from './counting/counts.ts'
 import { Exchange, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
 import { Turns } from './log/turns.ts'
-import { bytesOf, type Delta } from './messages.ts'
+import { bytesOf, type Delta } from './counting/messages.ts'
 import type { Agreement } from './relay/agreement.ts'
 import { Carrier, type CarrierHost } from './relay/carrier.ts'
 import { silentTicks, tickMs } from './relay/contacts.ts'
-import { Tallies } from './tallies.ts'
-import type { Tally } from './tally.ts'
+import { Tallies } from './counting/tallies.ts'
+import type { Tally } from './counting/tally.ts'
 
 /**
  * When to publish a key, as fractions of its limit. With a limit of 100, a process publishes after every 5 takes, and

@@ -12,7 +12,7 @@
 import type { Entropy } from '../support/entropy.ts'
 import type { Entry } from '../table/layout.ts'
 import type { Step, Time } from '../table/write-set.ts'
-import type { Admission, Rate, Usage } from './counts.ts'
+import type { Admission, Rate, Usage } from './counting/counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
 /** The longest fairness delay: a fraction of the window, capped at `maxMs`. */

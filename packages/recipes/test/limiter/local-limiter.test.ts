@@ -223,7 +223,7 @@ describe('over the relay', () => {
       await group.advance(500)
     }
     for (let round = 0; round < 40; round += 1) await takeEverywhere()
-    expect((await session.sync()) - before).toBeLessThanOrEqual(10n)
+    expect((await session.sync()) - before).toBeLessThanOrEqual(10)
 
     for (let round = 0; round < 4; round += 1) {
       running.push(await start())

@@ -10,7 +10,7 @@
 import type { Call } from '@conclave/core'
 import type { SharedMap } from '../../map/shared-map.ts'
 import { znodeBytes } from '../../topic/limits.ts'
-import { bytesOf, type Delta, type Message } from '../messages.ts'
+import { bytesOf, type Delta, type Message } from '../counting/messages.ts'
 
 /** The size of the topic. It spans four checkpoint intervals, so no counts are lost if one checkpoint fails. */
 export const retainedBytes = 8 * 1024 * 1024

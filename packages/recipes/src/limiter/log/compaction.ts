@@ -3,8 +3,8 @@
  * its own counts for that, because they include takes that the relay has carried, and that will be logged later.
  */
 import type { Call } from '@conclave/core'
-import { isMessage, type Delta } from '../messages.ts'
-import type { Tallies } from '../tallies.ts'
+import { isMessage, type Delta } from '../counting/messages.ts'
+import type { Tallies } from '../counting/tallies.ts'
 import { Checkpoints, type Snapshot } from './checkpoints.ts'
 import type { LimiterLocation } from './exchange.ts'
 

@@ -25,10 +25,10 @@ import { LeaderClock } from '../../table/leader-clock.ts'
 import type { Topic, TopicOptions } from '../../topic/topic.ts'
 import { Contenders } from './contenders.ts'
 import { Checkpoints, retainedBytes, type Snapshot } from './checkpoints.ts'
-import { maxWindowMs } from '../counts.ts'
-import { isMessage, type Delta, type Message } from '../messages.ts'
+import { maxWindowMs } from '../counting/counts.ts'
+import { isMessage, type Delta, type Message } from '../counting/messages.ts'
 import type { Logged } from '../relay/messages.ts'
-import type { Tallies } from '../tallies.ts'
+import type { Tallies } from '../counting/tallies.ts'
 import { compact } from './compaction.ts'
 
 /** The pause after a message. */

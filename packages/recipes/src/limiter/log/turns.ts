@@ -5,9 +5,9 @@
  * (*contention*), a process takes only a share of the free quota until its takes are published, and processes take turns
  * for the last units.
  */
-import type { Admission, Rate, Usage } from '../counts.ts'
-import type { Delta } from '../messages.ts'
-import type { Contention, Tally } from '../tally.ts'
+import type { Admission, Rate, Usage } from '../counting/counts.ts'
+import type { Delta } from '../counting/messages.ts'
+import type { Contention, Tally } from '../counting/tally.ts'
 import { pause, type Exchange } from './exchange.ts'
 
 /** Each duration is a fraction of the window, capped at `maxMs`. */

@@ -7,9 +7,9 @@
  * 2. Otherwise it announces an *ask*, and waits until all have confirmed it. It then knows every earlier take and ask.
  * 3. It decides once no earlier ask is open, or those cannot change the outcome. Its next batch announces that.
  */
-import type { Delta } from '../messages.ts'
-import type { Tallies } from '../tallies.ts'
-import type { Tally } from '../tally.ts'
+import type { Delta } from '../counting/messages.ts'
+import type { Tallies } from '../counting/tallies.ts'
+import type { OpenAsk, Tally } from '../counting/tally.ts'
 import { Arrival, type ArrivalHost } from './arrival.ts'
 import { Changes } from './changes.ts'
 import { Contacts, type Contact, type ContactsHost } from './contacts.ts'
@@ -19,14 +19,6 @@ import type { Outgoing } from './outbox.ts'
 /** The others learn of a key at once if this fraction of its limit is unconfirmed, and otherwise at the next tick. */
 const urgentPart = 1 / 20
 const maxBatchKeys = 2_000
-
-/** An ask that is not decided. */
-export interface OpenAsk {
-  readonly time: number
-  readonly from: string
-  readonly tally: Tally
-  cost: number
-}
 
 interface OwnAsk extends OpenAsk {
   /** The number of the batch that has announced it. */

@@ -1,6 +1,6 @@
 /** The takes and refunds of this process that wait for its next batch, summed for each key. */
-import type { Delta } from '../messages.ts'
-import type { Tally } from '../tally.ts'
+import type { Delta } from '../counting/messages.ts'
+import type { Tally } from '../counting/tally.ts'
 
 interface Change {
   /** Applies before `taken`. `Infinity` is a reset. */

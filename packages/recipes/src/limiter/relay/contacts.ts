@@ -6,7 +6,7 @@
  *
  * Time is counted in ticks of a timer, so a process that was blocked itself does not blame the others.
  */
-import type { Delta } from '../messages.ts'
+import type { Delta } from '../counting/messages.ts'
 import type { Ask, Batch, CatchUp, Logged, Message } from './messages.ts'
 import { Outbox, type Outgoing } from './outbox.ts'
 

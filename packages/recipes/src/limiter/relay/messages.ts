@@ -1,5 +1,5 @@
 /** The format of the messages that the processes of a limiter exchange over the relay. */
-import { isDelta, type Delta } from '../messages.ts'
+import { isDelta, type Delta } from '../counting/messages.ts'
 
 /** A request to take `cost` of a key. Its Lamport time orders it among the asks of all processes, and names it. */
 export type Ask = [time: number, name: string, limit: number, perMs: number, cost: number]

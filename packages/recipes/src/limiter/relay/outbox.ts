@@ -1,5 +1,5 @@
 /** The batches that a process has sent. It keeps them until all others have confirmed them, to send them again after a gap. */
-import type { Delta } from '../messages.ts'
+import type { Delta } from '../counting/messages.ts'
 import type { Batch, CatchUp } from './messages.ts'
 
 /** Bounds the batches and their deltas together, to about 5 MB. A process that has missed more never counts the oldest. */

@@ -4,7 +4,6 @@
  */
 import type { Rate } from './counts.ts'
 import type { Delta } from './messages.ts'
-import type { OpenAsk } from './relay/agreement.ts'
 
 /** The window is divided into this many slots. The takes of a slot are merged, and expire with the latest of them. */
 const slotCount = 64
@@ -209,4 +208,12 @@ export interface Contention {
   /** From this time on, the processes take turns at the key for fairness, starting with the one after `lastTaker`. */
   turnsFromMs: number
   lastTaker: string
+}
+
+/** A process's request to take from a key, which it has not decided yet. See relay/agreement.ts. */
+export interface OpenAsk {
+  readonly time: number
+  readonly from: string
+  readonly tally: Tally
+  cost: number
 }
