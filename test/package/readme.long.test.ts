@@ -104,13 +104,11 @@ test('with ENSEMBLE and SECRET, replicas run the job once, and continue after on
   reports.expectEachTimeOnce()
 })
 
-test('without ENSEMBLE, the job warns in production that other machines run it too', async () => {
-  const reports = new Reports()
-  startJob(await projectWithJob(), reports, { NODE_ENV: 'production' })
-  await reports.more(1)
+test('without ENSEMBLE, the job does not start in production', async () => {
+  const options = { cwd: await projectWithJob(), env: { NODE_ENV: 'production' } }
+  const running = promisify(execFile)(process.execPath, [...flags, 'job.mjs'], options)
 
-  await until('it has warned', () => reports.warnings.length > 0)
-  expect(reports.warnings[0]).toMatch(/\[CONCLAVE_STANDALONE\].*run their own jobs/)
+  await expect(running).rejects.toThrow(/each machine would have its own locks/)
 })
 
 test('the first program runs as plain JavaScript, and runs again', async () => {

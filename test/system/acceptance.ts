@@ -6,6 +6,10 @@ await runNamed('acceptance', {
   discovery: ['test/system/acceptance/discovery/run.ts', 'replicas that find each other by DNS'],
   bucket: ['test/system/acceptance/bucket/run.ts', 'the option backup on a real object store'],
   registry: ['test/system/acceptance/registry/run.ts', 'shared storage as the ensemble'],
+  identity: [
+    'test/system/acceptance/identity/run.ts',
+    'previews, copies and other secrets beside a service',
+  ],
   losses: ['test/system/acceptance/losses/run.ts', 'the loss of all replicas of a service'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
-import { declareMemoryLimit, machineClock, withCaller, warn } from '@conclave/runtime'
+import { badOption, declareMemoryLimit, machineClock, withCaller, warn } from '@conclave/runtime'
 import {
   cancelledBefore,
   cancellationError,
@@ -13,7 +13,12 @@ import {
 import { systemEntropy } from './platform/entropy.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoveryOrderIn } from './admin/backup/recovery-order.ts'
-import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
+import {
+  resolveOptions,
+  type OpenOptions,
+  type PeerOptions,
+  type ReplicaOptions,
+} from './options/options.ts'
 import type { Peer } from './peer/api/peer.ts'
 import { BusyDirectory } from './peer/opening/busy-directory.ts'
 import { ApplicationPeer } from './peer/application-peer.ts'
@@ -27,7 +32,7 @@ import { openInThread } from './thread/app-side/open-in-thread.ts'
  *
  * If it rejects, nothing stays open:
  *
- * - `BAD_OPTION`: an option is invalid.
+ * - `BAD_OPTION`: an option is invalid, or `ensemble` is `'standalone'` under `NODE_ENV=production`, without `id` or `backup`.
  * - `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT`, `STORAGE_FAILED`: the directory cannot be used.
  *   While another peer uses it, `open` tries again until `timeoutMs` is over, if that is given.
  * - `CONFIG_MISMATCH`: the ensemble was founded with other members than `ensemble` lists, or discovery finds the
@@ -35,24 +40,20 @@ import { openInThread } from './thread/app-side/open-in-thread.ts'
  * - `LISTEN_FAILED`: the address cannot be used.
  */
 export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
-  return withCaller(openWith(options).then(warningIfAlone(options)))
+  return withCaller(openWith(options))
 }
 
-let hasWarned = false
-
-/** Returns a pass-through callback for `then`, which warns once if a standalone peer in production looks accidental. */
-export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opened: T) => T {
-  return (opened) => {
-    // With a backup, a second machine waits for this one, and does not run beside it.
-    const isAlone = options.ensemble === 'standalone' && options.id === undefined && !options.backup
-    if (!isAlone || env['NODE_ENV'] !== 'production' || hasWarned) return opened
-    hasWarned = true
-    warn(
-      'CONCLAVE_STANDALONE',
-      "ensemble is 'standalone' in production: other machines have their own locks, and run their own jobs. Pass discovery, such as 'dns://name:7000', or id: 1 if there is only this machine",
-    )
-    return opened
-  }
+/** Throws `BAD_OPTION` for a standalone peer in production that looks accidental, as after a variable has not reached the process. */
+export function refuseIfAlone(
+  { network, archive }: PeerOptions,
+  { id }: OpenOptions | ReplicaOptions,
+): void {
+  // With a backup, a second machine waits for this one, and does not run beside it.
+  const isAlone = network === null && id === undefined && archive === null
+  if (!isAlone || env['NODE_ENV'] !== 'production') return
+  const advice =
+    'NODE_ENV is production, where each machine would have its own locks, and run every job. Give ENSEMBLE the URL of your database or bucket, or pass id: 1 if there is only this machine'
+  throw badOption('ensemble', 'standalone', advice)
 }
 
 const exposuresWarnedOf = new Set<string>()
@@ -78,6 +79,7 @@ export async function openWith(
   sharing?: { readonly readyThread: Worker | undefined },
 ): Promise<Peer> {
   const resolved = resolveOptions(options)
+  refuseIfAlone(resolved, options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir } = resolved
   if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)

@@ -264,6 +264,7 @@ export type {
   ChainStart,
   Head,
   HeadReading,
+  OwnIdentity,
   Seed,
   WatchRecord,
 } from './step/archive.ts'
@@ -271,6 +272,13 @@ export type { Listing, Registration, RegistryUse } from './step/registry.ts'
 export { restoreCause } from './formation/recovery/manual.ts'
 export { isOutdated, profileOf } from './formation/archive/head/own-data.ts'
 export { rewoundHead } from './formation/archive/head/rewind.ts'
-export { headHoldMs, paceOf, renewMs } from './formation/archive/support/timing.ts'
-export { judgeMembers } from './formation/archive/pair/inheritance.ts'
+export { headHoldMs, overdueMs, paceOf, renewMs } from './formation/archive/support/timing.ts'
+export {
+  differenceOf,
+  differs,
+  IdentityCheck,
+  judgeMembers,
+  withhold,
+} from './formation/identity.ts'
+export { describeDifference, describeMove } from './formation/support/identity-reasons.ts'
 export { epochsSkippedAfterCrash, sessionGraceMs } from './formation/archive/support/timing.ts'

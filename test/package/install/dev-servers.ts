@@ -1,7 +1,8 @@
 /** Tools that watch a project, or bundle it: nodemon, and Next.js with examples/next. */
 import assert from 'node:assert/strict'
-import { appendFileSync, cpSync, renameSync, rmSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
@@ -80,7 +81,9 @@ export async function checkNext(project: Project): Promise<void> {
   const alone = `${cwd}-standalone`
   renameSync(join(cwd, '.next/standalone'), alone)
   rmSync(cwd, { recursive: true })
-  const env = { ...quietNext, HOSTNAME: '127.0.0.1', PORT: String(port) }
+  // The server runs in production, where a standalone peer needs shared storage.
+  const BACKUP = pathToFileURL(mkdtempSync(`${alone}-backup-`)).href
+  const env = { ...quietNext, BACKUP, HOSTNAME: '127.0.0.1', PORT: String(port) }
   await during({ command: ['node', 'server.js'], cwd: alone, env }, (service) =>
     checkServer(service, port),
   )

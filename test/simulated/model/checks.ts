@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Definitions } from './spin.ts'
 
-type Invariant = 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14'
+type Invariant = 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14' | 'U22'
 
 export interface Check {
   readonly model: URL
@@ -205,7 +205,33 @@ const ofReadLeases = checksOf('read-leases.pml', {
   },
 })
 
-export const checks: readonly Check[] = [...ofCommits, ...ofOwnership, ...ofPair, ...ofReadLeases]
+const ofIdentity = checksOf('identity.pml', {
+  isLarge: false,
+  settings: { 'copied-bucket': {}, 'copied-database': { IS_DATABASE: 1 } },
+  admitted: {
+    'bucket-at-the-same-url': [{ HAS_SAME_ROUTE: 1 }, 'U22'],
+    'database-at-the-same-url': [{ IS_DATABASE: 1, HAS_SAME_ROUTE: 1 }, 'U22'],
+  },
+  rules: {
+    SAME_SECRET: ['copied-bucket', 'U22'],
+    SAME_SCHEMA: ['copied-database', 'U22'],
+    NOT_MOVED_AWAY: ['copied-bucket', 'U22'],
+    ADOPTION_HAS_ROUTE: ['copied-database', 'U22'],
+    FRESH_WRITE: ['copied-bucket', 'U22'],
+    NEXT_WRITE: ['copied-bucket', 'U22'],
+    CLAIM_DROPS_MEMBERS: ['copied-bucket', 'U22'],
+    LOCKED_OUT_SAME_ROUTE: ['copied-database', 'U22'],
+    WAIT_FOR_HEAD: ['copied-bucket', 'U22'],
+  },
+})
+
+export const checks: readonly Check[] = [
+  ...ofCommits,
+  ...ofOwnership,
+  ...ofPair,
+  ...ofReadLeases,
+  ...ofIdentity,
+]
 
 /** Longer logs, which take minutes. */
 export const deepChecks: readonly Check[] = ofPair

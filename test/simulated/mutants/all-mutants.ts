@@ -8,6 +8,7 @@ import { ownerMutants } from './catalogue/owners.ts'
 import { failoverMutants } from './catalogue/failovers.ts'
 import { pairMutants } from './catalogue/pairs.ts'
 import { databaseMutants } from './catalogue/databases.ts'
+import { identityMutants } from './catalogue/identity.ts'
 import { registryMutants } from './catalogue/registry.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { channelAndKeyMutants } from './catalogue/channels-and-keys.ts'
@@ -64,6 +65,7 @@ export const allMutants: readonly Mutant[] = [
   ...archiveMutants,
   ...registryMutants,
   ...databaseMutants,
+  ...identityMutants,
   ...ownerMutants,
   ...pairMutants,
   ...failoverMutants,

@@ -4,6 +4,7 @@ import type { ArchiveLocation } from '../archive/url/archive-options.ts'
 import type { Discovery } from '../options/discovery-options.ts'
 import { lookUp } from '../peer/discovery/look-up.ts'
 import type { Candidate } from './known-replicas.ts'
+import { refusalOf } from './refusal.ts'
 import { SharedHead } from './shared-head.ts'
 
 export interface LookupResult {
@@ -50,16 +51,21 @@ export class ReplicaLookup {
   async #readHead(location: ArchiveLocation): Promise<LookupResult> {
     const { label } = location
     this.#head ??= SharedHead.use(location)
-    const { head } = await this.#head.read()
-    if (head === null) return noneRuns(`no service has begun at ${label} (check the URL)`)
+    const reading = await this.#head.read()
+    if (reading.head === null) return noneRuns(`no service has begun at ${label} (check the URL)`)
+    const { head, withheld } = reading
     const replaced = head.lineage.slice(0, -1)
+    const refusal = refusalOf(head, location)
+    if (refusal !== undefined) return { candidates: [], reason: refusal, replaced }
     if (head.isClosed) return { ...noneRuns(`the service at ${label} is stopped`), replaced }
     const ensembleId = head.lineage.at(-1)
     const candidates = (head.profile?.members ?? []).flatMap(({ addresses, directoryId }) =>
       addresses.map((address) => ({ ...address, expected: { directoryId, ensembleId } })),
     )
     if (candidates.length > 0) return { candidates, replaced }
-    const reason = `${label} names no replica: the service is being restored, or its peers use no discovery`
+    const reason = withheld?.members.length
+      ? `${label} may be a copy, because its service has not written to it yet. If that lasts for more than 10 s, use the URL of the replicas`
+      : `${label} names no replica: the service is being restored, or its peers use no discovery`
     return { candidates, reason, replaced }
   }
 }

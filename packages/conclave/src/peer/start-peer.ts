@@ -28,7 +28,7 @@ import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@con
 import type { Clock } from '@conclave/runtime'
 import { ArchiveWork, type ArchiveHost, type ArchiveParts } from './archive/archive-work.ts'
 import { fingerprinter } from './archive/fingerprints.ts'
-import { originOf } from '../archive/origin.ts'
+import { identityOf, originOf, routeOf } from '../archive/origin.ts'
 import { Registrar, type Whereabouts } from './archive/registrar.ts'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
@@ -148,7 +148,15 @@ export async function startPeer<S extends Store<Replica>>(
       reopen: dependencies.reopen,
     })
     const openReader = () => driver.snapshot.openReader()
-    const archive = archiveWork(options, dependencies, { core, log, openReader, registrar })
+    const archive =
+      settings.archive &&
+      archiveWork(options, dependencies, {
+        options: settings.archive,
+        core,
+        log,
+        openReader,
+        registrar,
+      })
     const outages = outageWatch(options, dependencies, backend, archive)
     const closeStore = (): Promise<void> => store.close()
     backend.start({ driver, core, transport, relay, hostname, outages, closeStore })
@@ -253,13 +261,15 @@ function archiveOptions(
 ): ArchiveOptions {
   const isStandalone = network === null
   return {
+    ...identityOf(archive),
     label: archive.label,
     origin: host?.origin ?? originOf(archive),
+    route: host?.route ?? routeOf(archive),
     formatTime: (wallMs) => new Date(wallMs).toISOString(),
     name: discovery?.name ?? null,
     isRegistry: discovery?.source.type === 'registry',
     isDatabase: host?.archive.place.database !== undefined,
-    applicationSchema: archive.applicationSchema,
+    isFolder: archive.place.type === 'file' && host?.archive.place.database === undefined,
     appendsPerSecond: archive.appendsPerSecond ?? Infinity,
     closes: isStandalone || (discovery !== null && discovery.volumes !== true),
     replacesData: isStandalone || discovery?.volumes === false,
@@ -275,21 +285,27 @@ function registrarOf(
   directoryId: DirectoryId,
 ): Registrar | undefined {
   if (discovery?.source.type !== 'registry' || !host || !locate) return undefined
-  const { label } = discovery.source.location
+  const { label, applicationSchema } = discovery.source.location
   const own = () => ({ directoryId, ...locate() })
-  return new Registrar({ archive: host.archive, label, clock, own, runId: entropy.seed() })
+  return new Registrar({
+    archive: host.archive,
+    label,
+    applicationSchema,
+    clock,
+    own,
+    runId: entropy.seed(),
+  })
 }
 
 function archiveWork(
   { archive: location, members }: PeerOptions,
   { archive: host, clock, entropy, warn = () => undefined }: Dependencies,
-  parts: Pick<ArchiveParts, 'core' | 'log' | 'openReader' | 'registrar'>,
+  parts: Pick<ArchiveParts, 'options' | 'core' | 'log' | 'openReader' | 'registrar'>,
 ): ArchiveWork | undefined {
   if (location === null || host === undefined) return undefined
   const newMember = (): Member =>
     members[0] ?? { id: 1, role: 'voter', directoryId: newDirectoryId(entropy) }
-  const origin = host.origin ?? originOf(location)
-  return new ArchiveWork({ ...parts, ...host, location, origin, clock, newMember, warn })
+  return new ArchiveWork({ ...parts, ...host, location, clock, newMember, warn })
 }
 
 function outageWatch(

@@ -16,7 +16,7 @@ import {
   onAbort,
   warn,
 } from '@conclave/runtime'
-import { warningIfAlone } from '../open.ts'
+import { refuseIfAlone } from '../open.ts'
 import {
   hasDeparture,
   resolveCall,
@@ -72,6 +72,7 @@ export async function shareBy(
   const resolved = resolveOptions(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
+  refuseIfAlone(resolved, options)
   const what = `share ${dir}`
   const early = cancelledBefore(call)
   if (early !== undefined) {
@@ -101,7 +102,7 @@ export async function shareBy(
     })
   })
   const peer = new SharedPeerHandle(resolved, keeper)
-  const checked = finding.then(async () => {
+  const found = finding.then(async () => {
     try {
       if (keeper.place === 'elsewhere') await checkSameService(resolved, begunMs)
       return peer
@@ -110,7 +111,6 @@ export async function shareBy(
       throw error
     }
   })
-  const found = checked.then(warningIfAlone(options))
   const reports = new WaitReports(machineClock, () => reasonsOf(keeper, dir))
   if (due === undefined) return reports.during(what, found, onWait)
   const starting = reports.during(what, Promise.race([found, peer.closed]), onWait)

@@ -14,18 +14,17 @@ const replicaOf = async (folder: string) =>
     thread: 'inline',
   }) as const
 
-test('an export separates a copied prefix from the original service', async () => {
+test('a replica on a copied prefix stays out of the original service, and an export opens the copy', async () => {
   const [folder, copy] = [await temporaryFolder(), await temporaryFolder()]
   await using production = await open(await replicaOf(folder))
   const session = await production.session()
   await session.create('/kept')
   await session.saved()
   cpSync(folder, copy, { recursive: true })
-  await using joined = await open(await replicaOf(copy))
-  await joined.ready()
-  expect(joined.status().ensembleId).toBe(production.status().ensembleId)
+  await using staging = await open(await replicaOf(copy))
+  await expect.poll(() => staging.status().waitsFor).toContain('so it may be a copy')
 
-  await joined.close()
+  await staging.close()
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
   await restore(exportBackup(pathToFileURL(copy).href), options)
   await using apart = await open({ ...options, thread: 'inline' })

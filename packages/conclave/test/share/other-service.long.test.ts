@@ -1,51 +1,71 @@
 /** `share()` with other settings than those of the peer that runs in its directory. */
+import { cp, symlink } from 'node:fs/promises'
 import http, { createServer } from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { share, type ReplicaOptions } from 'conclave'
+import { moveBackup } from 'conclave/backup'
 import { expect, onTestFinished, test } from 'vitest'
 import { adminSocket, SocketFile } from '../../src/platform/socket-file.ts'
 import { temporaryFolder } from '../workspace.ts'
 
-const [secret, next] = ['a1'.repeat(16), 'b2'.repeat(16)]
+const secret = '7be04c1d92a6f3855d0e8b7a41c9f2636e15d8a0b4c7923f'
+const next = 'c28f5a91e07d4b63a9f1306c8e5b27d4f03a69c1857be2d4'
 const newUrl = async (): Promise<string> => pathToFileURL(await temporaryFolder()).href
 
-async function warningsOf(options: ReplicaOptions): Promise<string> {
-  let warnings = ''
-  const note = ({ code, message }: NodeJS.ErrnoException): void => {
-    if (code === 'CONCLAVE_OTHER_SETTINGS') warnings += message
-  }
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
-  await (await share(options)).close()
-  return warnings
+/** Starts a peer with shared storage. `outcomeOf` shares its directory, and returns the message of a refusal. */
+async function running() {
+  const [url, dir] = [await newUrl(), await temporaryFolder()]
+  const options = { dir, ensemble: `${url}?name=shop`, secret, listen: { host: '127.0.0.1' } }
+  const host = await share(options)
+  onTestFinished(() => host.close())
+  await (await host.session()).create('/served')
+  const outcomeOf = (change: Partial<ReplicaOptions>): Promise<string> =>
+    share({ ...options, ...change }).then(
+      (peer) => peer.close().then(() => 'accepted'),
+      ({ code, message }: NodeJS.ErrnoException) => `${String(code)}: ${message}`,
+    )
+  return { url, outcomeOf }
 }
 
-test('another service is refused, and a reload with new settings is not', async () => {
-  const [url, other, dir] = [await newUrl(), await newUrl(), await temporaryFolder()]
-  const options = { dir, ensemble: `${url}?name=shop`, secret, listen: { host: '127.0.0.1' } }
-  await using host = await share(options)
-  await host.ready()
+test('a reload may change the secret and the settings, but not the service', async () => {
+  const [{ url, outcomeOf }, other] = await Promise.all([running(), running()])
 
-  expect(await warningsOf(options)).toBe('')
-  expect(await warningsOf({ ...options, secret: [next, secret] })).toBe('')
-  for (const change of [{ ensemble: url }, { ensemble: other }, { secret: next }])
-    expect(await warningsOf({ ...options, ...change })).toContain(url)
-  for (const change of [{ ensemble: `${url}?name=staging` }, { ensemble: other, secret: next }])
-    await expect(share({ ...options, ...change })).rejects.toMatchObject({
-      code: 'CONFIG_MISMATCH',
-    })
-  await (await host.session()).create('/still-served')
+  for (const change of [{}, { secret: [next, secret] }, { secret: next }, { ensemble: url }])
+    expect(await outcomeOf(change)).toBe('accepted')
+  for (const [ensemble, difference] of [
+    [`${url}?name=staging`, 'the names differ'],
+    [await newUrl(), 'no service has begun'],
+    [other.url, 'another service uses the URL'],
+    ['127.0.0.1:1,127.0.0.1:2', 'the option ensemble differs'],
+  ] as const)
+    expect(await outcomeOf({ ensemble })).toMatch(RegExp(`^CONFIG_MISMATCH.*${difference}`))
 })
 
-test('a process with a bucket is told that the running peer is standalone', async () => {
+test('another URL is accepted if the peer writes there or has moved there, and not for a copy', async () => {
+  const { url, outcomeOf } = await running()
+  const [folder, target] = [await temporaryFolder(), await newUrl()]
+  const [link, copy] = [join(folder, 'link'), join(folder, 'copy')]
+  await symlink(fileURLToPath(url), link, 'junction')
+  await cp(fileURLToPath(url), copy, { recursive: true })
+  const outcomes = [link, copy].map((path) => outcomeOf({ ensemble: pathToFileURL(path).href }))
+  expect(await Promise.all(outcomes)).toEqual([
+    'accepted',
+    expect.stringMatching(/^CONFIG_MISMATCH.*may be a copy/),
+  ])
+  await moveBackup(url, target)
+
+  expect(await outcomeOf({ ensemble: target })).toBe('accepted')
+})
+
+test('a process with shared storage is refused beside a standalone peer', async () => {
   const dir = await temporaryFolder()
   await using host = await share({ dir, ensemble: 'standalone' })
   await host.ready()
 
-  expect(await warningsOf({ dir, ensemble: await newUrl(), secret })).toContain(
+  await expect(share({ dir, ensemble: await newUrl(), secret })).rejects.toThrow(
     "runs with 'standalone'",
   )
 })

@@ -8,6 +8,7 @@
  *   any of these ──► stopped               a fatal conflict, or the peer must reopen for a recovery
  *
  *   chosen-ensemble.ts  the ensemble that the peer belongs to or joins, and its newest configuration
+ *   identity.ts         whether the service of a head is this process's own
  *   probe-targets.ts    whom the peer probes in each phase
  *   membership/         keeps a living ensemble's members: bootstrap, admission, votes and departures
  *   recovery/           replaces an ensemble that has lost its quorum

@@ -13,6 +13,8 @@ export interface Registration {
   readonly hostname?: string | undefined
   /** In the head: true for an observer that follows the leader, but does not answer at its address. */
   readonly isUnreached?: boolean | undefined
+  /** In an entry: the schema of the replica's URL, which keeps two services apart before either has written a head (U22). */
+  readonly applicationSchema?: string | undefined
 }
 
 /** What a lookup does with the registry: nothing, read it, or also keep an entry there. */

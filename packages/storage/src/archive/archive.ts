@@ -6,6 +6,7 @@ import { gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'
 import { promisify } from 'node:util'
 import {
   sessionGraceMs,
+  withhold,
   type Chain,
   type Head,
   type HeadReading,
@@ -72,8 +73,8 @@ const probesFolder = 'probes/'
 export class Archive {
   readonly place: ObjectStore
   readonly compression: Compression
-  /** Is called with each head that is read. */
-  onHead: ((head: Head) => void) | undefined
+  /** Has the last word on each reading of the head. A process without data applies the rule of identity here (U22). */
+  screen = (reading: HeadReading): HeadReading => reading
   /** Returns a random integer. */
   readonly #random: () => number
   /** Each replica has its own, because some services limit the rate of writes to a key. `prune` deletes them. */
@@ -93,17 +94,17 @@ export class Archive {
     if (found === null) return { head: null, hasChains: await this.hasChains() }
     const { bytes, version, isInherited } = found
     const head = decodeHead(bytes, version)
-    this.onHead?.(head)
-    if (isInherited !== true) return { head, version }
+    if (isInherited !== true) return this.screen({ head, version })
     // The record of the casting vote may be lost. So may locks, and members that have joined since.
     const sessions = head.isClosed ? {} : { holdMs: undefined, graceMs: sessionGraceMs }
     const profile = head.profile && { ...head.profile, ...sessions }
-    const rest = { ...head, profile, pairing: undefined }
-    const members = head.profile?.members ?? []
-    if (members.length === 0 || this.place.database?.isMoveTarget === true)
-      return { head: rest, version, inherited: { members: [] } }
-    const withoutMembers = profile && { ...profile, members: [] }
-    return { head: { ...rest, profile: withoutMembers }, version, inherited: { members } }
+    const rest = {
+      head: { ...head, profile, pairing: undefined },
+      version,
+      inherited: true,
+    } as const
+    const isMoveTarget = this.place.database?.isMoveTarget === true
+    return this.screen(isMoveTarget ? rest : withhold(rest, 'inherited'))
   }
 
   /**

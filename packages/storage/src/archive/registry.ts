@@ -34,9 +34,11 @@ export class Registry {
     return [key, this.#archive.place.put(key, Buffer.from(`${JSON.stringify(own)}\n`))]
   }
 
-  /** Reads the head and the entries. With `nowMs`, it also deletes those that have expired. */
-  async read(nowMs?: number): Promise<Listing> {
-    const [{ head }, entries] = await Promise.all([this.#archive.readHead(), this.#entries(nowMs)])
+  /** Reads the head and the entries. With `nowMs`, it also deletes those that have expired. `isRefused`: the head is not for this process. */
+  async read(nowMs?: number): Promise<Listing & { readonly isRefused?: true }> {
+    const [reading, entries] = await Promise.all([this.#archive.readHead(), this.#entries(nowMs)])
+    const { head } = reading
+    const cause = reading.head === null ? undefined : reading.withheld?.cause
     const contents = [...this.#contents.values()]
     const isPartial = contents.includes(undefined) || contents.length === maxEntryCount
     // Even the profile of an earlier epoch is worth a try, because it names each directory.
@@ -44,8 +46,10 @@ export class Registry {
       owners: head?.lineage ?? [],
       ...(head && head.claimant !== 0 && { claimant: head.claimant }),
       members: head?.profile?.members ?? [],
-      entries,
+      // The entries in a copy of a bucket lead to the original's replicas too.
+      entries: cause === 'refused' || cause === 'unproven' ? [] : entries,
       isPartial,
+      ...(cause === 'refused' && { isRefused: true }),
     }
   }
 

@@ -29,7 +29,7 @@ async function changeHead({ bucket }: Backed, change: (head: Head) => Head): Pro
   await bucket.place.put(headKey, encodeHead(change(bucket.head!)))
 }
 
-describe('B10: a replica that has seen the owner alive', () => {
+describe('B10: a replica beside a service with a backup', () => {
   async function afterOverlap(owners?: string[], own?: string[]): Promise<[Backed, Pod]> {
     const service = await backedUp({ secret: owners })
     const stranger = isolate(service, await service.add({ secret: own, bootstrap: 1 }))
@@ -38,7 +38,7 @@ describe('B10: a replica that has seen the owner alive', () => {
     return [service, stranger]
   }
 
-  test('lets the service go first if it lacks the secret, even after a restart and a rewind', async () => {
+  test('stays out if it lacks the secret, even after a restart and a rewind', async () => {
     const [service, stranger] = await afterOverlap([old])
     const { world } = service
     await world.advance(3_000)
@@ -52,12 +52,6 @@ describe('B10: a replica that has seen the owner alive', () => {
     await service.timeToWrite(15_000)
 
     expect(stranger.replica.isReady).toBe(false)
-  })
-
-  test('continues with another secret after five minutes', async () => {
-    const [service] = await afterOverlap([old], [next])
-
-    expect(await service.timeToWrite(310_000)).toBeGreaterThan(299_000)
   })
 
   test.each([
@@ -77,12 +71,13 @@ describe('B10: a replica that has seen the owner alive', () => {
   })
 })
 
-test('B10: a new secret after a full stop causes no wait', async () => {
+test('B10: a new secret after a full stop waits, and names the step that adopts the data', async () => {
   const service = await backedUp({ secret: [old] })
   await stopService(service)
-  await service.addMany(3, { secret: [next] })
+  const pod = await service.add({ secret: [next], bootstrap: 1 })
+  await service.world.advance(40_000)
 
-  expect(await service.timeToWrite(40_000)).toBeLessThan(15_000)
+  expect(waitOf(pod)).toMatch(/another secret.*add adopt=\w{8} to the URL/)
 })
 
 describe('B11: data that an operator has put in place', () => {

@@ -48,21 +48,6 @@ describe('U11', () => {
     },
   )
 
-  test('only a replica on a copy of the prefix warns that it has joined the original', async () => {
-    const { world, bucket, service, countOf } = await started(3)
-    const copy = new Bucket(world)
-    for (const [key, { bytes }] of bucket.place.objects) await copy.place.put(key, bytes)
-    bucket.connect = (pod) => copy.connect(pod)
-    const { replica } = await service.add()
-    await world.advance(25_000)
-    const { requestCount } = copy
-    await world.advance(30_000)
-
-    expect(world.warnings.get(replica)).toEqual(['CONCLAVE_PREFIX_COPIED'])
-    expect(countOf('CONCLAVE_PREFIX_COPIED')).toBe(1)
-    expect(copy.requestCount).toBe(requestCount)
-  })
-
   test('a takeover that passes half of the epochs warns', async () => {
     const { world, bucket, service, first, countOf } = await started(1)
     service.lose(first)

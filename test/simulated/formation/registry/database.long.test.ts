@@ -136,19 +136,6 @@ describe('a database', () => {
     expect(bucket.head?.lineage.at(-1)).toBe(ensembleId)
   })
 
-  test("warns a replica that takes a stopped service's data with another secret", async () => {
-    const deployment = await onDatabase(1)
-    const { bucket } = deployment
-    await replaceAll(deployment)
-    expect(countOf(deployment, 'CONCLAVE_PREFIX_SHARED')).toBe(0)
-    await deployment.retire(deployment.pods)
-    const head = bucket.head!
-    bucket.setBack({ ...head, profile: { ...head.profile!, fingerprints: ['abcdef'] } })
-    await replaceAll(deployment)
-
-    expect(countOf(deployment, 'CONCLAVE_PREFIX_SHARED')).toBe(1)
-  })
-
   test('that forgets the casting vote does not give it again', async () => {
     const deployment = await onDatabase(2)
     const { world, bucket, pods } = deployment
@@ -264,7 +251,7 @@ describe('a replica on a copy of the database', () => {
     const staging = await service.add()
     await world.advance(100_000)
 
-    expect(waitOf(staging)).toContain('For a copy, use another SECRET')
+    expect(waitOf(staging)).toContain('To work on a copy, use another SECRET')
     expect(factsOf(pods[0]!).configuration?.members).toHaveLength(1)
   })
 

@@ -21,8 +21,8 @@ const bugs = [
   [
     'a replica starts beside the original',
     `${archive}/ownership/claim`,
-    "if (reading.inherited?.isServed === true) return { type: 'copied' }",
-    '',
+    'reading.withheld?.isServed === true',
+    'false',
     'neither joins nor starts',
   ],
   [
@@ -62,7 +62,7 @@ const bugs = [
   ],
   [
     'a replica joins by a follower that fails',
-    `${archive}/pair/inheritance`,
+    'core/src/formation/identity',
     'served.filter(({ id, leader }) => id === leader)',
     'served.filter(({ id, leader }) => id !== leader)',
     'does not join at the same URL',
@@ -115,8 +115,8 @@ const takeoverBugs = [
   [
     'an ensemble takes its successor for a dump',
     `${archive}/ownership/claim`,
-    '!isInLine && this.#lacksSecretOf(head)',
-    'this.#lacksSecretOf(head)',
+    '!isInLine && lacksSecretOf(',
+    'lacksSecretOf(',
     'a successor with a new secret',
   ],
 ] as const

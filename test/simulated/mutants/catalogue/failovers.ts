@@ -178,9 +178,9 @@ const rows: readonly Row[] = [
     'U16',
     'a copy joins members that are locked out',
     'on a copy does not join',
-    `${archive}/pair/inheritance`,
-    'head.profile?.origin === origin &&',
-    '',
+    'core/src/formation/identity',
+    'const isLockedOut = areFailing && !differs(own.route, head.profile.route)',
+    'const isLockedOut = deciding.length > 0',
   ],
   [
     'U20',

@@ -175,15 +175,6 @@ const rows: readonly Row[] = [
   ],
   [
     'U11',
-    'a copied prefix causes no warning',
-    'core/src/formation/archive/ownership/cautions',
-    'isNamed === false',
-    'false',
-    'cautions',
-    'on a copy',
-  ],
-  [
-    'U11',
     'the epochs run out without a warning',
     'core/src/formation/archive/ownership/cautions',
     'maxEpoch / 2',

@@ -166,8 +166,13 @@ export async function bucketAccess(fleet: Fleet): Promise<void> {
   const methods = fleet.relay.requests.slice(length).map((request) => request.split(' ')[0])
   assert.deepEqual(new Set(methods), new Set(['GET']))
 
-  // A replica with any secret continues a service that has stopped.
-  fleet.secret = 'c'.repeat(64)
+  // A replica with any secret can adopt the data of a service that has stopped.
+  fleet.secret = '9d3e71b0c4a85f26e8017b5d3a9c64f2'.repeat(2)
+  const waiting = fleet.shell(`node "${fleet.program}" 1000`)
+  const setting = (): string | undefined => /(conclave\.)?adopt=\w+/.exec(waiting.text)?.[0]
+  await until('the replica names the setting', () => setting() !== undefined)
+  await waiting.kill()
+  fleet.variables = { ENSEMBLE: `${fleet.variables.ENSEMBLE}&${setting()!}` }
   await fleet.start()
   fleet.history.assertNoLoss([0, 0])
 

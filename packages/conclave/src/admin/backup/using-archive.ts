@@ -28,7 +28,16 @@ export async function usingArchive<T>(
   given: Call | undefined,
   work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
 ): Promise<T> {
-  const [location, call] = [locationOf(backup), resolveCall(given)]
+  return usingLocation(what, locationOf(backup), resolveCall(given), work)
+}
+
+/** The same for a URL that is already checked. */
+export async function usingLocation<T>(
+  what: string,
+  location: ArchiveLocation,
+  call: Call,
+  work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
+): Promise<T> {
   refuseAborted(call, what)
   const archive = openArchive(location)
   let cancellation: Cancellation | undefined

@@ -44,8 +44,11 @@ export interface ArchiveLocation {
   readonly appendsPerSecond?: number
   /** In a database: the schema that the URL chooses for the application's own tables. It is no part of the place. */
   readonly applicationSchema?: string
+  /** Accepts data that has another secret or schema. A replica that waits for that prints the value. */
+  readonly adopt?: string
 }
 
+const commonSettings = ['keepDays', 'adopt']
 const defaultKeepDays = 3
 const defaultAppendsPerSecond = 4
 /** A database has backups of its own, and its space costs more. */
@@ -70,7 +73,7 @@ interface Syntax {
   parse(text: string, refuse: Refuse): ArchiveLocation
 }
 
-/** The settings of each kind of URL, beside `keepDays`, and its parser. */
+/** The settings of each kind of URL, beside `commonSettings`, and its parser. */
 const schemes = new Map([
   ['file:', { settings: [], placeOf: folderOf }],
   [
@@ -123,7 +126,7 @@ export function archiveOption(
 
 function syntaxOf(text: string, otherSettings: readonly string[]): Syntax | undefined {
   if (isPostgresUrl(text)) {
-    const known = ['keepDays', ...tableSettings, ...otherSettings]
+    const known = [...commonSettings, ...tableSettings, ...otherSettings]
     return {
       spelling: postgresSpelling(known),
       // An env file would cut `user:pass #word@host` off at the #.
@@ -135,7 +138,7 @@ function syntaxOf(text: string, otherSettings: readonly string[]): Syntax | unde
   }
   const scheme = URL.canParse(text) ? schemes.get(new URL(text).protocol) : undefined
   if (scheme === undefined) return undefined
-  const known = ['keepDays', ...scheme.settings, ...otherSettings]
+  const known = [...commonSettings, ...scheme.settings, ...otherSettings]
   return {
     spelling: bucketSpelling(known),
     // It has no place for credentials, so nothing says where they end.
@@ -192,12 +195,13 @@ function bucketLocationOf(
   const keepMs = keepMsOf(url.searchParams.get('keepDays') ?? defaultKeepDays, refuse)
   const label = `${url.protocol}//${url.host}${url.pathname}`
   const place = placeOf(url, refuse)
-  if (place.type === 'file') return { label, place, keepMs }
+  const common = { label, place, keepMs, ...adoptionIn(url.searchParams.get('adopt'), refuse) }
+  if (place.type === 'file') return common
   const appendsPerSecond = Number(
     url.searchParams.get('appendsPerSecond') ?? defaultAppendsPerSecond,
   )
   if (!(appendsPerSecond >= 1)) refuse('appendsPerSecond must be a number, and at least 1')
-  return { label, place, keepMs, appendsPerSecond }
+  return { ...common, appendsPerSecond }
 }
 
 function tableLocationOf(text: string, known: readonly string[], refuse: Refuse): ArchiveLocation {
@@ -210,7 +214,22 @@ function tableLocationOf(text: string, known: readonly string[], refuse: Refuse)
     )
   const keepMs = keepMsOf(own.get('keepDays') ?? tableKeepDays, refuse)
   const place = postgresTableOf(url, refuse)
-  return { label: labelOfTable(place), place, keepMs, applicationSchema: applicationSchemaIn(url) }
+  const identity = {
+    applicationSchema: applicationSchemaIn(url),
+    ...adoptionIn(own.get('adopt'), refuse),
+  }
+  return { label: labelOfTable(place), place, keepMs, ...identity }
+}
+
+function adoptionIn(
+  adopt: string | null | undefined,
+  refuse: Refuse,
+): Pick<ArchiveLocation, 'adopt'> {
+  if (adopt === null || adopt === undefined) return {}
+  if (/^[\da-f]{8}$/.test(adopt)) return { adopt }
+  return refuse(
+    'adopt must have the eight characters that a replica prints when it starts without that setting',
+  )
 }
 
 function keepMsOf(given: string | number, refuse: Refuse): number {

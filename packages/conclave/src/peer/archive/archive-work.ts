@@ -2,6 +2,7 @@
 import {
   epochsSkippedAfterCrash,
   formatZxid,
+  IdentityCheck,
   judgeMembers,
   markerPath,
   messageOf,
@@ -9,6 +10,7 @@ import {
   type Announcement,
   type ArchiveEffect,
   type ArchiveEvent,
+  type ArchiveOptions,
   type Chain,
   type Head,
   type HeadReading,
@@ -47,8 +49,9 @@ export interface PreparedRestore {
 /** What the host of a peer provides for the option `backup`. */
 export interface ArchiveHost {
   readonly archive: Archive
-  /** For simulations, whose buckets share one URL. Default: that of the option. */
+  /** For simulations, whose buckets share one URL. Default: those of the option. */
   readonly origin?: string
+  readonly route?: string
   /** With a network: returns what the members that this head has named announce, if they have the peer's secret. Never rejects. */
   readonly greet?:
     | ((head: Head, members: readonly Registration[]) => Promise<readonly Announcement[]>)
@@ -59,7 +62,7 @@ export interface ArchiveHost {
 
 export interface ArchiveParts extends ArchiveHost {
   readonly location: ArchiveLocation
-  readonly origin: string
+  readonly options: ArchiveOptions
   /** Only if the archive is the registry. */
   readonly registrar: Registrar | undefined
   readonly core: PeerCore
@@ -87,7 +90,11 @@ export class ArchiveWork {
   #tailMs = minTailMs
 
   constructor(parts: ArchiveParts) {
-    this.#parts = parts
+    const { archive, options, core, clock } = (this.#parts = parts)
+    if (!options.isRegistry) return
+    const check = new IdentityCheck(options, options.isDatabase)
+    archive.screen = (reading) =>
+      core.announce(clock.nowMs()).hasData ? reading : check.screen(reading)
   }
 
   /** True if a recent read has shown that an operator has rewound or reset the archive. */
@@ -158,18 +165,17 @@ export class ArchiveWork {
   async #accessHead(
     effect: Effect<'read-head' | 'write-head'>,
   ): Promise<Omit<Extract<ArchiveEvent, { type: 'head-accessed' }>, 'type'>> {
-    const { archive, clock, origin, greet } = this.#parts
+    const { archive, clock, options, greet } = this.#parts
     if (effect.type === 'read-head') {
       if (effect.probes) await (effect.isRoutine ? archive.checkRights() : archive.probe())
       const stored = await archive.readHead()
       const listsTail = effect.listsTail || stored.head?.claimant !== 0
       const reading = listsTail ? await this.#withTail(stored) : stored
       if (reading.head !== null && hasRewoundChain(reading.head)) this.#rewindSeenMs = clock.nowMs()
-      if (reading.head === null || !reading.inherited || !effect.greets || !greet)
-        return { reading }
-      const { members } = reading.inherited
-      const verdict = judgeMembers(reading.head, origin, await greet(reading.head, members))
-      return { reading: { ...reading, inherited: { members, ...verdict } } }
+      if (reading.head === null || !reading.withheld || !effect.greets || !greet) return { reading }
+      const { head, withheld } = reading
+      const verdict = judgeMembers(head, options, await greet(head, withheld.members))
+      return { reading: { ...reading, withheld: { ...withheld, ...verdict } } }
     }
     const { head } = effect
     const version = await archive.writeHead(head, effect.version, effect.keptAs)

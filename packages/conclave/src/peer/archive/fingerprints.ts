@@ -1,5 +1,5 @@
 /**
- * The fingerprints of secrets in the archive's head (B10). They prevent accidents, and authenticate nobody.
+ * The fingerprints of secrets in the archive's head (U22). They prevent accidents, and authenticate nobody.
  * They are short, salted and stretched, so that a reader of the archive learns little about a secret.
  */
 import { pbkdf2Sync } from 'node:crypto'

@@ -1,5 +1,5 @@
 /**
- * Asks the members that an inherited head has named for their state. They may still serve, perhaps on the original of a copied database (U16).
+ * Asks the members that a head withholds for their state. They may still serve, perhaps on the original of a copy (U22).
  * It connects as a client, which announces nothing, so they never learn of this peer.
  */
 import type { Announcement } from '@conclave/core/internal'
@@ -16,6 +16,7 @@ export function greeter({ tls, secret }: Protection, clock: Clock): ArchiveHost[
   const fingerprintsFor = fingerprinter(secret ?? [])
   return async ({ service, profile }, members) => {
     const owners = profile?.fingerprints ?? []
+    if (members.length === 0) return []
     // Another secret would only cause warnings there.
     if (secret !== null && !fingerprintsFor(service).some((one) => owners.includes(one))) return []
     const prober = new Prober({ tls, clock, ...(secret && { secret }) })

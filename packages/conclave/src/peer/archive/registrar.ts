@@ -1,5 +1,11 @@
 /** Performs the lookups of a peer whose archive is its registry, and keeps the peer's entry there while it searches. */
-import { messageOf, type Event, type Registration, type RegistryUse } from '@conclave/core/internal'
+import {
+  differs,
+  messageOf,
+  type Event,
+  type Registration,
+  type RegistryUse,
+} from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { Registry, type Archive } from '@conclave/storage'
 
@@ -9,6 +15,7 @@ export interface RegistrarParts {
   readonly archive: Archive
   /** The URL, for messages. */
   readonly label: string
+  readonly applicationSchema: string | undefined
   readonly clock: Clock
   readonly own: () => Registration
   /** A random id of this run of the peer. */
@@ -38,16 +45,20 @@ export class Registrar {
 
   /** Answers the effect `consult-registry`. Never rejects. */
   async consult(use: RegistryUse): Promise<Event> {
-    const { clock, label } = this.#parts
+    const { clock, label, applicationSchema } = this.#parts
     const answer = { type: 'registry-consulted', own: this.#parts.own() } as const
     if (use !== 'search') this.#withdraw()
     if (use === 'none') return answer
     try {
       // The read comes first: SeaweedFS creates a missing bucket for a write, so a misspelt name would start empty.
-      const listing = await this.#registry.read(clock.nowMs())
-      if (use === 'search' && clock.nowMs() >= this.#renewAtMs && !this.#isClosed)
-        this.#publish(answer.own)
-      return { ...answer, listing }
+      const { isRefused, ...listing } = await this.#registry.read(clock.nowMs())
+      if (isRefused) this.#withdraw()
+      else if (use === 'search' && clock.nowMs() >= this.#renewAtMs && !this.#isClosed)
+        this.#publish({ ...answer.own, applicationSchema })
+      const entries = listing.entries.filter(
+        (one) => !differs(applicationSchema, one.applicationSchema),
+      )
+      return { ...answer, listing: { ...listing, entries } }
     } catch (error) {
       return { ...answer, failure: `cannot read ${label}: ${messageOf(error)}` }
     }

@@ -10,7 +10,6 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
-import { schemaWarner } from '../../archive/schema-warning.ts'
 import { openArchive } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
@@ -96,7 +95,7 @@ export async function openHere(
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     archive: archive
-      ? archiveHostOf(options, archive, emitWarning, (one) => replacement.prepare(one))
+      ? archiveHostOf(options, archive, (one) => replacement.prepare(one))
       : undefined,
     guests: application?.guests,
   })
@@ -124,13 +123,11 @@ export async function openHere(
 }
 
 function archiveHostOf(
-  { network, archive: location }: PeerOptions,
+  { network }: PeerOptions,
   archive: ArchiveHost['archive'],
-  warn: Warn,
   prepareStore: ArchiveHost['prepareStore'],
 ): ArchiveHost {
   const greet = network === null ? undefined : greeter(network, machineClock)
-  if (location !== null) archive.onHead = schemaWarner(location, warn)
   return { archive, greet, prepareStore }
 }
 

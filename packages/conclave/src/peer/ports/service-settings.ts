@@ -2,6 +2,7 @@
 import type { RequestListener } from 'node:http'
 import { formatAddress } from '@conclave/core/internal'
 import { protocolVersions } from '@conclave/net'
+import { routeOf } from '../../archive/origin.ts'
 import { endpointOf } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
 import { fingerprinter } from '../archive/fingerprints.ts'
@@ -16,6 +17,10 @@ export interface ServiceSettings {
   readonly name: string | null
   /** The bucket and prefix, with the server if one is named. */
   readonly bucket: string | null
+  /** As in a head. Version 0.10.0 tells neither. */
+  readonly route?: string | undefined
+  readonly applicationSchema?: string | undefined
+  /** A process of 0.10.0 fails without these. */
   readonly fingerprints: readonly string[]
   /** The highest version of the peers' protocol. Version 0.10.0 does not say. */
   readonly protocolVersion?: number
@@ -30,6 +35,8 @@ export function settingsOf(options: PeerOptions): ServiceSettings {
     form: formOf(options),
     name: discovery?.name || null,
     bucket: archive && archive.label.replace(/\/+$/, '') + server,
+    route: archive === null ? undefined : routeOf(archive),
+    applicationSchema: archive?.applicationSchema,
     fingerprints: fingerprinter(secrets)(0),
     protocolVersion: protocolVersions.max,
   }

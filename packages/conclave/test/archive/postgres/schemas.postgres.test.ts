@@ -1,4 +1,5 @@
 /** Deployments whose URLs differ only in the schema of their own tables. */
+import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
@@ -11,32 +12,25 @@ import { newOwner, urlOf } from './databases.ts'
 const server = await startPostgres()
 afterAll(() => server.close())
 
-test('a replica or a client with another schema still joins, and warns once', async () => {
+test('a replica, a client or a process in the same folder with another schema stays out', async () => {
   const folder = await mkdtemp(joinPath(tmpdir(), 'conclave-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
-  const schemas: unknown[] = []
-  const note = ({ code, message }: NodeJS.ErrnoException): void => {
-    if (code === 'CONCLAVE_PREFIX_SHARED') schemas.push(/the schema "(\w+)"/.exec(message)?.[1])
-  }
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
-  const [url, secret] = [urlOf(server, await newOwner(server)), 'the secret of this test']
-  const replica = async (schema: string) => {
+  const [url, secret] = [urlOf(server, await newOwner(server)), randomBytes(32).toString('hex')]
+  const replica = async (schema: string, dir: string, timeoutMs?: number) => {
     const [port = 0] = await freePorts(1)
     const ensemble = `${url}?schema=${schema}&conclave.address=127.0.0.1:${port}&conclave.port=${port}`
-    return join({ dir: joinPath(folder, String(port)), ensemble, secret }, '/shop')
+    return join({ dir: joinPath(folder, dir), ensemble, secret, timeoutMs }, '/shop')
   }
-  const client = (schema: string) =>
-    join({ ensemble: `${url}?schema=${schema}`, secret, replica: false }, '/shop')
-
-  await using first = await replica('one')
+  const client = (schema: string, timeoutMs?: number) =>
+    join({ ensemble: `${url}?schema=${schema}`, secret, replica: false, timeoutMs }, '/shop')
+  await using first = await replica('one', 'first')
   await using same = await client('one')
-  await using otherClient = await client('two')
-  await using otherReplica = await replica('three')
-  const numbers: number[] = []
-  for (const app of [first, same, otherClient, otherReplica])
-    numbers.push(await app.counter('invoices').add())
+  const difference = 'the schema "one", while this URL has "two"'
 
-  expect(numbers).toEqual([1, 2, 3, 4])
-  await expect.poll(() => schemas).toEqual(['two', 'three'])
+  await Promise.all([
+    expect(client('two', 5_000)).rejects.toThrow(difference),
+    expect(replica('two', 'second', 5_000)).rejects.toThrow(difference),
+    expect(replica('two', 'first')).rejects.toThrow('the schemas differ'),
+  ])
+  expect([await first.counter('orders').add(), await same.counter('orders').add()]).toEqual([1, 2])
 })

@@ -41,7 +41,7 @@ export async function prepareTarget(
 export async function writeCopy(archive: Archive, move: Move, plan: Plan): Promise<void> {
   if (plan === 'keep') return keepChain(archive, move)
   // A casting vote belongs to one head (U13).
-  const next = { ...move.head, ...marksOf(move), pairing: undefined }
+  const next = { ...withoutRoute(move.head), ...marksOf(move), pairing: undefined }
   const version =
     plan.version === null
       ? await archive.writeHead(next, null)
@@ -80,9 +80,14 @@ async function keepChain(archive: Archive, move: Move): Promise<void> {
     const lead = own.epoch - move.head.epoch
     const owner = lead > 0 || (lead === 0 && !move.head.isClosed) ? own : move.head
     const { chain, uploader, pairing, starts } = own
-    const next = { ...owner, chain, uploader, pairing, starts, ...marksOf(move) }
+    const next = { ...withoutRoute(owner), chain, uploader, pairing, starts, ...marksOf(move) }
     if ((await rewrite(archive, found, next)) !== null) return
   }
+}
+
+/** The command vouches for the copy, so replicas with any URL of it join the running ones (U22). */
+function withoutRoute(head: Head): Head {
+  return { ...head, profile: head.profile && { ...head.profile, route: undefined } }
 }
 
 function marksOf({ head, from }: Move): Pick<Head, 'moves' | 'movedTo' | 'copiedFrom'> {

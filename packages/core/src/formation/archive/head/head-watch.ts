@@ -141,7 +141,7 @@ export class HeadWatch {
     this.head = head
     // A version is certain only from the answer of its first read to the request of its last one.
     this.#countedUpToMs = isCounting ? sentMs : counts ? nowMs : null
-    if (reading.inherited?.isServed === true) this.restartHold()
+    if (reading.withheld?.isServed === true) this.restartHold()
   }
 
   /** Compares only the heads of one run: a change during a stop may be long ago. */

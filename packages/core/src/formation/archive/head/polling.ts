@@ -25,7 +25,6 @@ const passing: readonly ArchiveBlocker['type'][] = [
   'inherited',
   'stray',
   'unreached',
-  'other-secret',
 ]
 
 export class Polling {

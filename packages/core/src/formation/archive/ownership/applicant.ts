@@ -125,7 +125,7 @@ export class Applicant {
   /** The members that an inherited head has named, if they cannot name themselves again (U16). */
   get lockedOut(): readonly Registration[] {
     const { reading } = this.#parts.access
-    return reading?.head && reading.inherited?.isLockedOut === true ? reading.inherited.members : []
+    return reading?.head && reading.withheld?.isLockedOut === true ? reading.withheld.members : []
   }
 
   /** True if this peer's ensemble has never served, and the head no longer has its claim. It has nothing to lose (U6). */

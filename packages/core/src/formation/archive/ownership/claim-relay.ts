@@ -112,15 +112,16 @@ export class ClaimRelay {
     }
     const { reading } = access
     if (!reading?.head || reading.head.claimant === wanted.ensembleId) return
-    const { head, inherited } = reading
+    const { head, withheld } = reading
     if (wanted.origin !== options.origin || !isHeadOf(head, survivor.ensembleId, wanted)) return
+    if (withheld?.cause === 'refused') return
     const data = dataOf(survivor, wanted)
     const terms = { mayRestore: false, mayStartEmpty: false, beginsEnsemble: true }
     if (claim.blockerOf({ data, ensembleId: 0, ...terms }) !== null) return
     // The survivor can add no entry, so only the head leads to it after its recovery.
     const profile = head.profile && {
       ...head.profile,
-      ...(inherited && { members: inherited.members }),
+      ...(withheld && { members: withheld.members }),
     }
     // As this peer's own claim, it would let this peer restore while the survivor reopens.
     const onAnswer = (): void => watch.discardHold()

@@ -7,19 +7,19 @@
  *
  * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and its sessions have expired
  * or are kept (U15); B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
- * B10 a replica without the secret of a living owner lets others go first; B11 a drill never claims; U16 a head that a database has
- * lost or inherited is claimed only after a living owner would have written it.
+ * B11 a drill never claims; U16 a head that a database has
+ * lost or inherited is claimed only after a living owner would have written it; U22 only the service's own replicas claim it.
  */
 import type { EnsembleId } from '../../../ids.ts'
 import type { Random } from '../../../random.ts'
 import type { ArchiveOptions, Head, Seed } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
+import { adoptionOf, differenceWithData, lacksSecretOf } from '../../identity.ts'
 import { recoveredIdOf } from '../../recovery/epochs.ts'
 import { sessionMarginMs } from '../../support/timing.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadWatch } from '../head/head-watch.ts'
 import { assertMayClaim } from '../support/invariants.ts'
-import { otherSecretWarning } from '../support/notices.ts'
 import {
   closedMarkerOf,
   comparableLastOf,
@@ -47,7 +47,6 @@ import {
   headHoldMs,
   overdueMs,
   renewMs,
-  strangerHoldMs,
   strayHoldMs,
   usualSessionMs,
 } from '../support/timing.ts'
@@ -145,9 +144,12 @@ export class Claim {
       return { type: 'foreign', name: head.name, hasData: !data.isPristine }
     const moveBlocker = head && moveBlockerOf(head)
     if (moveBlocker !== null) return moveBlocker
+    const difference = head && differenceWithData(head, options, data)
+    if (difference !== null) return { type: 'differs', difference }
     if (!head?.chain && !mayStartEmpty) return { type: 'nothing-to-restore' }
     if (head === null) return watch.missingMs < this.#doubtMsOf(data) ? { type: 'empty' } : null
-    if (reading.inherited?.isServed === true) return { type: 'copied' }
+    if (reading.withheld?.isServed === true)
+      return { type: 'copied', adoption: adoptionOf(head, options) }
     if (this.isDrill(head, data)) return { type: 'drill' }
     if (isChainNewer(head, data) && !mayRestore) return { type: 'data-is-older' }
     return this.#waitFor(head, claimant)
@@ -162,7 +164,7 @@ export class Claim {
   /** Returns true if the head's owner has another secret, and neither descends from the other, as with production and a copy of it. */
   isOtherBranch(head: Head, { ensembleId, lineage }: OwnData): boolean {
     const isInLine = head.lineage.includes(ensembleId) || lineage.includes(ownerOf(head))
-    return !isInLine && this.#lacksSecretOf(head)
+    return !isInLine && lacksSecretOf(head, this.#parts.options)
   }
 
   #hasOwnClaim({ claimant }: Head, ensembleId: EnsembleId): boolean {
@@ -175,12 +177,10 @@ export class Claim {
   #waitFor(head: Head, claimant: Claimant): ArchiveBlocker | null {
     const { data, ensembleId, yields } = claimant
     const { watch, access } = this.#parts
-    const { unchangedMs, failedAfterMs = 0, ownerSilentMs } = watch.record
+    const { unchangedMs, failedAfterMs = 0 } = watch.record
     const isInherited = access.reading?.head && access.reading.inherited !== undefined
     // An earlier claim may have had the short hold, which counts only with the sessions (U15).
     if (this.#hasOwnClaim(head, ensembleId) && (!isInherited || head.isClosed)) return null
-    if (ownerSilentMs < strangerHoldMs && this.#isStranger(head, data))
-      return { type: 'other-secret' }
     const holdMs = this.#holdMsOf(head, claimant)
     const overMs = unchangedMs - holdMs
     if (overMs < 0) return occupantOf(head)
@@ -207,25 +207,14 @@ export class Claim {
   }
 
   /**
-   * Returns how long a head that is missing or inherited must stay so. A database may have forgotten an owner that serves.
+   * Returns how long a head that is missing or inherited must stay so. A database may have forgotten an owner that serves, and a bucket may have been emptied.
    * That writes again within a renewal. But if it cannot, a member must outwait its lease (U1).
    */
   #doubtMsOf({ isPristine, sessionMs = 0 }: OwnData): number {
-    const { isDatabase, isRegistry } = this.#parts.options
-    if (!isDatabase || !isRegistry) return 0
-    return isPristine ? overdueMs : claimAfterMs + Math.max(usualSessionMs, sessionMs)
-  }
-
-  /** Returns true if this peer has seen the owner alive, and has neither its data nor one of its secrets. */
-  #isStranger(head: Head, data: OwnData): boolean {
-    const { hasSeenOwnerAlive } = this.#parts.watch
-    return hasSeenOwnerAlive && !data.lineage.includes(ownerOf(head)) && this.#lacksSecretOf(head)
-  }
-
-  #lacksSecretOf(head: Head): boolean {
-    const owners = profileOf(head)?.fingerprints ?? []
-    if (owners.length === 0) return false
-    return !this.#parts.options.fingerprintsFor(head.service).some((one) => owners.includes(one))
+    const { isDatabase, isFolder, isRegistry } = this.#parts.options
+    if (isFolder || !isRegistry) return 0
+    if (isPristine) return overdueMs
+    return isDatabase ? claimAfterMs + Math.max(usualSessionMs, sessionMs) : 0
   }
 
   /**
@@ -292,7 +281,7 @@ export class Claim {
       const restorer = hostname === undefined ? undefined : { ensembleId, hostname }
       access.write({ ...head, claimant: ensembleId, restorer })
     } else if (preparedMs < Infinity) {
-      if (!this.#hasReopened && nowMs >= readyMs) this.#reopen(head, data)
+      if (!this.#hasReopened && nowMs >= readyMs) this.#reopen(data)
     } else if (this.#preparing === null && nowMs >= restore.nextMs) {
       const { service, generation, chain } = head
       const closedAt = chain?.end.last ?? null
@@ -315,12 +304,9 @@ export class Claim {
     return this.restoreBlocker ?? { type: 'restoring' }
   }
 
-  #reopen(head: Head, { isPristine }: OwnData): void {
-    const { state, options } = this.#parts
+  #reopen({ isPristine }: OwnData): void {
+    const { state } = this.#parts
     this.#hasReopened = true
-    // Unlike a bucket, a database is often shared without a thought of the prefix.
-    if (options.isDatabase && isPristine && this.#lacksSecretOf(head))
-      state.outbox.add(otherSecretWarning(options.label))
     state.outbox.add({ type: 'reopen', reopening: { type: 'restore', hasData: !isPristine } })
   }
 }

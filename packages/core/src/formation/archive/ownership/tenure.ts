@@ -567,6 +567,7 @@ export class Tenure {
       ...(graceMs > 0 && { graceMs }),
       fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
       applicationSchema: options.applicationSchema,
+      route: options.route,
       ...(options.isRegistry && { leader: state.options.formation?.directoryId }),
       ...(options.isDatabase && { origin: options.origin }),
       members: state.options.formation && roster.members,

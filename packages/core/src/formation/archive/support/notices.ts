@@ -22,11 +22,6 @@ export function takenPrefixWarning(label: string): Warning {
   return { type: 'warn', code: 'CONCLAVE_PREFIX_TAKEN', message }
 }
 
-export function copiedPrefixWarning(label: string): Warning {
-  const message = `this replica has joined a running service that does not write to ${label}. If that is a copy of its shared storage, this replica reads and changes the data of the original service. To work on the copy instead, stop this replica, run \`conclave backups export\` on the copy, \`conclave restore\` that file into an empty directory, and start it as standalone, without the option backup. If you are moving the service to this URL, or replacing credentials that no longer work, finish the rollout`
-  return { type: 'warn', code: 'CONCLAVE_PREFIX_COPIED', message }
-}
-
 export function epochsWarning(epoch: number): Warning {
   const message = `this service has used half of its epochs, and cannot elect a leader after the last one. It is at ${String(epoch)} of ${String(maxEpoch)}. End any crash loop, because each takeover skips epochs. Then stop the writers, run \`conclave dump\`, and \`conclave load\` the result into a service with a new prefix and empty directories, without minToken. Its fencing tokens are lower, so reset those that a database has stored`
   return { type: 'warn', code: 'CONCLAVE_EPOCHS_LOW', message }
@@ -40,9 +35,4 @@ export function emptiedTableWarning(label: string): Warning {
 export function foreignDumpWarning(label: string, keptAs: string): Warning {
   const message = `a dump of another service has replaced the table of this one, which continues with its own data, and uploads that to ${label} again. The data of the dump stays in the table. To use it instead, stop all replicas, and start them on empty directories with conclave.prefix=${keptAs} in the URL. To avoid this pause, make the dump with --exclude-schema=conclave`
   return { type: 'warn', code: 'CONCLAVE_TABLE_REPLACED', message }
-}
-
-export function otherSecretWarning(label: string): Warning {
-  const message = `this replica continues with the data of a service that had another secret. That is right after a change of the secret, and on a copy for staging. Otherwise two services use ${label}: stop this one, give it its own conclave.prefix in the URL, and start it on an empty directory`
-  return { type: 'warn', code: 'CONCLAVE_PREFIX_SHARED', message }
 }

@@ -1,13 +1,17 @@
 /** Why the archive keeps an ensemble from starting or serving, as data, and as sentences for the status. */
 import type { Reason, RoutineStep } from '../../../step/reason.ts'
+import type { Difference } from '../../identity.ts'
+import { describeCopy, describeDifference, describeMove } from '../../support/identity-reasons.ts'
 
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }
   | { readonly type: 'failing' | 'stopped'; readonly failure: string }
   | { readonly type: 'head-missing' | 'in-use' | 'data-is-older' | 'nothing-to-restore' }
   | { readonly type: 'claimed'; readonly hostname: string | null }
-  | { readonly type: 'empty' | 'inherited' | 'copied' }
-  | { readonly type: 'no-replacement' | 'other-secret' | 'drill' }
+  | { readonly type: 'empty' | 'inherited' }
+  | { readonly type: 'copied'; readonly adoption: string }
+  | { readonly type: 'differs'; readonly difference: Difference }
+  | { readonly type: 'no-replacement' | 'drill' }
   | { readonly type: 'leader-stopped' | 'stray' | 'unreached' }
   | { readonly type: 'moved'; readonly to: string }
   | { readonly type: 'incomplete'; readonly from: string }
@@ -58,9 +62,11 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'inherited':
       return `${label} has been restarted, restored or copied, so this replica is waiting, in case a running service writes to it. That takes 12 s, or at most 30`
     case 'copied':
-      return `${label} has been restarted, restored or copied, and the replicas that it names still serve with this secret. For a copy, use another SECRET. For a move, or another address of the same database, add conclave.movedTo=${/\/\/([^?]*)/.exec(label)?.[1] ?? 'HOST/DATABASE'} to the URL. After a restart, this ends by itself`
+      return describeCopy(label, blocker.adoption)
+    case 'differs':
+      return describeDifference(blocker.difference, label)
     case 'moved':
-      return `cannot continue at ${label}, because it has been moved to ${blocker.to}: give the replicas that URL. To come back, run \`conclave backups move\` from that URL to this one`
+      return describeMove(label, blocker.to)
     case 'incomplete':
       return `${label} is a copy of ${blocker.from}, which may have later writes, so this replica waits to join the running service. If that has ended, run \`conclave backups move\` again`
     case 'claimed': {
@@ -74,8 +80,6 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
       return `${label} is empty, and bootstrap is false`
     case 'no-replacement':
       return `${label} cannot replace the corrupt store, because it has no data of that ensemble: check the prefix. To continue with whatever it has, start on an empty directory`
-    case 'other-secret':
-      return `another ensemble uses ${label}, or has done so lately, and has another secret. Its replicas go first: this one continues five minutes after its last write. If this is not that service, give it its own prefix`
     case 'drill':
       return `this data was restored from a file, and another ensemble uses ${label}, or has done so since. To test the file, start it standalone and without the option backup. To replace the data of that service, run \`conclave backups restore\``
     case 'foreign': {

@@ -24,8 +24,6 @@ export const strayHoldMs = 60_000
 export const maxClockJumpMs = 1_000
 /** The least time between two writes of the head for new members or for saves. R2 and Google allow one write a second to a key. */
 export const headGapMs = 1_100
-/** How long after the owner's last write a replica without its secret lets others go first. It outlasts a usual deploy. */
-export const strangerHoldMs = 300_000
 /** The interval at which a peer that waits reads the head, and after which a leader that waits repeats a request. */
 export const pollMs = 2_000
 /** The delay after a failure while the ensemble serves. */
@@ -36,8 +34,6 @@ export const foreignPollMs = 60_000
 export const checkChainMs = 120_000
 /** How long the last leader waits for that check before it stops. */
 export const lastCheckMs = 1_000
-/** The delays before each read in which a new follower looks for itself in the head. The second outlasts a renewal that hangs. */
-export const copyCheckDelaysMs = [3_000, leaseMs]
 /** A peer that has not read the head for this long was paused, and begins its hold again. */
 export const maxPollGapMs = 15_000
 /** Requests that fail for this long are an outage, which resets a hold. */
