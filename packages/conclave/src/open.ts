@@ -43,14 +43,12 @@ export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
   return withCaller(openWith(options))
 }
 
-/** Throws `BAD_OPTION` for a standalone peer in production that looks accidental, as after a variable has not reached the process. */
-export function refuseIfAlone(
-  { network, archive }: PeerOptions,
-  { id }: OpenOptions | ReplicaOptions,
-): void {
+/** Checks the options. Also refuses a standalone peer in production that looks accidental, as after a variable has not reached the process. */
+export function resolveForOpening(options: OpenOptions | ReplicaOptions): PeerOptions {
+  const resolved = resolveOptions(options)
   // With a backup, a second machine waits for this one, and does not run beside it.
-  const isAlone = network === null && id === undefined && archive === null
-  if (!isAlone || env['NODE_ENV'] !== 'production') return
+  const isAlone = resolved.network === null && options.id === undefined && resolved.archive === null
+  if (!isAlone || env['NODE_ENV'] !== 'production') return resolved
   const advice =
     'NODE_ENV is production, where each machine would have its own locks, and run every job. Give ENSEMBLE the URL of your database or bucket, or pass id: 1 if there is only this machine'
   throw badOption('ensemble', 'standalone', advice)
@@ -78,8 +76,7 @@ export async function openWith(
   options: OpenOptions | ReplicaOptions,
   sharing?: { readonly readyThread: Worker | undefined },
 ): Promise<Peer> {
-  const resolved = resolveOptions(options)
-  refuseIfAlone(resolved, options)
+  const resolved = resolveForOpening(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir } = resolved
   if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)

@@ -148,15 +148,8 @@ export async function startPeer<S extends Store<Replica>>(
       reopen: dependencies.reopen,
     })
     const openReader = () => driver.snapshot.openReader()
-    const archive =
-      settings.archive &&
-      archiveWork(options, dependencies, {
-        options: settings.archive,
-        core,
-        log,
-        openReader,
-        registrar,
-      })
+    const parts = { core, log, openReader, registrar }
+    const archive = archiveWork(options, settings.archive, dependencies, parts)
     const outages = outageWatch(options, dependencies, backend, archive)
     const closeStore = (): Promise<void> => store.close()
     backend.start({ driver, core, transport, relay, hostname, outages, closeStore })
@@ -299,13 +292,14 @@ function registrarOf(
 
 function archiveWork(
   { archive: location, members }: PeerOptions,
+  options: ArchiveOptions | undefined,
   { archive: host, clock, entropy, warn = () => undefined }: Dependencies,
-  parts: Pick<ArchiveParts, 'options' | 'core' | 'log' | 'openReader' | 'registrar'>,
+  parts: Pick<ArchiveParts, 'core' | 'log' | 'openReader' | 'registrar'>,
 ): ArchiveWork | undefined {
-  if (location === null || host === undefined) return undefined
+  if (location === null || options === undefined || host === undefined) return undefined
   const newMember = (): Member =>
     members[0] ?? { id: 1, role: 'voter', directoryId: newDirectoryId(entropy) }
-  return new ArchiveWork({ ...parts, ...host, location, clock, newMember, warn })
+  return new ArchiveWork({ ...parts, ...host, location, options, clock, newMember, warn })
 }
 
 function outageWatch(

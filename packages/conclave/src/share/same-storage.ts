@@ -21,7 +21,7 @@ export function doubtAboutStorage(
       { route: routeOf(location) },
       location.place.type === 'postgres',
     )
-    for (; ; await sleep(pollMs)) {
+    for (;;) {
       const reading = check.screen(await archive.readHead())
       if (reading.head === null) return 'no service has begun at the URL of this process'
       const { head, withheld } = reading
@@ -31,6 +31,7 @@ export function doubtAboutStorage(
       if (withheld === undefined) return undefined
       if (machineClock.nowMs() >= untilMs)
         return 'that peer does not write to the URL of this process, which may be a copy'
+      await sleep(pollMs)
     }
   })
 }

@@ -16,11 +16,10 @@ import {
   onAbort,
   warn,
 } from '@conclave/runtime'
-import { refuseIfAlone } from '../open.ts'
+import { resolveForOpening } from '../open.ts'
 import {
   hasDeparture,
   resolveCall,
-  resolveOptions,
   type OpenOptions,
   type ReplicaOptions,
   type PeerOptions,
@@ -69,10 +68,9 @@ export async function shareBy(
   options: OpenOptions | ReplicaOptions,
   due: Promise<void> | undefined,
 ): Promise<SharedPeer> {
-  const resolved = resolveOptions(options)
+  const resolved = resolveForOpening(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
-  refuseIfAlone(resolved, options)
   const what = `share ${dir}`
   const early = cancelledBefore(call)
   if (early !== undefined) {

@@ -25,7 +25,7 @@ async function running() {
   const outcomeOf = (change: Partial<ReplicaOptions>): Promise<string> =>
     share({ ...options, ...change }).then(
       (peer) => peer.close().then(() => 'accepted'),
-      ({ code, message }: NodeJS.ErrnoException) => `${String(code)}: ${message}`,
+      (error: unknown) => `${String((error as NodeJS.ErrnoException).code)}: ${String(error)}`,
     )
   return { url, outcomeOf }
 }
