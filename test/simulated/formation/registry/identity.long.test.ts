@@ -75,7 +75,7 @@ describe('a replica with another secret', () => {
 describe('a replica with another schema', () => {
   const preview = { discover: `${database}&schema=preview` }
 
-  test('does not join', async () => {
+  test('does not join, and is told both schemas', async () => {
     const { world, service, pods } = await onDatabase(1, inDatabase)
     const added = await service.add(preview)
     await world.advance(10_000)

@@ -16,7 +16,7 @@ const bugs = [
     rule,
     ' || differenceOf(head, this.#own) !== null',
     '',
-    'another schema does not join',
+    'is told both schemas',
   ],
   ['a former URL joins', rule, 'head.movedTo !== undefined || ', '', 'the former URL'],
   [

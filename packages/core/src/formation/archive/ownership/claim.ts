@@ -8,7 +8,7 @@
  * Invariants: B3 a head is claimed only if it is missing or closed, or has not changed for the hold, and its sessions have expired
  * or are kept (U15); B5 nobody starts empty beside a chain; B8 only a chain of its own service replaces a corrupt store;
  * B11 a drill never claims; U16 a head that a database has
- * lost or inherited is claimed only after a living owner would have written it; U22 only the service's own replicas claim it.
+ * lost or inherited is claimed only after a living owner would have written it; B10, U22 only the service's own replicas claim it.
  */
 import type { EnsembleId } from '../../../ids.ts'
 import type { Random } from '../../../random.ts'
