@@ -73,17 +73,12 @@ test('a leader completes the copy, and a rollback then waits for a move back', a
   await create(joined, '/after')
   await expect.poll(async () => (await headAt(next))?.copiedFrom, patience).toBeUndefined()
 
-  // The former head no longer names a member, so the rollback needs the current ones.
-  const { head, version } = (await archiveAt(former).readHead()) as never
-  const { profile } = (await headAt(next))!
-  await archiveAt(former).writeHead({ ...(head as object), profile } as never, version)
   const rolledBack = await start(former)
-  await rolledBack.ready()
-  await joined.close()
   await expectWait(rolledBack, `has been moved to ${next}`)
-  await moveBackup(next, former)
+  await moveRunning(joined, next, former)
 
   await rolledBack.ready()
+  await joined.close()
   await create(rolledBack, '/back')
   expect(await namesAt(rolledBack)).toEqual(['after', 'back', 'before', 'during'])
 }, 120_000)

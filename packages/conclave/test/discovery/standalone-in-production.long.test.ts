@@ -4,21 +4,24 @@ import { open, share } from 'conclave'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from '../workspace.ts'
 
-test.each([open, share])('$name refuses it without an id or a backup', async (start) => {
-  onTestFinished(() => void vi.unstubAllEnvs())
-  const startIn = async (mode: string, more: object = {}): Promise<void> => {
-    vi.stubEnv('NODE_ENV', mode)
-    const dir = await temporaryFolder()
-    await (await start({ dir, ensemble: 'standalone', thread: 'inline', ...more })).close()
-  }
+test.each(Object.entries({ open, share }))(
+  '%s refuses it without an id or a backup',
+  async (_, start) => {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const startIn = async (mode: string, more: object = {}): Promise<void> => {
+      vi.stubEnv('NODE_ENV', mode)
+      const dir = await temporaryFolder()
+      await (await start({ dir, ensemble: 'standalone', thread: 'inline', ...more })).close()
+    }
 
-  await startIn('development')
-  await startIn('production', { id: 1 })
-  await startIn('production', { backup: pathToFileURL(await temporaryFolder()).href })
-  for (const backup of [undefined, '', ' ']) {
-    await expect(startIn('production', { backup })).rejects.toMatchObject({
-      code: 'BAD_OPTION',
-      message: expect.stringMatching(/run every job.*ENSEMBLE.*id: 1/) as unknown,
-    })
-  }
-})
+    await startIn('development')
+    await startIn('production', { id: 1 })
+    await startIn('production', { backup: pathToFileURL(await temporaryFolder()).href })
+    for (const backup of [undefined, '', ' ']) {
+      await expect(startIn('production', { backup })).rejects.toMatchObject({
+        code: 'BAD_OPTION',
+        message: expect.stringMatching(/run every job.*ENSEMBLE.*id: 1/) as unknown,
+      })
+    }
+  },
+)

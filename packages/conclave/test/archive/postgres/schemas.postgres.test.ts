@@ -19,7 +19,7 @@ test('a replica, a client or a process in the same folder with another schema st
   const replica = async (schema: string, dir: string, timeoutMs?: number) => {
     const [port = 0] = await freePorts(1)
     const ensemble = `${url}?schema=${schema}&conclave.address=127.0.0.1:${port}&conclave.port=${port}`
-    return join({ dir: joinPath(folder, dir), ensemble, secret, timeoutMs }, '/shop')
+    return join({ dir: joinPath(folder, dir), ensemble, secret }, '/shop', { timeoutMs })
   }
   const client = (schema: string, timeoutMs?: number) =>
     join({ ensemble: `${url}?schema=${schema}`, secret, replica: false, timeoutMs }, '/shop')
