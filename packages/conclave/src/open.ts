@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
-import { badOption, declareMemoryLimit, machineClock, withCaller, warn } from '@conclave/runtime'
+import { badOption, declareMemoryLimit, machineClock, withCaller } from '@conclave/runtime'
 import {
   cancelledBefore,
   cancellationError,

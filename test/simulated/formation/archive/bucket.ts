@@ -27,8 +27,8 @@ export class Bucket {
   readonly place = new MemoryObjectStore()
   /** Stands for the URL with which a pod starts. `copy` leads to the result of `makeCopy`, which no hook watches, and all others to `place`. */
   originOf: (pod: Pod) => string = () => 'bucket'
-  /** The user in that URL. */
-  userOf: (pod: Pod) => string = () => ''
+  /** Unlike the origin, this has the user of a database, and lacks the profile of a cloud. */
+  routeOf = (pod: Pod): string => this.originOf(pod)
   /** Behind proxies, one URL can lead to either. */
   usesCopy = (pod: Pod): boolean => this.originOf(pod) === 'copy'
   /** The longest time that a request takes to arrive, and its answer to return. */

@@ -272,6 +272,7 @@ describe('U19: a survivor that cannot log in', () => {
     logins.blocked.set(other, 'hangs')
     deployment.bucket.makeCopy()
     deployment.bucket.originOf = () => 'copy'
+    deployment.bucket.routeOf = () => 'bucket'
     service.lose(leader)
     await service.add()
 
@@ -356,6 +357,8 @@ describe('U16: after a new password and a restart of the database', () => {
     logins.blocked.set(other, 'refuses')
     deployment.bucket.makeCopy()
     deployment.bucket.originOf = () => 'copy'
+    // By another route, the new replica would never meet the survivor.
+    deployment.bucket.routeOf = () => 'bucket'
     service.lose(leader)
     await service.add()
     await world.advance(45_000)

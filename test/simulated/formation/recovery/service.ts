@@ -237,7 +237,7 @@ export class Service {
       archive: this.bucket && {
         archive: archiveIn(this.bucket.connect(pod), given),
         origin: this.bucket.originOf(pod),
-        route: this.bucket.originOf(pod) + this.bucket.userOf(pod),
+        route: this.bucket.routeOf(pod),
         greet: async (_, members) =>
           this.running
             .filter(({ replica }) => !this.world.isCutOff(replica, pod.replica))

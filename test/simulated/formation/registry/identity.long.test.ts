@@ -125,7 +125,7 @@ describe('a replica by another route', () => {
     const deployment = await onDatabase(1)
     const { world, service, bucket, pods } = deployment
     await create(pods[0]!, '/invoice')
-    bucket.userOf = (pod) => (pods.includes(pod) ? '' : 'next')
+    bucket.routeOf = (pod) => (pods.includes(pod) ? 'bucket' : 'another user')
     deployment.denyBucket(pods, 'refuses')
     deployment.goBack()
     const added = await service.add()
