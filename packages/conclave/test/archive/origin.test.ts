@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { archiveOption } from '../../src/archive/url/archive-options.ts'
-import { originOf } from '../../src/archive/origin.ts'
+import { originOf, routeOf } from '../../src/archive/origin.ts'
 
 const origin = (url: string, env = {}): string => originOf(archiveOption(url)!, env)
 
@@ -20,4 +20,15 @@ test('U13: a copy has another origin, also under the same name on another server
 
 test('another retention is the same origin', () => {
   expect(origin('s3://bucket/shop?keepDays=7')).toBe(origin('s3://bucket/shop'))
+})
+
+test('a route ignores what cannot lead to other data, and has the user of a database', () => {
+  const routeAt = (url: string, env = {}): string => routeOf(archiveOption(url)!, env)
+  const [bucket, database] = [routeAt('s3://b/shop'), routeAt('postgres://a:one@db/shop')]
+
+  expect(routeAt('s3://b/shop/?region=eu-west-1&keepDays=7', { AWS_PROFILE: 'ops' })).toBe(bucket)
+  expect(routeAt('postgres://a:two@db:5432/shop?sslmode=require')).toBe(database)
+  expect(routeAt('s3://b/staging')).not.toBe(bucket)
+  expect(routeAt('s3://b/shop', { AWS_ENDPOINT_URL: 'http://minio:9000' })).not.toBe(bucket)
+  expect(routeAt('postgres://b:one@db/shop')).not.toBe(database)
 })
