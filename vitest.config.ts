@@ -133,7 +133,7 @@ const deferred = [
   'packages/storage/test/snapshot/{level-rebuild,missing-addon,received-snapshot,snapshot-transfer,split-keys}',
   'packages/storage/test/snapshot/thread-reader',
   'packages/storage/test/store/{reader-thread,replaced-store,store-install,store-rot}',
-  'test/compat/released/{released-bucket,shared-work,socket-io,stores}',
+  'test/compat/released/{released-bucket,secret,shared-work,socket-io,stores}',
   'test/package/adapters/{local-sessions,socket-io-recovery}',
   'test/package/examples/{fastify-service,security,sessions}',
   'test/package/examples/recipes/rate-limit-stores',

@@ -1,5 +1,5 @@
 /**
- * A process of direct.ts. A replica sends and receives numbered messages in each of several ways. With the role `browser`,
+ * A process of direct.ts and encryption.ts. A replica sends and receives numbered messages in each of several ways. With the role `browser`,
  * it is the Socket.IO client that receives the broadcasts.
  */
 import { once } from 'node:events'
@@ -14,6 +14,7 @@ import { Server, type ServerOptions } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 import { answerRequests, tell } from '../test/support/processes/ipc.ts'
 import { nowMs, sleep } from '../test/support/processes/waiting.ts'
+import { callFor } from './by-turns.ts'
 
 export type Way = 'direct' | 'logged' | 'redis' | 'io-direct' | 'io-logged' | 'io-redis'
 
@@ -46,8 +47,11 @@ function receiver(confirm: () => unknown): (message: Message) => void {
   }
 }
 
-async function startReplica(given: ReplicaOptions): Promise<void> {
-  const app = await join(given, '/bench', { onWait: () => undefined })
+const app = options && (await join(options, '/bench', { onWait: () => undefined }))
+const map = app?.map<string>('writes')
+
+async function startReplica(): Promise<void> {
+  if (app === undefined) return
   for (const way of ['direct', 'logged'] as const) {
     const channels =
       way === 'direct' ? app.channels<Message>(way, { direct: true }) : app.channels<Message>(way)
@@ -87,6 +91,24 @@ const answers = {
   cpuMs() {
     const { user, system } = process.cpuUsage()
     return (user + system) / 1_000
+  },
+  voterCount: () => app?.peer.status().peer.members.filter((one) => one.role === 'voter').length,
+  /** Writes one value after the other, and returns the time of each. */
+  async writeTimes(ms: number) {
+    const timesMs: number[] = []
+    await callFor(ms, 1, async () => {
+      const startMs = nowMs()
+      await map?.set(role, text)
+      timesMs.push(nowMs() - startMs)
+    })
+    return timesMs
+  },
+  async writeRate({ ms, callerCount }: { ms: number; callerCount: number }) {
+    const startMs = nowMs()
+    const count = await callFor(ms, callerCount, async (caller) =>
+      map?.set(`${role}-${caller}`, text),
+    )
+    return (count * 1_000) / (nowMs() - startMs)
   },
   /** Returns the latencies since the last call, once there are `count`. */
   async latencies(count: number) {
@@ -134,6 +156,6 @@ const answers = {
 
 export type Request = readonly [name: keyof typeof answers, argument?: unknown]
 
-if (options !== undefined) await startReplica(options)
+await startReplica()
 answerRequests(([name, argument]: Request) => answers[name](argument as never))
 tell('ready')

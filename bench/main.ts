@@ -13,6 +13,10 @@ await runNamed('bench', {
   registry: ['bench/registry.ts', 'replicas whose ensemble is a bucket'],
   reads: ['bench/reads.ts', 'linearizable reads, and what their leases cost the writes'],
   writes: ['bench/writes.ts', 'writes and locks on PostgreSQL, beside one UPSERT each'],
+  encryption: [
+    'bench/encryption.ts',
+    'what the TLS of the secret costs writes and direct messages',
+  ],
   binding: ['bench/binding.ts', "what binding a callback's writes costs locks and routes"],
   sessions: ['bench/sessions.ts', 'local reads of sessions, and the memory of a quiet replica'],
   pair: ['bench/pair.ts', 'the pauses of two replicas'],

@@ -78,7 +78,7 @@ function discoveryLines({
 
 function protectionOf({ tls, secret }: ServeOptions): string {
   if (tls !== undefined) return 'TLS with certificates'
-  return secret === undefined ? 'not protected' : 'a shared secret'
+  return secret === undefined ? 'not protected' : 'TLS with a shared secret'
 }
 
 /** Formats a host for `host:port`, with IPv6 addresses in brackets. */

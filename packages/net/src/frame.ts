@@ -24,6 +24,7 @@ export const frameTypes = {
   welcome: 4,
   refusal: 5,
   announcement: 6,
+  'start-tls': 7,
   liveness: 16,
   control: 17,
   page: 18,
@@ -240,7 +241,7 @@ export class FrameSplitter {
       throw new ProtocolError(
         'FRAME_CORRUPT',
         `the CRC-32 of a ${name} frame of ${String(body.length)} bytes does not match: it was ` +
-          'corrupted in transit; check the network, or use TLS',
+          'corrupted in transit; check the network',
       )
     }
     this.#start += frameHeaderBytes + body.length

@@ -42,6 +42,8 @@ export const refusalCodes = {
   NO_DISCOVERY: 17,
   /** The peer has `maxClients` clients. */
   TOO_MANY_CLIENTS: 18,
+  /** The secret was proved, but TLS with its certificate has failed. */
+  ENCRYPTION_FAILED: 19,
   /** A reason that only a later version knows. */
   UNKNOWN_REASON: 255,
 } as const
@@ -69,7 +71,7 @@ export interface RefusalFacts {
   readonly answeredBy?: PeerId
   /** For `WRONG_PEER`: the peer that the other side meant to reach when it dialled us. */
   readonly takenFor?: PeerId
-  /** For `UNREACHABLE`: the system's error code, such as `ECONNREFUSED`. */
+  /** For `UNREACHABLE` and `ENCRYPTION_FAILED`: the system's error code, such as `ECONNREFUSED`. */
   readonly systemError?: string
 }
 
@@ -99,6 +101,8 @@ const nameHost =
   'have it issued for the host that `ensemble` lists for this peer (with discovery: for that name, or `tls.servername`), or turn `tls.hostnameVerification` off'
 const learnsMembers = 'this ends once both know the current members'
 const moreReplicas = 'run more replicas, or call join() only once in each process'
+const unchangedBytes =
+  'check that no proxy or firewall changes the bytes between the two, and that both runtimes allow TLS 1.3 with Ed25519'
 const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {
@@ -148,6 +152,8 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
       return [`${them} uses discovery, we have a list of members`, sameForm]
     case 'TOO_MANY_CLIENTS':
       return [`${them} was refused: this peer has reached its limit of clients`, moreReplicas]
+    case 'ENCRYPTION_FAILED':
+      return [`${them} and we could not encrypt the connection${causeOf(facts)}`, unchangedBytes]
     case 'UNKNOWN_REASON':
       return [`${them} was refused`, 'run the same version on all peers']
   }
@@ -210,6 +216,8 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
       return [`${them} has a list of members, we use discovery`, sameForm]
     case 'TOO_MANY_CLIENTS':
       return [`${them} refused us: it has reached its limit of clients`, moreReplicas]
+    case 'ENCRYPTION_FAILED':
+      return [`${them} refused us: the connection could not be encrypted`, unchangedBytes]
     case 'UNREACHABLE':
     case 'UNKNOWN_REASON':
       return [
@@ -217,6 +225,10 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
         'run the same version on all peers',
       ]
   }
+}
+
+function causeOf({ systemError }: RefusalFacts): string {
+  return systemError === undefined ? '' : ` (${systemError})`
 }
 
 function unreachable({ systemError = 'no answer' }: RefusalFacts, them: string): [string, string] {

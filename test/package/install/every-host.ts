@@ -12,12 +12,13 @@ import { checkDrain } from './drain.ts'
 import { checkExit } from './exit.ts'
 import { checkHosts, hostsWithNest11 } from './hosts.ts'
 import { Project, run } from './project.ts'
+import { checkRecording } from './recording.ts'
 import { checkReportJob } from './report-job.ts'
 import { checkOnWindows } from './windows.ts'
 
 type Check = (project: Project) => Promise<void>
 
-/** The README's first example, a drain and a crash, on a runtime of the npm registry. `command` starts with a path in its package. */
+/** The README's first example, a drain, a crash and a recording of the traffic, on a runtime of the npm registry. `command` starts with a path in its package. */
 function onRuntime(runtime: string, [path = '', ...flags]: readonly string[]): Check {
   return async (project) => {
     await project.install([`runtime@npm:${runtime}`])
@@ -25,6 +26,7 @@ function onRuntime(runtime: string, [path = '', ...flags]: readonly string[]): C
     await checkReportJob(project, command)
     await checkDrain(project, command)
     await checkExit(project, command)
+    await checkRecording(project, command)
   }
 }
 

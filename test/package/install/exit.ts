@@ -1,4 +1,4 @@
-/** A process on another runtime ends by an uncaught error, and must upload its last write first. */
+/** A process on another runtime ends by an uncaught error, and the bucket must have its last write. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync } from 'node:fs'
@@ -32,7 +32,8 @@ export async function checkExit(project: Project, command: readonly string[]): P
     assert.deepEqual(ended, [1, null], printed)
     assert.match(printed, /a bug of the shop/)
     const archive = new Archive(new FolderObjectStore(join(folder, 'bucket')), () => 1)
-    const { replica } = await loadCurrent(archive, (await archive.readHead()).head!)
+    const { head } = await archive.withTail(await archive.readHead())
+    const { replica } = await loadCurrent(archive, head!)
     assert.ok(replica.tree.get('/last'), `the bucket lacks the last write before the ${name}`)
   }
 }

@@ -18,6 +18,7 @@ import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.t
 import { checkTypes, typeScripts } from './declarations.ts'
 import { checkKeyvSuite } from './keyv-suite.ts'
 import { asCommonJs, Project, run } from './project.ts'
+import { checkRecording } from './recording.ts'
 import { checkReportJob } from './report-job.ts'
 import { checkStacks } from './stacks.ts'
 import { checkWithoutSdk } from './without-sdk.ts'
@@ -128,6 +129,8 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   say('tarball: every entry loads, and works with the newest hosts')
   await checkStacks(project, nodes[0] ?? '')
   say('tarball: stacks show the caller, and files that exist')
+  await checkRecording(project, [join(nodes[0] ?? '', 'node')])
+  say('tarball: encrypts all traffic with only a secret')
   await checkWithoutSdk(project)
   say("tarball: did all that without AWS' SDK, which only s3:// asks for")
 }

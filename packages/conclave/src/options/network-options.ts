@@ -14,7 +14,7 @@ import {
 import { certificateNames, type AddressSource, type Discovery } from './discovery-options.ts'
 import type { ListedMember } from './member-options.ts'
 import { linkTlsOption } from './tls-options.ts'
-import { checkSecret } from './weak-credentials.ts'
+import { checkWhitespace, refuseWeakSecrets } from './weak-credentials.ts'
 
 export interface NetworkOptions extends Protection {
   /** With discovery, a missing host or port is derived from the discovered addresses: see `listenCandidates`. */
@@ -26,7 +26,7 @@ export interface NetworkOptions extends Protection {
 export interface Protection {
   /** `null` only on loopback, with `tls`, or when `insecure` says so. */
   readonly secret: readonly Uint8Array[] | null
-  /** `null` for links without encryption. */
+  /** `null` leaves encryption to the secret. */
   readonly tls: PeerTls | null
   readonly insecure: boolean
 }
@@ -122,8 +122,8 @@ export function protectionOption(bag: Bag, source: AddressSource | null): Protec
 }
 
 /**
- * Throws `BAD_OPTION` if other machines could connect, and none of `secret`, `tls` and `insecure` is set. Ignores
- * members with a wildcard address, which check their own listen address. Also warns of a weak secret.
+ * Throws `BAD_OPTION` if other machines could connect, without a strong `secret`, `tls` or `insecure`. Ignores
+ * members with a wildcard address, which check their own listen address.
  */
 export function refuseExposure(
   { listen, secret, tls, insecure }: NetworkOptions,
@@ -132,9 +132,10 @@ export function refuseExposure(
   const hosts = places.flatMap(({ address }) => (address === undefined ? [] : [address.host]))
   const reached = [...hosts.filter((host) => !isWildcard(host)), listen.host ?? []].flat()
   const exposed = reached.find((host) => !isLoopback(host))
-  for (const one of secret ?? []) checkSecret(one, exposed !== undefined && tls === null)
-  if (secret !== null || tls !== null || exposed === undefined || insecure) return
+  for (const one of secret ?? []) checkWhitespace(one)
+  if (tls !== null || exposed === undefined || insecure) return
   const what = exposed === anyHost ? 'this peer' : exposed
+  if (secret !== null) return refuseWeakSecrets(secret, what)
   throw new CoordinationError(
     'BAD_OPTION',
     `option secret is missing, but other machines can reach ${what}: give every peer the same secret, or use tls, or pass insecure: true on a private network`,

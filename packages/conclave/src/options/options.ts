@@ -59,12 +59,12 @@ export interface OpenOptions extends Call {
    */
   readonly ensemble: 'standalone' | readonly EnsembleMember[]
   /**
-   * A secret that all peers of the ensemble share, such as 32 random bytes. Peers on different machines need it, or
-   * `tls`. A peer accepts each secret in a list: use a list to rotate the secret. A standalone peer ignores it.
+   * A secret that all peers of the ensemble share, such as 32 random bytes. It authenticates and encrypts their connections.
+   * Peers on different machines need `tls`, or a secret of at least 16 bytes that is no placeholder. A peer accepts each secret in a list: use a list to rotate the secret. A standalone peer ignores it.
    * Default: none.
    */
   readonly secret?: Bytes | readonly Bytes[] | undefined
-  /** Encrypts all links between peers. Set it on all peers or on none. Default: no TLS. */
+  /** Protects the links between peers with your own certificates. Set it on all peers or on none. Default: none; the secret encrypts. */
   readonly tls?: LinkTlsOptions | undefined
   /**
    * Allows peers on different machines without `secret` and `tls`. Then anyone who reaches their ports can

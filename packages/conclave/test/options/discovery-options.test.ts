@@ -8,7 +8,7 @@ import { lookUp, searchNames } from '../../src/peer/discovery/look-up.ts'
 import { authority, certificate } from '../certificates.ts'
 
 const resolved = (ensemble: unknown, more: object = {}): PeerOptions =>
-  resolveOptions({ dir: 'd', ensemble, secret: 's', ...more })
+  resolveOptions({ dir: 'd', ensemble, secret: 'the secret of this test', ...more })
 const at = (host: string, port = 7000): { host: string; port: number } => ({ host, port })
 
 describe('the option ensemble', () => {

@@ -105,7 +105,9 @@ describe('the options of open', () => {
   test('addresses beyond loopback need a secret, insecure or tls', () => {
     const ensemble = three.map((member) => ({ ...member, host: '10.0.0.7' }))
 
-    expect(resolveOptions(having({ ensemble, secret: 's' })).network?.secret).not.toBeNull()
+    expect(
+      resolveOptions(having({ ensemble, secret: 'a1'.repeat(8) })).network?.secret,
+    ).not.toBeNull()
     expect(resolveOptions(having({ ensemble, insecure: true })).network?.secret).toBeNull()
     const tls = { ...certificate('peer-1'), ca: authority }
     expect(resolveOptions(having({ ensemble, tls })).network?.tls).not.toBeNull()

@@ -1,6 +1,7 @@
 /** Secrets and passwords that nobody has filled in, and certificates as Windows saves them. */
 import { createHash, randomBytes } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
+import { resolveOptions as resolve } from '../../src/options/options.ts'
 import { clientTlsOption, credentialsOption } from '../../src/options/tls-options.ts'
 import { authority, certificate } from '../certificates.ts'
 
@@ -20,7 +21,7 @@ async function warningsOf(check: (checks: Checks) => unknown): Promise<string[]>
   const checks = await freshChecks()
   const warnings: string[] = []
   const note = ({ code, message }: NodeJS.ErrnoException): void => {
-    if (/^CONCLAVE_(WEAK_SECRET|SUPER_USER|BAD_OPTION)$/.test(code ?? '')) warnings.push(message)
+    if (/^CONCLAVE_(WEAK_PASSWORD|SUPER_USER|BAD_OPTION)$/.test(code ?? '')) warnings.push(message)
   }
   process.on('warning', note)
   try {
@@ -32,9 +33,14 @@ async function warningsOf(check: (checks: Checks) => unknown): Promise<string[]>
   }
 }
 
-const ofSecret = (secret: unknown, ensemble = 'dns://shop.invalid:7000'): Promise<string[]> =>
+const inDns = 'dns://shop.invalid:7000'
+const onThisMachine = '127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002'
+
+const resolving = (options: object) => () => resolve({ dir: 'data', ensemble: inDns, ...options })
+
+const ofSecret = (secret: unknown): Promise<string[]> =>
   warningsOf(({ resolveOptions }) =>
-    [1, 2].map(() => resolveOptions({ dir: 'data', ensemble, secret })),
+    [1, 2].map(() => resolveOptions({ dir: 'data', ensemble: inDns, secret })),
   )
 
 const ofPort = (zookeeper: object): Promise<string[]> =>
@@ -58,23 +64,45 @@ test.each([
   '<a long random secret>',
   'CHANGE_ME',
   'your-secret-goes-here',
-])('the secret %j is accepted with one warning, also on one machine', async (secret) => {
-  expect(await ofSecret(secret, '127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002')).toEqual([
-    expect.stringContaining('option secret is blank, or a placeholder'),
-  ])
+  '…',
+  '…                   # openssl rand -hex 32',
+  '$(openssl rand -hex 32)',
+  'the output of `openssl rand -hex 32`',
+  '${SECRET:?write it into .env}',
+])('the placeholder %j is refused as a secret', (secret) => {
+  expect(resolving({ secret })).toThrow(/^option secret is blank, or a placeholder/)
 })
 
-test('each weak secret gets a warning of its own', async () => {
-  expect(await ofSecret(['undefined', '${NEXT}'])).toHaveLength(2)
+test('a short secret is refused with its length and the remedy, and is not shown', () => {
+  const refused = resolving({ secret: 'hunter2hunter2!' })
+
+  expect(refused).toThrow(/has 15 of at least 16 bytes.*openssl rand -hex 32.*\[old, next\]/)
+  expect(refused).not.toThrow('hunter2')
 })
 
-test('a short secret gets a warning, which does not show it, if other machines reach the peer', async () => {
-  const warnings = await ofSecret([randomBytes(32), 'hunter2'])
+test.each<[string, object]>([
+  ['a database', { ensemble: 'postgres://db.invalid/shop' }],
+  ['a bucket', { ensemble: 's3://bucket/shop' }],
+  ['listed members', { id: 1, ensemble: [{ id: 1, host: '10.0.0.7', port: 7000 }] }],
+  ['a wildcard', { ensemble: onThisMachine, listen: { host: '0.0.0.0', port: 7000 } }],
+  ['a list of weak secrets', { secret: ['changeme', 'short'] }],
+])('a weak secret is refused with %s', (_, options) => {
+  expect(resolving({ secret: 'changeme', ...options })).toThrow(/other machines can reach/)
+})
 
-  expect(warnings).toEqual([expect.stringContaining('fewer than 16 bytes')])
-  expect(warnings[0]).not.toContain('hunter2')
-  expect(await ofSecret('hunter2', '127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002')).toEqual([])
-  expect(await ofSecret('$2b$10$N9qo8uLOickgx2ZMRZoMye')).toEqual([])
+test.each<[string, object]>([
+  ['a weak secret before a strong one', { secret: ['changeme', randomBytes(32)] }],
+  ['a weak secret after a strong one', { secret: [randomBytes(16), '${OLD}'] }],
+  ['a weak secret on one machine', { ensemble: onThisMachine }],
+  ['a weak secret of a standalone peer', { ensemble: 'standalone' }],
+  ['a weak secret beside insecure', { insecure: true }],
+  ['a weak secret beside certificates', { tls: { ...certificate('server'), ca: authority } }],
+  ['a hash with dollar signs', { secret: '$2b$10$N9qo8uLOickgx2ZMRZoMye' }],
+  ['random bytes between < and >', { secret: Buffer.from(`3c${'ff01'.repeat(15)}3e`, 'hex') }],
+])('%s is accepted without a warning', async (_, options) => {
+  const given = { dir: 'data', ensemble: inDns, secret: 'changeme', ...options }
+
+  expect(await warningsOf((checks) => checks.resolveOptions(given))).toEqual([])
 })
 
 test('each kind of password gets a warning if it is a placeholder', async () => {

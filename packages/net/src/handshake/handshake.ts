@@ -5,15 +5,23 @@
  *   dialler   HELLO      its identity, the peer that it wants to reach, its nonce
  *   acceptor  CHALLENGE  the same from its side, with its own nonce
  *   dialler   PROOF      HMAC-SHA-256 over both, as dialler
- *   acceptor  WELCOME    HMAC-SHA-256 over both, as acceptor
+ *   acceptor  START-TLS  HMAC-SHA-256 over both, as acceptor. TLS begins, with the certificate that follows from the secret
+ *   dialler   PROOF      HMAC-SHA-256 over both, as dialler inside TLS
+ *   acceptor  WELCOME    HMAC-SHA-256 over both, as acceptor inside TLS
  *
  * The proofs cover every byte that both have sent: versions (no downgrade), ensemble, ids, configuration
  * versions, purpose, incarnation, nonces (no replay). They also cover the role, and each side's id in its
  * place, so that a proof cannot be sent back to its sender (no reflection). The dialler proves itself
  * first: a stranger who reaches our port learns nothing that helps to guess the secret.
  *
- * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME. With
- * TLS, all of this is inside TLS, and the certificate is checked before the first proof is sent.
+ * The last two proofs never travel in plain text. So they show that both ends of this TLS have made this hello and
+ * challenge: nobody can continue an overheard handshake, or swap two connections.
+ *
+ * Without a secret, beside 0.10.0, and with the option `tls`, the acceptor's first proof is its WELCOME. Each side
+ * decides that from its own settings and from the versions, never from the other's frame. With that option, all of
+ * this is inside TLS, and the certificate is checked before the first proof is sent.
+ *
+ * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME.
  */
 import { assert, isBoundToOther, type EnsembleId, type PeerId } from '@conclave/core/internal'
 import { createHmac, timingSafeEqual } from 'node:crypto'
@@ -35,6 +43,9 @@ import type { Identity } from '../transport.ts'
 /** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
 export const protocolVersions: VersionRange = { min: 9, max: 10 }
 
+/** From this version on, a secret encrypts. */
+const encryptingVersion = 10
+
 /** Our side of every handshake. */
 export interface HandshakeSelf {
   readonly identity: Identity
@@ -46,6 +57,8 @@ export interface HandshakeSelf {
   /** Other secrets that an acceptor accepts, while the secret is being changed. */
   readonly otherSecrets?: readonly Uint8Array[]
   readonly random: RandomBytes
+  /** False if the connection has TLS already, or does not leave the process. */
+  readonly needsTls: boolean
   /** Returns why TLS does not prove that the other side is that peer; `null` if it does, or need not. */
   readonly tlsFaultOf: (peer: PeerId) => RefusalCode | null
 }
@@ -59,6 +72,8 @@ export interface RemoteHello {
 export type HandshakeStep =
   /** Send the frame and wait for the next one. */
   | { readonly type: 'continue'; readonly frame: Frame }
+  /** Start TLS with this secret. The acceptor sends `frame` before that, and the dialler inside TLS. */
+  | { readonly type: 'start-tls'; readonly frame: Frame; readonly secret: Uint8Array }
   /** The other side has proved itself. The acceptor must still send `frame`, its welcome. */
   | { readonly type: 'done'; readonly frame: Frame | null; readonly remote: RemoteHello }
   /**
@@ -87,8 +102,9 @@ export class DiallerHandshake {
   readonly #peer: PeerId
   readonly #hello: Hello
   readonly #helloBytes: Uint8Array
-  /** Set by the challenge. Then only a welcome is accepted. */
-  #challenge: { readonly remote: RemoteHello; readonly expected: Uint8Array } | null = null
+  /** Set by the challenge. Then only the start of TLS is accepted, if it is due, and after that only a welcome. */
+  #challenge: { readonly remote: RemoteHello; readonly proofs: Proofs } | null = null
+  #isInTls = false
 
   constructor(self: HandshakeSelf, peer: PeerId, purpose: Purpose, counter: number) {
     this.#self = self
@@ -112,9 +128,15 @@ export class DiallerHandshake {
     if (this.#challenge === null) {
       return frame.name === 'challenge' ? this.#onChallenge(frame.body) : this.#refuse('NOT_A_PEER')
     }
-    if (frame.name !== 'welcome') return this.#refuse('NOT_A_PEER')
-    if (!equal(frame.body, this.#challenge.expected)) return this.#refuse('WRONG_SECRET')
-    return { type: 'done', frame: null, remote: this.#challenge.remote }
+    const { remote, proofs } = this.#challenge
+    const isTlsDue = !this.#isInTls && encrypts(this.#self, remote.version)
+    if (frame.name !== (isTlsDue ? 'start-tls' : 'welcome')) return this.#refuse('NOT_A_PEER')
+    const expected = proofs.of(this.#isInTls ? 'acceptor in tls' : 'acceptor')
+    if (!equal(frame.body, expected)) return this.#refuse('WRONG_SECRET')
+    if (!isTlsDue) return { type: 'done', frame: null, remote }
+    this.#isInTls = true
+    const proof: Frame = { name: 'proof', body: proofs.of('dialler in tls') }
+    return { type: 'start-tls', frame: proof, secret: proofs.secret }
   }
 
   /** Checks the acceptor's certificate, version and identity, and answers with our proof. */
@@ -131,8 +153,8 @@ export class DiallerHandshake {
       return this.#refuse('NOT_A_PEER', hello)
     }
     const proofs = prove(this.#self.secret, version, this.#helloBytes, body)
-    this.#challenge = { remote: { hello, version }, expected: proofs.acceptor }
-    return { type: 'continue', frame: { name: 'proof', body: proofs.dialler } }
+    this.#challenge = { remote: { hello, version }, proofs }
+    return { type: 'continue', frame: { name: 'proof', body: proofs.of('dialler') } }
   }
 
   /** Refuses the link if the answering peer is not the one that was dialled. */
@@ -162,6 +184,8 @@ export class AcceptorHandshake {
     /** The proofs with each accepted secret. */
     readonly accepted: readonly Proofs[]
   } | null = null
+  /** Set when TLS starts: the proofs with the dialler's secret. */
+  #inTls: Proofs | null = null
 
   constructor(self: HandshakeSelf, isListed: (peer: PeerId) => boolean) {
     this.#self = self
@@ -179,15 +203,20 @@ export class AcceptorHandshake {
     if (greeting === null) {
       return frame.name === 'hello' ? this.#onHello(frame.body) : this.#refuse('NOT_A_PEER', null)
     }
-    const { hello } = greeting.remote
+    const { remote, accepted } = greeting
+    const { hello } = remote
     if (frame.name !== 'proof') return this.#refuse('NOT_A_PEER', hello)
-    const proofs = greeting.accepted.find(({ dialler }) => equal(frame.body, dialler))
-    if (proofs === undefined) return this.#refuse('WRONG_SECRET', hello)
-    return {
-      type: 'done',
-      frame: { name: 'welcome', body: proofs.acceptor },
-      remote: greeting.remote,
+    if (this.#inTls !== null) {
+      return equal(frame.body, this.#inTls.of('dialler in tls'))
+        ? welcome(remote, this.#inTls.of('acceptor in tls'))
+        : this.#refuse('ENCRYPTION_FAILED', hello)
     }
+    const proofs = accepted.find((one) => equal(frame.body, one.of('dialler')))
+    if (proofs === undefined) return this.#refuse('WRONG_SECRET', hello)
+    if (!encrypts(this.#self, remote.version)) return welcome(remote, proofs.of('acceptor'))
+    this.#inTls = proofs
+    const start: Frame = { name: 'start-tls', body: proofs.of('acceptor') }
+    return { type: 'start-tls', frame: start, secret: proofs.secret }
   }
 
   /** Refuses a peer that has proved itself, because its connection is not needed. */
@@ -258,6 +287,15 @@ function membershipFaultOf(own: Identity, hello: Hello): RefusalCode | null {
   return isBoundToOther(own.configuration, hello.from, hello.directoryId) ? 'REPLACED' : null
 }
 
+/** Returns true if a connection in this version must start TLS. A list of secrets has no empty one. */
+function encrypts({ needsTls, secret }: HandshakeSelf, version: number): boolean {
+  return needsTls && secret.length > 0 && version >= encryptingVersion
+}
+
+function welcome(remote: RemoteHello, proof: Uint8Array): HandshakeStep {
+  return { type: 'done', frame: { name: 'welcome', body: proof }, remote }
+}
+
 function introduce(
   self: HandshakeSelf,
   about: { readonly to: PeerId; readonly purpose: Purpose; readonly counter: number },
@@ -283,9 +321,11 @@ function sameConnection(challenge: Hello, hello: Hello): boolean {
   )
 }
 
+type Role = 'dialler' | 'acceptor' | 'dialler in tls' | 'acceptor in tls'
+
 interface Proofs {
-  readonly dialler: Uint8Array
-  readonly acceptor: Uint8Array
+  readonly secret: Uint8Array
+  of(role: Role): Uint8Array
 }
 
 /** Returns the proof of each role, over the bytes that both have sent before. */
@@ -295,19 +335,14 @@ function prove(
   hello: Uint8Array,
   challenge: Uint8Array,
 ): Proofs {
-  const proofOf = (role: 'dialler' | 'acceptor'): Uint8Array => {
-    const lengths = Buffer.alloc(10)
-    lengths.writeUInt16BE(version)
-    lengths.writeUInt32BE(hello.length, 2)
-    lengths.writeUInt32BE(challenge.length, 6)
-    return createHmac('sha256', secret)
-      .update(`conclave peer handshake ${role}\0`)
-      .update(lengths)
-      .update(hello)
-      .update(challenge)
-      .digest()
-  }
-  return { dialler: proofOf('dialler'), acceptor: proofOf('acceptor') }
+  const lengths = Buffer.alloc(10)
+  lengths.writeUInt16BE(version)
+  lengths.writeUInt32BE(hello.length, 2)
+  lengths.writeUInt32BE(challenge.length, 6)
+  const sent = Buffer.concat([lengths, hello, challenge])
+  const of = (role: Role): Uint8Array =>
+    createHmac('sha256', secret).update(`conclave peer handshake ${role}\0`).update(sent).digest()
+  return { secret, of }
 }
 
 function equal(given: Uint8Array, expected: Uint8Array): boolean {

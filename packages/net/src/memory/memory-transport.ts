@@ -316,6 +316,7 @@ export class MemoryTransport implements Transport {
       versions: this.#versions,
       boot: this.#boot,
       secret: this.#secret,
+      needsTls: false,
       tlsFaultOf: () => null,
       random: this.#random,
     }

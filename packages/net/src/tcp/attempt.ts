@@ -28,7 +28,7 @@ export interface AttemptOptions {
   readonly purposes: () => readonly Purpose[]
   readonly clock: Clock
   readonly limits: TransportLimits
-  /** `null` to use no TLS. */
+  /** `null` without the option `tls`. */
   readonly tls: PeerTls | null
   /** `null` leaves host names to Node.js. */
   readonly lookups: HostLookups | null

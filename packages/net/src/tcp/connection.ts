@@ -1,7 +1,7 @@
 /**
  * One socket: frames in, frames out. All pieces that are written within one tick go to the kernel in one
  * call; small ones are joined, large ones are not copied. Counts the bytes of both directions from the
- * start.
+ * start, without those that TLS adds.
  *
  * Errors are reported only to the owner, once, and never inside a call to the connection. The connection
  * knows neither handshake nor messages: `greeting.ts` owns it first, and then `link.ts`.
@@ -28,7 +28,7 @@ const joinBytes = 4 * 1024
 export class Connection {
   /** The address of the other side, for messages. */
   readonly address: string
-  readonly #socket: Socket
+  #socket: Socket
   readonly #splitter: FrameSplitter
   /** `null` once incoming data no longer matters. */
   #owner: ConnectionOwner | null
@@ -53,16 +53,7 @@ export class Connection {
         resolve()
       })
     })
-    // Without this listener, a connection that is reset would end the host process.
-    socket.on('error', (error) => {
-      this.#failure = error.message
-    })
-    socket.on('data', (chunk) => {
-      this.#onRead(chunk)
-    })
-    socket.on('end', () => {
-      this.#onEnded('the other side closed the connection')
-    })
+    this.#listen()
   }
 
   /** True once the connection is closing. It can then only flush earlier writes. */
@@ -102,6 +93,18 @@ export class Connection {
   /** Returns the next frame. Throws `ProtocolError`. */
   next(): Frame | null {
     return this.#splitter.next()
+  }
+
+  /**
+   * Continues inside TLS, after the frames that were written and taken so far. `start` wraps the socket. Throws if more has
+   * arrived, because anybody could have sent that.
+   */
+  encrypt(start: (socket: Socket) => Socket): void {
+    if (this.partial) throw new Error('plain text follows the start of TLS')
+    this.#flush()
+    const plain = this.#socket.removeAllListeners('data')
+    this.#socket = start(plain).once('close', () => plain.destroy())
+    this.#listen()
   }
 
   /** Stops reading until `release`: incoming data is for an owner that does not exist yet. */
@@ -187,6 +190,21 @@ export class Connection {
     this.#unwritten = []
     this.#unwrittenBytes = 0
     this.#socket.destroy()
+  }
+
+  #listen(): void {
+    const socket = this.#socket
+    // Without this listener, a connection that is reset would end the host process.
+    socket.on('error', (error: Error & { readonly reason?: string }) => {
+      // The message of an error of OpenSSL has its source file and a line break.
+      this.#failure = error.reason ?? error.message
+    })
+    socket.on('data', (chunk) => {
+      this.#onRead(chunk)
+    })
+    socket.on('end', () => {
+      if (socket === this.#socket) this.#onEnded('the other side closed the connection')
+    })
   }
 
   #onRead(chunk: Uint8Array): void {

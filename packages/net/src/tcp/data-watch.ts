@@ -55,8 +55,7 @@ export class DataWatch {
     throw new ProtocolError(
       'FRAME_CORRUPT',
       `a frame of the data connection claims ${end - start} bytes, but its sender has begun ` +
-        `another within ${this.#theirSent - start}: it was corrupted in transit; check the network, ` +
-        'or use TLS',
+        `another within ${this.#theirSent - start}: it was corrupted in transit; check the network`,
     )
   }
 

@@ -1,11 +1,12 @@
 /**
  * A *greeting* drives the handshake on a new connection, within a deadline. It accepts only handshake frames of limited
- * size, so unauthenticated data never reaches the message codec.
+ * size, so unauthenticated data never reaches the message codec. It also starts the TLS of the secret, so a connection is
+ * encrypted before its next owner gets it.
  */
 import type { Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
 import { Connection, type ConnectionOwner } from './connection.ts'
-import { encodeFrame, type FrameLimits } from '../frame.ts'
+import { encodeFrame, type Frame, type FrameLimits } from '../frame.ts'
 import type {
   AcceptorHandshake,
   RemoteHello,
@@ -16,6 +17,7 @@ import { encodeRefusal } from '../handshake/hello.ts'
 import { maxHandshakeBytes } from '../limits.ts'
 import type { ProtocolError } from '../protocol-error.ts'
 import type { RefusalCode, RefusalFacts } from '../refusal.ts'
+import { acceptTls, dialTls } from './secret-tls.ts'
 
 /** How a greeting ends: with exactly one of these, once. */
 export type GreetingEnd =
@@ -47,6 +49,7 @@ const handshakeFrames: FrameLimits = {
   hello: maxHandshakeBytes,
   challenge: maxHandshakeBytes,
   proof: maxHandshakeBytes,
+  'start-tls': maxHandshakeBytes,
   welcome: maxHandshakeBytes,
   refusal: maxHandshakeBytes,
 }
@@ -66,10 +69,7 @@ export class Greeting implements ConnectionOwner {
     this.#cancelDeadline = clock.after(options.deadlineMs, () => {
       this.#refuse('HANDSHAKE_TIMEOUT')
     })
-    if ('open' in handshake) {
-      const { name, body } = handshake.open()
-      this.connection.write([encodeFrame(name, body)])
-    }
+    if ('open' in handshake) this.#send(handshake.open())
   }
 
   /** Sends the last frame of the acceptor. From then on, the other side uses the connection. */
@@ -82,9 +82,7 @@ export class Greeting implements ConnectionOwner {
   refuse(step: HandshakeStep): void {
     this.#over = true
     this.#cancelDeadline()
-    if (step.type === 'refused' && step.frame !== null) {
-      this.connection.write([encodeFrame(step.frame.name, step.frame.body)])
-    }
+    if (step.type === 'refused' && step.frame !== null) this.#send(step.frame)
     this.connection.end(this.#options.clock, this.#options.farewellMs)
   }
 
@@ -117,8 +115,9 @@ export class Greeting implements ConnectionOwner {
   #onStep(step: HandshakeStep): void {
     switch (step.type) {
       case 'continue':
-        this.connection.write([encodeFrame(step.frame.name, step.frame.body)])
-        return
+        return this.#send(step.frame)
+      case 'start-tls':
+        return this.#startTls(step.secret, step.frame)
       case 'done':
         if (step.frame !== null) this.#welcome = encodeFrame(step.frame.name, step.frame.body)
         this.connection.hold()
@@ -130,6 +129,29 @@ export class Greeting implements ConnectionOwner {
     }
   }
 
+  #send({ name, body }: Frame): void {
+    this.connection.write([encodeFrame(name, body)])
+  }
+
+  #startTls(secret: Uint8Array, frame: Frame): void {
+    const isDialler = 'open' in this.#options.handshake
+    const onError = ({ code, syscall }: NodeJS.ErrnoException): void => {
+      // A failure of the network is no refusal.
+      if (syscall === undefined && code !== 'ECONNRESET') this.#refuse('ENCRYPTION_FAILED', code)
+    }
+    if (!isDialler) this.#send(frame)
+    try {
+      this.connection.encrypt((socket) => {
+        const secure = isDialler
+          ? dialTls(socket, secret, () => this.#send(frame))
+          : acceptTls(socket, secret)
+        return secure.once('error', onError)
+      })
+    } catch (error) {
+      this.#refuse('ENCRYPTION_FAILED', (error as NodeJS.ErrnoException).code)
+    }
+  }
+
   /** Answers without TLS, which shows the other side that we do not use it. */
   #answerTls(): void {
     const facts = this.#options.factsOf('TLS_MISMATCH')
@@ -137,9 +159,10 @@ export class Greeting implements ConnectionOwner {
     this.#onStep({ type: 'refused', facts, frame: { name: 'refusal', body } })
   }
 
-  #refuse(code: RefusalCode): void {
+  #refuse(code: RefusalCode, systemError?: string): void {
     if (this.#over) return
-    this.#finish({ type: 'refused', facts: this.#options.factsOf(code) })
+    const facts = { ...this.#options.factsOf(code), ...(systemError && { systemError }) }
+    this.#finish({ type: 'refused', facts })
     this.connection.destroy()
   }
 

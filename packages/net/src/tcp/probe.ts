@@ -189,6 +189,7 @@ export class Prober {
           boot: '00'.repeat(bootBytes),
           ...secretsInTurn(this.#secrets, failures),
           random: this.#random,
+          needsTls: tls === null,
           tlsFaultOf: () => tls?.faultOf(socket, []) ?? null,
         }
         const handshake = new DiallerHandshake(self, 0, purpose, counter)

@@ -1,6 +1,6 @@
 /**
  * Accepts incoming connections, runs their handshakes, and pairs the two connections (*halves*) of a link.
- * Unauthenticated connections are limited in number, get a kilobyte of memory and five seconds each, and cannot affect
+ * Unauthenticated connections are limited in number, get frames of a kilobyte and five seconds each, and cannot affect
  * an existing link.
  *
  * A link joins two peers, with one connection for heartbeats and one for data. Two kinds of short connections also
@@ -21,7 +21,7 @@ import type { RefusalCode, RefusalFacts } from '../refusal.ts'
 import { TlsEntrance } from './tls-entrance.ts'
 
 export interface ReceptionOptions {
-  /** `null` to use no TLS. */
+  /** `null` without the option `tls`. */
   readonly tls: PeerTls | null
   readonly clock: Clock
   readonly limits: TransportLimits
@@ -52,7 +52,7 @@ interface Half extends ProvedConnection {
 
 export class Reception {
   readonly #options: ReceptionOptions
-  /** Runs the handshake of TLS first, if TLS is used. */
+  /** Runs the handshake of TLS first, with the option `tls`. */
   readonly #entrance: TlsEntrance | null
   /**
    * Connections that have not proved their identity, oldest first, including those that are being

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { startImmediate } from '@conclave/runtime'
 import type { Stream } from '../stream.ts'
 
-/** Node.js reads at most this much at once, and up to 32 times in a row. */
+/** Node.js reads at most this much at once, and up to 32 times in a row. TLS delivers each read in several chunks. */
 const fullReadBytes = 64 * 1024
 
 /** Takes over a socket. `head` is what its last owner has read too far. */
@@ -19,9 +19,12 @@ export function socketStream(socket: Socket, head?: Uint8Array): Stream {
       socket.once('close', onClosed)
       // The sockets of an HTTP server would stay half open.
       socket.once('end', () => socket.destroy())
+      let readBytes = 0
       socket.on('data', (chunk) => {
+        readBytes += chunk.length
         // Under a flood, heartbeats and timers get their turn after each read.
-        if (chunk.length >= fullReadBytes) {
+        if (readBytes >= fullReadBytes) {
+          readBytes = 0
           socket.pause()
           startImmediate(() => socket.resume())
         }

@@ -78,7 +78,7 @@ export interface TcpTransportOptions {
   readonly onClient?: ((socket: Socket) => void) | undefined
   /** The other peers. Our own address among them is ignored. */
   readonly peers: readonly PeerAddress[]
-  /** Uses TLS for every link, with certificates on both sides. Default: `null`, no TLS. */
+  /** Uses TLS for every link, with certificates on both sides. Default: `null`, which leaves encryption to the secret. */
   readonly tls?: PeerTls | null
   /**
    * Shared by all peers. Without it and without `tls`, everyone who reaches the port is trusted. Every secret in
@@ -309,13 +309,14 @@ class TcpTransport implements ListeningTransport {
 
   /** Returns our side of the handshake on this connection, after `failures` failed attempts to dial. */
   #self(socket: Socket, failures = 0): HandshakeSelf {
-    const { tls } = this.#options
+    const { tls = null } = this.#options
     return {
       identity: this.#identity,
       versions: this.#options.versions ?? protocolVersions,
       boot: this.#boot,
       ...secretsInTurn(this.#secrets, failures),
       random: this.#random,
+      needsTls: tls === null,
       tlsFaultOf: (peer) =>
         tls?.faultOf(socket, this.#neighbours.get(peer)?.dialler?.hosts ?? []) ?? null,
     }

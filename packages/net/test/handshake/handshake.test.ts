@@ -25,6 +25,7 @@ interface SelfOptions {
   readonly secret?: string
   readonly otherSecrets?: readonly string[]
   readonly versions?: readonly [number, number]
+  readonly needsTls?: boolean
   readonly directoryId?: string
   /** The directory that its configuration binds the number 3 to. */
   readonly third?: string
@@ -37,6 +38,7 @@ function selfOf(id: number, options: SelfOptions = {}): HandshakeSelf {
   return {
     identity: { id, ensembleId, configuration: { ensembleId, version: id, members }, directoryId },
     versions: { min: versions[0], max: versions[1] },
+    needsTls: options.needsTls ?? true,
     tlsFaultOf: () => null,
     boot: id.toString(16).padStart(16, '0'),
     secret: Buffer.from(secret),
@@ -91,6 +93,75 @@ function endOf({ dialler, acceptor }: Outcome): string[] {
     step.type === 'refused' ? `${step.facts.code} by ${step.facts.by}` : step.type,
   )
 }
+
+describe('the start of TLS', () => {
+  const current: SelfOptions = { versions: [9, 10] }
+  const between = (meeting: Meeting): Outcome =>
+    meet({ dialler: current, acceptor: current, ...meeting })
+  const namesOf = ({ frames }: Outcome): string => frames.map(({ name }) => name).join(' ')
+
+  test.each<Purpose>(['data', 'liveness', 'relay', 'probe', 'client', 'relay-client'])(
+    'precedes the welcome on a connection for %s',
+    (purpose) => {
+      const outcome = between({ purpose, acceptor: { ...current, directoryId: 'ab'.repeat(16) } })
+
+      expect(namesOf(outcome)).toBe('hello challenge proof start-tls proof welcome')
+      expect(endOf(outcome)).toEqual(['done', 'done'])
+    },
+  )
+
+  const [withoutSecret, withTls] = [
+    { ...current, secret: '' },
+    { ...current, needsTls: false },
+  ]
+  test.each<[string, Meeting]>([
+    ['if the dialler is of 0.10.0', { dialler: { versions: [1, 9] } }],
+    ['if the acceptor is of 0.10.0', { acceptor: { versions: [1, 9] } }],
+    ['without a secret', { dialler: withoutSecret, acceptor: withoutSecret }],
+    ['with the option tls', { dialler: withTls, acceptor: withTls }],
+  ])('is left out %s', (_, meeting) => {
+    const outcome = between(meeting)
+
+    expect(namesOf(outcome)).toBe('hello challenge proof welcome')
+    expect(endOf(outcome)).toEqual(['done', 'done'])
+  })
+
+  test.each([[[0]], [[1]], [[0, 1]]])('is not avoided by older versions in frames %j', (turns) => {
+    const inTransit = (frame: Frame, turn: number): Frame => {
+      if (!turns.includes(turn)) return frame
+      const older = { ...decodeHello(frame.body)!, versions: { min: 1, max: 9 } }
+      return { ...frame, body: encodeHello(older) }
+    }
+
+    expect(endOf(between({ inTransit }))).toEqual(['WRONG_SECRET by them', 'WRONG_SECRET by us'])
+  })
+
+  test('is not avoided by a welcome in its place', () => {
+    const inTransit = (frame: Frame): Frame =>
+      frame.name === 'start-tls' ? { ...frame, name: 'welcome' } : frame
+
+    expect(endOf(between({ inTransit }))).toEqual(['NOT_A_PEER by us', 'start-tls'])
+  })
+
+  test('is followed by new proofs: neither an overheard one counts, nor that of another connection', () => {
+    const [, , , , ...ofAnother] = between({}).frames
+    const replacing = (at: number, bodyOf: (earlier: Frame[]) => Uint8Array): string[] => {
+      const seen: Frame[] = []
+      const inTransit = (frame: Frame, turn: number): Frame => {
+        seen.push(frame)
+        return turn === at ? { ...frame, body: bodyOf(seen) } : frame
+      }
+      return endOf(between({ inTransit }))
+    }
+    const ofDialler = ['ENCRYPTION_FAILED by them', 'ENCRYPTION_FAILED by us']
+    const ofAcceptor = ['WRONG_SECRET by us', 'WRONG_SECRET by them']
+
+    expect(replacing(4, (seen) => seen[2]!.body)).toEqual(ofDialler)
+    expect(replacing(4, () => ofAnother[0]!.body)).toEqual(ofDialler)
+    expect(replacing(5, (seen) => seen[3]!.body)).toEqual(ofAcceptor)
+    expect(replacing(5, () => ofAnother[1]!.body)).toEqual(ofAcceptor)
+  })
+})
 
 describe('the handshake', () => {
   test('two peers with the same secret accept each other', () => {

@@ -1,21 +1,19 @@
 /** A peer that is only a socket. It can complete a handshake, and then send any bytes. */
 import { connect, type Socket } from 'node:net'
-import { encodeFrame, FrameSplitter, type Frame, type FrameName } from '../../src/frame.ts'
+import { encodeFrame, FrameSplitter, frameTypes, type Frame } from '../../src/frame.ts'
 import {
   DiallerHandshake,
   protocolVersions,
   type HandshakeSelf,
 } from '../../src/handshake/handshake.ts'
 import type { Purpose } from '../../src/handshake/hello.ts'
+import { dialTls } from '../../src/tcp/secret-tls.ts'
 
-const everyFrame = Object.fromEntries(
-  ['hello', 'challenge', 'proof', 'welcome', 'refusal', 'liveness', 'control', 'farewell'].map(
-    (name) => [name as FrameName, 2 ** 20],
-  ),
-)
+const everyFrame = Object.fromEntries(Object.keys(frameTypes).map((name) => [name, 2 ** 20]))
 
 export class RawPeer {
-  readonly socket: Socket
+  /** The start of TLS replaces it. */
+  socket: Socket
   readonly frames: Frame[] = []
   readonly #splitter = new FrameSplitter(everyFrame)
   readonly #waiting: (() => void)[] = []
@@ -24,14 +22,7 @@ export class RawPeer {
 
   constructor(port: number) {
     this.socket = connect({ host: '127.0.0.1', port, noDelay: true })
-    this.socket.on('error', () => undefined)
-    this.socket.on('data', (chunk) => {
-      this.#splitter.push(chunk)
-      for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
-        this.frames.push(frame)
-      }
-      for (const wake of this.#waiting.splice(0)) wake()
-    })
+    this.#listen()
     this.ended = new Promise((resolve) => {
       this.socket.once('close', () => {
         for (const wake of this.#waiting.splice(0)) wake()
@@ -49,7 +40,7 @@ export class RawPeer {
     for (;;) {
       const frame = this.frames[index]
       if (frame !== undefined) return frame
-      if (this.socket.closed) throw new Error('the connection ended')
+      if (this.socket.destroyed) throw new Error('the connection ended')
       await new Promise<void>((resolve) => this.#waiting.push(resolve))
     }
   }
@@ -69,8 +60,26 @@ export class RawPeer {
       const step = handshake.onFrame(await this.frame(index))
       if (step.type === 'refused') throw new Error(step.facts.code)
       if (step.type === 'done') return this
-      this.send(encodeFrame(step.frame.name, step.frame.body))
+      const answer = (): void => this.send(encodeFrame(step.frame.name, step.frame.body))
+      if (step.type === 'start-tls') this.startTls(step.secret, answer)
+      else answer()
     }
+  }
+
+  startTls(secret: Uint8Array, onVerified: () => void): void {
+    this.socket = dialTls(this.socket, secret, onVerified)
+    this.#listen()
+  }
+
+  #listen(): void {
+    this.socket.on('error', () => undefined)
+    this.socket.on('data', (chunk) => {
+      this.#splitter.push(chunk)
+      for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
+        this.frames.push(frame)
+      }
+      for (const wake of this.#waiting.splice(0)) wake()
+    })
   }
 }
 
@@ -81,6 +90,7 @@ export function rawSelf(id: number, secret: string, boot = `${id}`): HandshakeSe
     versions: protocolVersions,
     boot: Buffer.alloc(8, boot).toString('hex'),
     secret: Buffer.from(secret),
+    needsTls: true,
     tlsFaultOf: () => null,
     random: (length) => new Uint8Array(length).fill(length),
   }

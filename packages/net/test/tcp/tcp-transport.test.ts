@@ -377,12 +377,13 @@ describe('bytes that do not arrive', () => {
   })
 })
 
-describe('a corrupt length of a frame', () => {
+describe('without encryption, a corrupt length of a frame', () => {
   /** Opens a pair. The next frame from peer 2 on this lane claims a mebibyte more than it has. */
   async function openWithFlippedBit(lane: 'data' | 'liveness') {
     const clock = new FakeClock()
     const harness = openHarness()
-    const [one, two] = await openPair(harness, { clock }, { clock: new FakeClock() })
+    const ofTwo = { secret: '', clock: new FakeClock() }
+    const [one, two] = await openPair(harness, { secret: '', clock }, ofTwo)
     const { passages } = await harness.proxy(2, 1)
     const passage = passages.find(({ purpose }) => purpose === lane)
     passage?.dialling.prependOnceListener('data', (chunk: Buffer) => {

@@ -1,0 +1,68 @@
+/** The last release does not encrypt. Its replicas and clients work beside today's, also while the secret changes. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { pathToFileURL } from 'node:url'
+import { join, type App } from 'conclave/recipes'
+import { expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../support/processes/free-ports.ts'
+import { until } from '../../support/processes/waiting.ts'
+import { releasedProgram } from '../../system/acceptance/released-program.ts'
+
+const [weak, strong] = ['changeme', 'the next secret of this test']
+
+/** Expects that each app reads what the others write, and gets their direct messages. */
+async function expectExchange(apps: readonly App[], step: string): Promise<void> {
+  const heard = new Set<string>()
+  const channels = apps.map((app) => app.channels<number>(step, { direct: true }))
+  for (const [to, one] of channels.entries())
+    await one.subscribe('all', (from) => void heard.add(`${from} ${to}`))
+  await until(`all direct messages arrive ${step}`, async () => {
+    for (const [from, one] of channels.entries()) await one.publish('all', from)
+    return heard.size === apps.length ** 2
+  })
+  for (const [from, writer] of apps.entries()) {
+    await writer.map('values').set(step, from)
+    for (const reader of apps)
+      await until(
+        `a write arrives ${step}`,
+        async () => (await reader.map('values').get(step)) === from,
+      )
+  }
+}
+
+test('a pair and its clients roll from 0.10.0 with a weak secret to this version with a strong one', async () => {
+  const program = await releasedProgram('test/compat/released/recipes-entry.ts')
+  const released = ((await import(program.href)) as { readonly join: typeof join }).join
+  const folder = mkdtempSync(`${tmpdir()}/conclave-`)
+  const ensemble = pathToFileURL(mkdtempSync(`${folder}/bucket-`)).href
+  const apps: App[] = []
+  onTestFinished(async () => {
+    for (const app of apps.reverse()) await app.close()
+    rmSync(folder, { recursive: true })
+  })
+  const start = async (joinAs: typeof join, secret: string[], replica = true): Promise<App> => {
+    const [port = 0] = await freePorts(1)
+    const own = { dir: `${folder}/${port}`, listen: { host: '127.0.0.1', port } }
+    const app = await joinAs({ ...own, ensemble, secret, replica }, '/shop')
+    apps.push(app)
+    return app
+  }
+  const replicas = [await start(released, [weak]), await start(released, [weak])]
+  const roll = async (secret: string[], clients: readonly App[], name: string): Promise<void> => {
+    for (const step of ['during', 'after']) {
+      replicas.push(await start(join, secret))
+      await replicas.shift()?.close()
+      await expectExchange([...replicas, ...clients], `${step}-${name}`)
+    }
+  }
+  const [oldClient, client] = [
+    await start(released, [weak], false),
+    await start(join, [strong, weak], false),
+  ]
+
+  await roll([weak, strong], [oldClient, client], 'the-upgrade')
+  await oldClient.close()
+  await roll([strong], [client], 'the-rotation')
+
+  await expect(start(released, [weak], false)).rejects.toMatchObject({ code: 'AUTH_FAILED' })
+})
