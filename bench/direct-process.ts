@@ -92,7 +92,7 @@ const answers = {
     const { user, system } = process.cpuUsage()
     return (user + system) / 1_000
   },
-  voterCount: () => app?.peer.status().peer.members.filter((one) => one.role === 'voter').length,
+  voterCount: () => app?.peer.status().peer?.members.filter((one) => one.role === 'voter').length,
   /** Writes one value after the other, and returns the time of each. */
   async writeTimes(ms: number) {
     const timesMs: number[] = []

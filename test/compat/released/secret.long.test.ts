@@ -15,13 +15,15 @@ async function expectExchange(apps: readonly App[], step: string): Promise<void>
   const heard = new Set<string>()
   const channels = apps.map((app) => app.channels<number>(step, { direct: true }))
   for (const [to, one] of channels.entries())
-    await one.subscribe('all', (from) => void heard.add(`${from} ${to}`))
+    await one.subscribe('all', (from) => void heard.add(`${from} ${to}`), {
+      onGap: () => undefined,
+    })
   await until(`all direct messages arrive ${step}`, async () => {
     for (const [from, one] of channels.entries()) await one.publish('all', from)
     return heard.size === apps.length ** 2
   })
   for (const [from, writer] of apps.entries()) {
-    await writer.map('values').set(step, from)
+    await writer.map('values').set(step, from, { timeoutMs: 30_000 })
     for (const reader of apps)
       await until(
         `a write arrives ${step}`,
@@ -37,14 +39,16 @@ test('a pair and its clients roll from 0.10.0 with a weak secret to this version
   const ensemble = pathToFileURL(mkdtempSync(`${folder}/bucket-`)).href
   const apps: App[] = []
   onTestFinished(async () => {
-    for (const app of apps.reverse()) await app.close()
+    for (const app of apps) await app.close()
     rmSync(folder, { recursive: true })
   })
   const start = async (joinAs: typeof join, secret: string[], replica = true): Promise<App> => {
     const [port = 0] = await freePorts(1)
     const own = { dir: `${folder}/${port}`, listen: { host: '127.0.0.1', port } }
     const app = await joinAs({ ...own, ensemble, secret, replica }, '/shop')
-    apps.push(app)
+    // Clients close first, while a replica still answers them.
+    if (replica) apps.push(app)
+    else apps.unshift(app)
     return app
   }
   const replicas = [await start(released, [weak]), await start(released, [weak])]

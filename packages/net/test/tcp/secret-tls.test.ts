@@ -41,8 +41,8 @@ async function openEcho(
     near.on('data', (chunk: Buffer) => onChunk(chunk, 'client')).pipe(far)
     far.on('data', (chunk: Buffer) => onChunk(chunk, 'peer')).pipe(near)
   })
-  const { socket } = (await new Prober({ secret }).enter(proxy)) as { socket: TLSSocket }
-  return socket.resume()
+  const { socket } = (await new Prober({ secret }).enter(proxy)) as { socket: Socket }
+  return socket.resume() as TLSSocket
 }
 
 async function recordEcho(options?: Partial<TcpTransportOptions>) {
