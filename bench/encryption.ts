@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- encryption [--rounds 3] [--turns 9]`: what the TLS of the secret costs a write and a direct message. Two
+ * `npm run bench -- encryption [--rounds 3] [--turns 7]`: what the TLS of the secret costs a write and a direct message. Two
  * services take turns, each a pair of replicas on PostgreSQL. One has no secret, which loopback allows, and so no TLS.
  */
 import { rmSync } from 'node:fs'
@@ -25,7 +25,7 @@ interface Line {
 }
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '3' }, turns: { type: 'string', default: '9' } },
+  options: { rounds: { type: 'string', default: '3' }, turns: { type: 'string', default: '7' } },
 })
 const ms = 400
 const inUs = (timesMs: readonly number[]): number[] => timesMs.map((one) => 1_000 * one)
@@ -66,10 +66,11 @@ const program = await bundled('bench/direct-process.ts')
 const postgres = await startPostgres()
 const running: Replica[] = []
 
-async function startPair(name: string, secret?: string): Promise<Pair> {
+async function startPair(name: string, ports: readonly number[], secret?: string): Promise<Pair> {
+  const replicas: Replica[] = []
   const ensemble = new URL(postgres.address)
   ensemble.searchParams.set('conclave.prefix', name)
-  for (const [at, port] of (await freePorts(2)).entries()) {
+  for (const [at, port] of ports.entries()) {
     const own = {
       dir: join(benchDirectory(), `${name}-${at}`),
       listen: { host: '127.0.0.1', port },
@@ -79,21 +80,25 @@ async function startPair(name: string, secret?: string): Promise<Pair> {
     const command = [process.execPath, '--no-warnings', program, JSON.stringify(settings)]
     const replica = new ServiceProcess<Request>({ command })
     running.push(replica)
+    replicas.push(replica)
     await replica.nextNotice()
   }
-  const pair = running.slice(-2) as [Replica, Replica]
+  const pair = replicas as [Replica, Replica]
   await until('both replicas vote', async () => (await pair[0].ask<number>(['voterCount'])) === 2)
   return pair
 }
 
 /** Returns the figures of each line with new processes, the plain one first. */
 async function measure(round: number): Promise<number[][]> {
-  const plain = await startPair(`plain-${round}`)
-  const encrypted = await startPair(`encrypted-${round}`, 'the secret of this bench')
+  const ports = await freePorts(4)
+  const pairs = await Promise.all([
+    startPair(`plain-${round}`, ports.slice(0, 2)),
+    startPair(`encrypted-${round}`, ports.slice(2), 'the secret of this bench'),
+  ])
   const figures = new Map<Line, number[]>()
   // Each rate comes before its time, and warms the code up.
   for (const line of lines.toReversed()) {
-    const columns = [plain, encrypted].map((pair) => () => line.turn(pair))
+    const columns = pairs.map((pair) => () => line.turn(pair))
     figures.set(line, await byTurns(Number(values.turns), columns))
   }
   for (const replica of running.splice(0)) await replica.kill()

@@ -1,5 +1,5 @@
 # Three peers, each on another node. Before you apply this file, create the secret. jaas.conf lists the users of
-# clients (docs/security.md, which also says when they need TLS):
+# clients (docs/zookeeper/sasl-and-acls.md, which also says when they need TLS):
 #   kubectl create secret generic conclave --from-literal=conclave="$(openssl rand -hex 32)" --from-file=jaas.conf
 apiVersion: v1
 kind: Service

@@ -36,7 +36,7 @@ const chapters: Record<string, Record<string, string>> = {
     TlsCredentials: 'A certificate and its key, as PEM.',
     ZooKeeperOptions: 'The option `zookeeper` of `open()`: the client port.',
     SecurePortOptions: 'The option `zookeeper.secure`: the client port with TLS.',
-    SaslUserList: 'The option `zookeeper.sasl`: the [users](security.md) of a peer.',
+    SaslUserList: 'The option `zookeeper.sasl`: the [users](zookeeper/sasl-and-acls.md) of a peer.',
     JaasFile: 'The option `sasl` of a peer or of a client, as a file.',
     Timing: 'The option `timing` of `open()`. Give every peer the same values.',
     Limits: 'The option `limits` of `open()`.',

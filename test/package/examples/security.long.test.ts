@@ -1,4 +1,4 @@
-/** The examples of docs/security.md. */
+/** The examples of docs/zookeeper/sasl-and-acls.md. */
 import { connect, open } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'

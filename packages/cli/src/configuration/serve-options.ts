@@ -149,7 +149,7 @@ export const defaultHttpAddress: HttpAddress = {
 /** Returns the warning about a port that other machines can use without credentials; `undefined` if there is none. */
 export function exposureText(ports: Partial<ZooKeeperPorts> | undefined): string | undefined {
   const remedy =
-    'set zookeeper.requireAuth, --require-auth or enforce.auth.enabled (docs/security.md)'
+    'set zookeeper.requireAuth, --require-auth or enforce.auth.enabled (docs/zookeeper/sasl-and-acls.md)'
   return ports?.exposure === undefined ? undefined : `${ports.exposure}; ${remedy}`
 }
 

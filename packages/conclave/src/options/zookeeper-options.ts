@@ -152,7 +152,7 @@ function checkedPort(given: unknown, timing: Timing): ZooKeeperPort {
   if (exposure !== undefined && bag['requireAuth'] === undefined) {
     throw new CoordinationError(
       'BAD_OPTION',
-      `option zookeeper.requireAuth is missing, so ${exposure}. Set it to true, or to false on a network that you trust (docs/security.md)`,
+      `option zookeeper.requireAuth is missing, so ${exposure}. Set it to true, or to false on a network that you trust (docs/zookeeper/sasl-and-acls.md)`,
     )
   }
   return {
