@@ -22,11 +22,10 @@ import {
   onAbort,
   warn,
 } from '@conclave/runtime'
-import { warningIfAlone } from '../open.ts'
+import { resolveForOpening } from '../open.ts'
 import {
   hasDeparture,
   resolveCall,
-  resolveOptions,
   type OpenOptions,
   type ReplicaOptions,
   type PeerOptions,
@@ -75,7 +74,7 @@ export async function shareBy(
   options: OpenOptions | ReplicaOptions,
   due: Promise<void> | undefined,
 ): Promise<SharedPeer> {
-  const resolved = resolveOptions(options)
+  const resolved = resolveForOpening(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
   const what = `share ${dir}`
@@ -107,7 +106,7 @@ export async function shareBy(
     })
   })
   const peer = new SharedPeerHandle(resolved, keeper)
-  const checked = finding.then(async () => {
+  const found = finding.then(async () => {
     try {
       if (keeper.place === 'elsewhere') await checkSameService(resolved, begunMs)
       return peer
@@ -116,7 +115,6 @@ export async function shareBy(
       throw error
     }
   })
-  const found = checked.then(warningIfAlone(options))
   const reports = new WaitReports(machineClock, () => reasonsOf(keeper, dir))
   if (due === undefined) return reports.during(what, found, onWait)
   const starting = reports.during(what, Promise.race([found, peer.closed]), onWait)

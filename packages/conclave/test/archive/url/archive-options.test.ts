@@ -39,7 +39,7 @@ test.each([
 test.each([
   ['/mnt/backups', 'expected a URL'],
   ['ftp://bucket/shop', 'expected a URL'],
-  ['gs://bucket/shop?region=eu', 'only these exist: keepDays, endpoint'],
+  ['gs://bucket/shop?region=eu', 'only these exist: keepDays, adopt, endpoint'],
   ['az://container', 'az://account/container/shop'],
   ['s3://bucket?addressing=host', "'virtual' or 'path'"],
   ['file://backups/shop', 'three slashes'],
@@ -48,6 +48,7 @@ test.each([
   ['s3://bucket/shop?days=3', 'only these exist: keepDays'],
   ['s3://bucket/shop?keepDays=0', 'above 0'],
   ['s3://bucket/100%', '%25'],
+  ['s3://bucket/shop?adopt=true', 'the eight characters that a replica prints'],
 ])('refuses %s, and says what to write', (given, advice) => {
   expect(() => archiveOption(given)).toThrow(advice)
 })
