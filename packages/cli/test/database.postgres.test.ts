@@ -91,6 +91,7 @@ test('serve, clients and the commands take the URL', async () => {
       dir: await folderWith({}),
       ensemble: 'standalone',
       backup: target,
+      secret,
     } as const
     await using restored = await join({ ...standalone, thread: 'inline' }, '/shop')
     expect(await restored.map('carts').get('ada')).toBe(1)
