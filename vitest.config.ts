@@ -78,7 +78,7 @@ const slow = [
   'packages/storage/test/codec/page-codec',
   'packages/storage/test/wal/{crash,recovery}',
   'packages/zookeeper/test/records',
-  'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
+  'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-failures,socket-io-requests}',
   'test/package/async-context',
   'test/package/examples/{hocuspocus,libraries}',
   'test/package/lazy-engine',
@@ -91,11 +91,6 @@ const slow = [
 const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 /** Long tests that use no real clock. CI runs them beside its other steps. */
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
-
-/**
- * Fails where a publisher outruns its receivers (decision 0072). It has a project of its own, so that it hides no other failure.
- */
-const flood = ['test/system/direct-flood.long.test.ts']
 
 /**
  * The long tests that CI leaves to the groups `all-tests` and `all-scenarios`, to stay within its budget. Every folder keeps
@@ -144,7 +139,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,identity,log,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{discovery-commands,salvage-command,text}',
+  'test/system/{direct-flood,discovery-commands,salvage-command,text}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
@@ -190,10 +185,9 @@ export default defineConfig({
             },
             {
               extends: true,
-              test: { name: 'long', include: long, exclude: [...simulated, ...flood, ...leftOut] },
+              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
             },
             { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
-            { extends: true, test: { name: 'flood', include: flood } },
             { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,

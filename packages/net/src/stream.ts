@@ -13,6 +13,8 @@ export interface Stream {
   start(receiver: StreamReceiver): void
   /** `onWritten` follows once the pieces have left this process. It does not follow if the stream breaks first. */
   write(pieces: readonly Uint8Array[], onWritten: () => void): void
+  /** Stops reading, so that the other side has to wait, or continues. Some chunks may still follow a pause. */
+  setPaused(isPaused: boolean): void
   /** Closes the stream at once. Data in flight may be lost. */
   destroy(): void
 }

@@ -155,7 +155,8 @@ export class Service {
         this.#breakers.set(name, () => receiver.onClosed())
         stream.start(receiver)
       }
-      return { start, write: stream.write.bind(stream), destroy: () => stream.destroy() }
+      const [write, setPaused] = [stream.write.bind(stream), stream.setPaused.bind(stream)]
+      return { start, write, setPaused, destroy: () => stream.destroy() }
     }
     const relayAccess = { ...accessOf(this.#group.peers[0]!), dial }
     const session = (): Promise<never> => new Promise(() => undefined)

@@ -197,12 +197,13 @@ describe.each([false, true])('the adapter for Socket.IO, with direct: %s,', (dir
     await expect.poll(() => far.got, patiently).toEqual([['meanwhile']])
 
     const reconnected = new Promise<void>((resolve) => far.once('connect', resolve))
-    // Three of the largest messages in one turn are more than a connection queues.
-    const large = new Uint8Array(16 * 1024 * 1024)
+    // Three apps send faster than one connection delivers.
+    const burst = Array.from({ length: 60 }, () => new Uint8Array(256 * 1024))
     const others = [a, b, c].map(({ app }) => app.channels('other', { direct: true }))
     if (direct) await others[1]?.subscribe('large', () => undefined, { onGap: () => undefined })
     if (direct) await Promise.all(others.map((one) => one.subscriberCount('large')))
-    if (direct) await Promise.all(others.map((one) => one.publish('large', large)))
+    if (direct)
+      await Promise.all(others.flatMap((one) => burst.map((part) => one.publish('large', part))))
     else await (await a.app.session()).delete('/chat/topics/socket.io', { recursive: true })
     await reconnected
     expect(b.errors.join()).toContain('has missed messages')

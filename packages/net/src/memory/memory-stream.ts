@@ -18,6 +18,7 @@ export class MemoryStream implements Stream {
   #arrivals: Arrival[] = []
   #receiver: StreamReceiver | undefined
   #isEnded = false
+  #isPaused = false
 
   /** Returns the two ends of a stream. Each end's options govern what arrives there. */
   static pair(a: MemoryStreamOptions, b = a): [MemoryStream, MemoryStream] {
@@ -40,6 +41,11 @@ export class MemoryStream implements Stream {
   write(pieces: readonly Uint8Array[], onWritten: () => void): void {
     if (this.#isEnded) return
     this.#other.#arrive({ pieces, onRead: () => (this.#isEnded ? undefined : onWritten()) })
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    if (!isPaused) this.resume()
   }
 
   /** Data in flight is lost, as it can be after a reset. */
@@ -73,6 +79,7 @@ export class MemoryStream implements Stream {
   readonly #deliver = (): void => {
     const receiver = this.#receiver
     if (receiver === undefined || this.#options.isSilent?.() === true) return
+    if (this.#isPaused && this.#arrivals[0] !== 'closed') return
     const arrival = this.#arrivals.shift()
     if (arrival === 'closed') {
       this.destroy()

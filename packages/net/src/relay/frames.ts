@@ -185,9 +185,18 @@ export class RelayDecoder {
   /** The beginning of a frame: first in a buffer for its length, then in one for all of it. */
   #partial: Buffer | undefined
   #filled = 0
+  readonly #mayStore: (frameBytes: number) => boolean
 
-  /** Throws `ProtocolError`. The decoder must then not be used again. */
-  push(chunk: Uint8Array, onFrame: (frame: RelayFrame) => void): void {
+  /** `mayStore` is asked before the memory for a frame is allocated. */
+  constructor(mayStore: (frameBytes: number) => boolean = () => true) {
+    this.#mayStore = mayStore
+  }
+
+  /**
+   * Returns how many bytes it has read: all, unless `mayStore` has refused. Then push the rest later.
+   * Throws `ProtocolError`. The decoder must then not be used again.
+   */
+  push(chunk: Uint8Array, onFrame: (frame: RelayFrame) => void): number {
     const read = Buffer.isBuffer(chunk)
       ? chunk
       : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
@@ -199,23 +208,28 @@ export class RelayDecoder {
           at += length
           continue
         }
-        this.#partial = adopt(Buffer.allocUnsafe(length))
+        this.#partial = Buffer.allocUnsafe(4)
         this.#filled = 0
+      } else if (this.#filled === this.#partial.length) {
+        const length = lengthAt(this.#partial, 0)
+        if (!this.#mayStore(length)) return at
+        this.#partial = adopt(Buffer.allocUnsafe(length))
+        this.#partial.writeUInt32BE(length)
       }
       const partial = this.#partial
       const copied = read.copy(partial, this.#filled, at)
       at += copied
       this.#filled += copied
-      if (this.#filled < partial.length) return
-      if (partial.length === 4) {
-        this.#partial = adopt(Buffer.allocUnsafe(lengthAt(partial, 0)))
-        partial.copy(this.#partial)
-      } else {
+      if (this.#filled < partial.length) break
+      // A wrong length is refused without waiting for more.
+      if (partial.length === 4) lengthAt(partial, 0)
+      else {
         this.#partial = undefined
         onFrame(decode(partial))
         release(partial)
       }
     }
+    return read.length
   }
 }
 

@@ -4,14 +4,18 @@ const mib = 1024 * kib
 
 /** The largest frame: a message of 16 MiB, the longest key, and their headers. */
 export const maxFrameBytes = 16 * mib + 65 * kib
-/** A connection skips messages while more than this waits to be written. So two of the largest fit into one burst. */
-export const maxQueuedBytes = maxFrameBytes
-/** All clients of a relay share this limit too, because each of them may hold different messages. */
-export const maxSharedBytes = 64 * mib
-/** A client with less than this waiting is not held to the shared limit, so slow clients cost it nothing. */
-export const reservedBytes = 256 * kib
-/** Answers are never skipped. A connection that lets this much wait is closed. */
-export const maxUnreadBytes = 4 * maxFrameBytes
+/** The memory for the frames of all connections of a relay, in both directions. */
+export const maxRelayBytes = 48 * mib
+/** A large frame is not read if it would leave less than this for small ones. */
+export const headroomBytes = 8 * mib
+/** The part of the budget for frames that are being read. */
+export const maxIncomingBytes = maxRelayBytes / 2
+/** A connection skips its waiting messages if they exceed this, not counting the largest. */
+export const maxBacklogBytes = maxFrameBytes
+/** The most that a stream is given at once. A frame up to this size never waits for room, and counts only once it is read. */
+export const windowBytes = 512 * kib
+/** The memory that a piece takes in a queue, besides its bytes. */
+export const pieceOverheadBytes = 512
 /** The publishers whose last number a client remembers. The one that it has known longest gives way. */
 export const maxPublishers = 16_384
 
@@ -23,6 +27,8 @@ export const relaySilentPings = 4
 export const clientSilentPings = 30
 /** How long clients wait for the first connection to another replica. */
 export const patienceMs = 3_000
+/** How long a large frame waits for receivers to make room, before they have to give way. */
+export const drainMs = 1_000
 /** How long each step of an orderly close may take. */
 export const farewellMs = 2_000
 /** The delay between attempts to connect. It doubles each time. */

@@ -5,6 +5,7 @@
  * and the smaller one follows. Each side forwards from its `hello` on, and confirms the other's with `welcome`.
  */
 import type { CancelTimer, Clock } from '@conclave/runtime'
+import type { RelayBudget } from './budget.ts'
 import type { MessagesFrame, RelayFrame, RelayGap } from './frames.ts'
 import { backoffMs, patienceMs, relaySilentPings } from './limits.ts'
 import type { DialFailure, Stream } from '../stream.ts'
@@ -13,6 +14,7 @@ import { unexpected, Wire } from './wire.ts'
 /** The relay, as its neighbours use it. */
 export interface NeighbourHost {
   readonly clock: Clock
+  readonly budget: RelayBudget
   /** The id of this run of the relay, and the number of frames that it has broadcast. */
   hello(): { readonly boot: number; readonly position: number }
   /** True if this side has the larger server id. */
@@ -169,7 +171,8 @@ export class Neighbour {
   }
 
   #open(stream: Stream): Wire {
-    const options = { clock: this.#host.clock, silentPings: relaySilentPings }
+    const { clock, budget } = this.#host
+    const options = { clock, budget, silentPings: relaySilentPings }
     const wire: Wire = new Wire(stream, options, {
       onFrame: (frame) =>
         wire === this.#wire ? this.#onFrame(wire, frame) : this.#onOffered(wire, frame),

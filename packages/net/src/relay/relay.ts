@@ -9,6 +9,7 @@
  */
 import type { PeerId } from '@conclave/core/internal'
 import { Routes, type CancelTimer, type Clock } from '@conclave/runtime'
+import { RelayBudget } from './budget.ts'
 import { encodeControl, newId, type MessagesFrame, type RelayGap } from './frames.ts'
 import { backoffMs, farewellMs, pingMs } from './limits.ts'
 import { Neighbour } from './neighbour.ts'
@@ -28,6 +29,7 @@ export class Relay {
     received: { messages: 0, bytes: 0 },
     gaps: 0,
   }
+  readonly budget: RelayBudget
   readonly #options: RelayOptions
   readonly #neighbours = new Map<PeerId, Neighbour>()
   readonly #clients = new Set<ServedClient>()
@@ -46,9 +48,10 @@ export class Relay {
 
   constructor(options: RelayOptions) {
     this.#options = options
+    this.budget = new RelayBudget(options.clock)
     this.#clientHost = {
       clock: options.clock,
-      shared: { queuedBytes: 0 },
+      budget: this.budget,
       onGapSent: () => (this.counts.gaps += 1),
       routes: this.#routes,
       count: (key, onAnswer) => this.#count(key, onAnswer),
@@ -196,6 +199,7 @@ export class Relay {
     const { clock, network } = this.#options
     const neighbour: Neighbour = new Neighbour({
       clock,
+      budget: this.budget,
       hello: () => ({ boot: (this.#boot ??= newId()), position: this.#position }),
       picks: () => (network()?.roster().id ?? 0) > peer,
       dial: () => network()?.dialRelay(peer) ?? Promise.resolve('vacant'),

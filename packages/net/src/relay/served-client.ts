@@ -1,5 +1,6 @@
 /** The relay's side of a connection to an app, which runs on this machine or is no replica. */
 import { routeName, type Clock, type Route, type Routes } from '@conclave/runtime'
+import type { RelayBudget } from './budget.ts'
 import { encodeControl, type MessagesFrame, type RelayFrame, type RelayGap } from './frames.ts'
 import { clientSilentPings } from './limits.ts'
 import type { Stream } from '../stream.ts'
@@ -14,7 +15,7 @@ export interface Interest {
 /** The relay, as its clients use it. */
 export interface ClientHost {
   readonly clock: Clock
-  readonly shared: { queuedBytes: number }
+  readonly budget: RelayBudget
   readonly routes: Routes<Interest>
   count(key: string, onAnswer: (count: number) => void): void
   onPublished(frame: MessagesFrame): void
@@ -38,7 +39,7 @@ export class ServedClient {
 
   constructor(stream: Stream, host: ClientHost) {
     this.#host = host
-    const options = { clock: host.clock, silentPings: clientSilentPings, shared: host.shared }
+    const options = { clock: host.clock, silentPings: clientSilentPings, budget: host.budget }
     this.wire = new Wire(stream, options, {
       onFrame: (frame) => this.#onFrame(frame),
       onClosed: (isSilent) => this.close(isSilent),
@@ -67,7 +68,8 @@ export class ServedClient {
   /** The first message of a silent client may never have arrived. */
   close(isSilent = false): void {
     this.wire.close()
-    const mayHaveLost = (this.#hasPublished || isSilent) && this.state === 'served'
+    const hasPublished = this.#hasPublished || this.wire.hasSeenLargeFrame
+    const mayHaveLost = (hasPublished || isSilent) && this.state === 'served'
     this.#end('gone', mayHaveLost)
   }
 

@@ -6,9 +6,11 @@
  */
 import type { CancelTimer, Clock } from '@conclave/runtime'
 import { ProtocolError } from '../protocol-error.ts'
+import type { RelayBudget, Spender } from './budget.ts'
 import { adopt, release, retain } from './buffers.ts'
 import { encodeControl, RelayDecoder, type ControlFrame, type RelayFrame } from './frames.ts'
-import { maxQueuedBytes, maxSharedBytes, maxUnreadBytes, pingMs, reservedBytes } from './limits.ts'
+import { pingMs, relaySilentPings, windowBytes } from './limits.ts'
+import { Outbox, type Piece } from './outbox.ts'
 import type { Stream } from '../stream.ts'
 
 export interface WireOwner {
@@ -16,7 +18,7 @@ export interface WireOwner {
   onFrame(frame: RelayFrame): void
   /** Not called after `close`. `isSilent` is true if the other side has not closed it, and so may still be running. */
   onClosed(isSilent: boolean): void
-  /** `forward` has begun to skip frames. */
+  /** Frames of `forward` were skipped. */
   onOverflow?(): void
 }
 
@@ -24,24 +26,24 @@ export interface WireOptions {
   readonly clock: Clock
   /** The number of ping intervals without a byte that closes the connection. */
   readonly silentPings: number
-  /** Counts what waits on all wires with one limit. */
-  readonly shared?: { queuedBytes: number }
+  /** Set on a relay's side. An app limits what it sends, and reads one frame at a time. */
+  readonly budget?: RelayBudget
 }
 
-/** The memory that a write takes in the queue of a socket, besides its bytes. */
-const writeOverheadBytes = 512
-
-export class Wire {
-  /** What was sent, and has not left this process yet. */
-  queuedBytes = 0
+export class Wire implements Spender {
+  /** True once a frame above the window has begun to arrive. It may wait for room, and so be lost with the connection. */
+  hasSeenLargeFrame = false
   readonly #stream: Stream
   readonly #options: WireOptions
   readonly #owner: WireOwner
-  readonly #decoder = new RelayDecoder()
-  #unwritten: Uint8Array[] = []
-  #unwrittenBytes = 0
-  #isFlushDue = false
-  #isSkipping = false
+  readonly #decoder = new RelayDecoder((frameBytes) => this.#mayStore(frameBytes))
+  readonly #outbox: Outbox
+  /** The frames of this turn. */
+  #unwritten: Piece[] = []
+  /** What has arrived of a frame that waits for room, and behind it. The stream is paused meanwhile. */
+  #unread: Uint8Array[] = []
+  #isReadingLarge = false
+  #isTurnDue = false
   /** Counts timers instead of time, so that a stall of this process does not look like silence. */
   #silentCount = 0
   #pingedMs = -Infinity
@@ -52,110 +54,139 @@ export class Wire {
     this.#stream = stream
     this.#options = options
     this.#owner = owner
+    this.#outbox = new Outbox(stream, options.budget)
+    options.budget?.add(this)
     this.#cancelPing = options.clock.after(pingMs, this.#ping)
     stream.start({ onData: (chunk) => this.#onData(chunk), onClosed: () => this.#break(false) })
   }
 
-  send(frame: ControlFrame): void {
-    // A goodbye says that nothing is missing.
-    if (frame.type === 'goodbye') this.#stopSkipping()
-    this.#enqueue(encodeControl(frame))
+  get queuedBytes(): number {
+    return this.#outbox.queuedBytes
   }
 
-  /** Sends an encoded frame. Once the queue is full, skips frames until it is empty. */
+  get oldestTicket(): number {
+    return this.#outbox.oldestTicket
+  }
+
+  /** Sends a frame that is never skipped. */
+  send(frame: ControlFrame): void {
+    this.#enqueue({ bytes: encodeControl(frame), isSkippable: false })
+  }
+
+  /** Sends an encoded frame, unless the other side falls too far behind. */
   forward(bytes: Uint8Array): void {
-    if (this.#isSkipping) return
-    const isCrowded = (this.#options.shared?.queuedBytes ?? 0) > maxSharedBytes
-    this.#isSkipping = this.queuedBytes > (isCrowded ? reservedBytes : maxQueuedBytes)
-    if (this.#isSkipping) this.#owner.onOverflow?.()
-    else this.#enqueue(bytes)
+    this.#enqueue({ bytes, isSkippable: true })
   }
 
   /** Writes encoded frames at once, after all earlier ones, and releases them. The caller must watch `queuedBytes`. */
-  write(pieces: readonly Uint8Array[], onWritten?: () => void): void {
+  write(frames: readonly Uint8Array[], onWritten: () => void): void {
     this.#flush()
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, writeOverheadBytes)
-    this.#account(bytes)
-    this.#stream.write(pieces, () => {
-      for (const piece of pieces) release(piece)
-      this.#account(-bytes)
-      if (this.queuedBytes === 0) this.#stopSkipping()
-      onWritten?.()
+    const last = frames.length - 1
+    this.#outbox.add(
+      frames.map((bytes, at) => ({
+        bytes,
+        isSkippable: false,
+        onWritten: at === last ? onWritten : undefined,
+      })),
+    )
+  }
+
+  skip(): void {
+    if (this.#outbox.skip()) this.#owner.onOverflow?.()
+  }
+
+  evict(): void {
+    this.#break(true)
+  }
+
+  onReserved(): void {
+    this.#options.clock.soon(() => {
+      if (this.#isClosed) return
+      this.#stream.setPaused(false)
+      for (const chunk of this.#unread.splice(0)) this.#onData(chunk)
     })
   }
 
   /** Closes the connection at once. */
   close(): void {
-    this.#account(-this.queuedBytes)
     this.#isClosed = true
     this.#unwritten = []
+    this.#unread = []
+    this.#outbox.close()
+    this.#options.budget?.remove(this)
     this.#cancelPing()
     this.#stream.destroy()
   }
 
-  #enqueue(bytes: Uint8Array): void {
+  #enqueue(piece: Piece): void {
     if (this.#isClosed) return
-    retain(bytes)
-    this.#unwritten.push(bytes)
-    this.#unwrittenBytes += bytes.length
-    this.#account(bytes.length)
-    if (this.#isFlushDue) return
-    this.#isFlushDue = true
+    retain(piece.bytes)
+    this.#unwritten.push(piece)
+    // The budget must know of a large frame before it admits the next one.
+    if (piece.bytes.length > windowBytes) this.#flush()
+    if (this.#isTurnDue) return
+    this.#isTurnDue = true
     this.#options.clock.soon(this.#onTurn)
   }
 
   readonly #onTurn = (): void => {
-    this.#isFlushDue = false
-    if (this.queuedBytes > maxUnreadBytes) this.#break(true)
-    else this.#flush()
+    this.#isTurnDue = false
+    this.#flush()
+    if (this.#outbox.isOverfull) this.skip()
+    this.#options.budget?.enforce()
   }
 
   #flush(): void {
     const pieces = this.#unwritten
     if (pieces.length === 0) return
-    this.#account(-this.#unwrittenBytes)
     this.#unwritten = []
-    this.#unwrittenBytes = 0
-    this.write(pieces.length === 1 && this.queuedBytes === 0 ? pieces : compact(pieces))
-  }
-
-  #account(bytes: number): void {
-    if (this.#isClosed) return
-    this.queuedBytes += bytes
-    const { shared } = this.#options
-    if (shared !== undefined) shared.queuedBytes += bytes
-  }
-
-  /** The gap follows the last skipped frame, so that what a listener reloads is newer than all of them. */
-  #stopSkipping(): void {
-    if (!this.#isSkipping) return
-    this.#isSkipping = false
-    this.send({ type: 'gap', reason: 'overflow' })
+    this.#outbox.add(pieces.length === 1 && this.queuedBytes === 0 ? pieces : compact(pieces))
   }
 
   readonly #ping = (): void => {
-    const { clock } = this.#options
+    const { clock, budget, silentPings } = this.#options
     // A test's fake timers can fire without any time passing.
     if (clock.nowMs() - this.#pingedMs >= pingMs / 2) this.#silentCount += 1
     this.#pingedMs = clock.nowMs()
-    if (this.#silentCount >= this.#options.silentPings) return this.#break(true)
+    // A paused stream delivers no pings.
+    if (this.#unread.length > 0) this.#silentCount = 0
+    const maxCount = budget?.isInTheWay(this) === true ? relaySilentPings : silentPings
+    if (this.#silentCount >= maxCount) return this.#break(true)
     this.send({ type: 'ping' })
     this.#cancelPing = clock.after(pingMs, this.#ping)
   }
 
   #onData(chunk: Uint8Array): void {
     this.#silentCount = 0
+    if (this.#isClosed) return
+    if (this.#unread.length > 0) return void this.#unread.push(chunk)
     try {
-      this.#decoder.push(adopt(chunk), this.#onFrame)
-      release(chunk)
+      const readBytes = this.#decoder.push(adopt(chunk), this.#onFrame)
+      if (readBytes === chunk.length) return release(chunk)
+      this.#unread.push(chunk.subarray(readBytes))
+      this.#stream.setPaused(true)
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.#break(true)
     }
   }
 
+  #mayStore(frameBytes: number): boolean {
+    const { budget } = this.#options
+    if (this.#isClosed) return false
+    if (budget === undefined || frameBytes <= windowBytes) return true
+    this.hasSeenLargeFrame = true
+    this.#isReadingLarge = true
+    return budget.reserve(this, frameBytes)
+  }
+
   readonly #onFrame = (frame: RelayFrame): void => {
-    if (!this.#isClosed) this.#owner.onFrame(frame)
+    if (this.#isClosed) return
+    this.#owner.onFrame(frame)
+    if (!this.#isReadingLarge) return
+    this.#isReadingLarge = false
+    // The connections that forward the frame count it from now on.
+    this.#options.budget?.unreserve(this)
   }
 
   #break(isSilent: boolean): void {
@@ -173,30 +204,30 @@ export function unexpected({ type }: RelayFrame): ProtocolError {
 /** Shorter pieces are joined, because a copy costs less than an entry in a vectored write. */
 const joinBytes = 16 * 1024
 
-/** Joins short pieces into memory of their own. A short view would keep a whole read alive while it waits. */
-function compact(pieces: readonly Uint8Array[]): Uint8Array[] {
-  const result: Uint8Array[] = []
-  let [short, shortBytes] = [[] as Uint8Array[], 0]
+/** Joins short pieces of one kind into memory of their own. A short view would keep a whole read alive while it waits. */
+function compact(pieces: readonly Piece[]): Piece[] {
+  const result: Piece[] = []
+  let [short, shortBytes, isSkippable] = [[] as Uint8Array[], 0, false]
   const join = (): void => {
     if (shortBytes === 0) return
     const joined = adopt(Buffer.allocUnsafeSlow(shortBytes))
     let at = 0
-    for (const piece of short) {
-      joined.set(piece, at)
-      at += piece.length
-      release(piece)
+    for (const bytes of short) {
+      joined.set(bytes, at)
+      at += bytes.length
+      release(bytes)
     }
-    result.push(joined)
+    result.push({ bytes: joined, isSkippable })
     ;[short, shortBytes] = [[], 0]
   }
   for (const piece of pieces) {
-    if (piece.length < joinBytes) {
-      short.push(piece)
-      shortBytes += piece.length
-    } else {
-      join()
-      result.push(piece)
-    }
+    const isShort = piece.bytes.length < joinBytes
+    if (!isShort || piece.isSkippable !== isSkippable) join()
+    isSkippable = piece.isSkippable
+    if (isShort) {
+      short.push(piece.bytes)
+      shortBytes += piece.bytes.length
+    } else result.push(piece)
   }
   join()
   return result

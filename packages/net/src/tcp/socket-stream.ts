@@ -9,6 +9,7 @@ const fullReadBytes = 64 * 1024
 /** Takes over a socket. `head` is what its last owner has read too far. */
 export function socketStream(socket: Socket, head?: Uint8Array): Stream {
   let isDestroyed = false
+  let isPaused = false
   // `close` follows every `error`.
   socket.on('error', () => undefined)
   if (head !== undefined && head.length > 0) socket.unshift(head)
@@ -26,7 +27,7 @@ export function socketStream(socket: Socket, head?: Uint8Array): Stream {
         if (readBytes >= fullReadBytes) {
           readBytes = 0
           socket.pause()
-          startImmediate(() => socket.resume())
+          startImmediate(() => (isPaused ? undefined : socket.resume()))
         }
         if (!isDestroyed) receiver.onData(chunk)
       })
@@ -39,6 +40,11 @@ export function socketStream(socket: Socket, head?: Uint8Array): Stream {
       if (last > 0) socket.cork()
       pieces.forEach((piece, index) => socket.write(piece, index === last ? onDone : undefined))
       if (last > 0) socket.uncork()
+    },
+    setPaused(given) {
+      isPaused = given
+      if (isPaused) socket.pause()
+      else socket.resume()
     },
     destroy() {
       isDestroyed = true

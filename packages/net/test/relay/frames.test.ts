@@ -157,6 +157,7 @@ function heldStream(): Stream & { feed(bytes: Uint8Array): void; readonly writte
     feed: (bytes) => receiver?.onData(bytes),
     start: (given) => (receiver = given),
     write: (pieces) => written.push(...pieces),
+    setPaused: () => undefined,
     destroy: () => (receiver = undefined),
   }
 }

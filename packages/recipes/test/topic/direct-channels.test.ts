@@ -137,13 +137,13 @@ test('a slow connection skips messages, and then reports that without a later on
     onGap: (reason) => events.push(reason),
   })
   group.partition([1])
-  for (let number = 1; number <= 5; number += 1)
+  for (let number = 1; number <= 4; number += 1)
     await a.publish('doc', Buffer.alloc(6 * mib, number))
   await group.advance(10)
   group.heal()
   await group.advance(100)
 
-  expect(events).toEqual([1, 2, 3, 'overflow'])
+  expect(events).toEqual([1, 'overflow'])
 })
 
 test('a listener that hangs or throws costs the others nothing', async () => {

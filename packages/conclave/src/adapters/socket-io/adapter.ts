@@ -20,7 +20,7 @@ import { checkHostVersion } from '../../platform/host-versions.ts'
 import { Link, type Part } from './link.ts'
 import { RecoveringSockets, type Socket } from './recovering-sockets.ts'
 import { isRecoverable, markMs, type Packet } from './recovery.ts'
-import { defaultRequestMs, noAnswer, ServerHub, type Receiver } from './server-hub.ts'
+import { defaultRequestMs, Failure, noAnswer, ServerHub, type Receiver } from './server-hub.ts'
 
 /** Options of `createAdapter`. */
 export interface SocketIoOptions {
@@ -252,13 +252,16 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
 
   override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
     if (opts.flags?.local === true) return super.fetchSockets(opts) as Promise<unknown[]>
-    return this.#ask(({ sessionTimeoutMs }) => {
+    const sockets = await this.#ask(({ sessionTimeoutMs }) => {
       // Long enough to learn that a server has crashed.
       const timeout = opts.flags?.timeout ?? sessionTimeoutMs + defaultRequestMs
       return super.fetchSockets({ ...opts, flags: { ...opts.flags, timeout } }) as Promise<
         unknown[]
       >
     })
+    const failure = sockets.find((one) => one instanceof Failure)
+    if (failure !== undefined) throw failure.error
+    return sockets
   }
 
   /** Returns the ids of the sockets in these rooms on all servers, for Socket.IO's `allSockets`. */
@@ -272,8 +275,8 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     if (typeof last !== 'function') return super.serverSideEmit(packet) as Promise<void>
     const acknowledge: Acknowledge = (error, answers) =>
       (last as Acknowledge)(
-        error,
-        answers.filter((answer) => answer !== noAnswer),
+        answers.find((answer) => answer instanceof Failure)?.error ?? error,
+        answers.filter((answer) => answer !== noAnswer && !(answer instanceof Failure)),
       )
     await this.#ask(() => super.serverSideEmit([...packet.slice(0, -1), acknowledge]))
   }
@@ -287,6 +290,8 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   receive(message: ClusterMessage | ClusterResponse): void {
+    if (message.type === MessageType.SERVER_SIDE_EMIT && message.data.requestId !== undefined)
+      this.#requireListener(message.data.packet[0] as string)
     if (message.type !== MessageType.BROADCAST || message.data.requestId !== undefined) {
       this.onMessage(message as ClusterMessage)
       return
@@ -320,8 +325,16 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     return ''
   }
 
-  async doPublishResponse(uid: string, response: ClusterResponse): Promise<void> {
-    await this.#hub.answer(uid, response)
+  doPublishResponse(uid: string, response: ClusterResponse): Promise<void> {
+    this.#hub.answer(uid, response)
+    return Promise.resolve()
+  }
+
+  /** Without a listener, the server that asks would wait for its timeout. */
+  #requireListener(event: string): void {
+    if (this.#namespace.listenerCount(event) > 0) return
+    const message = `a Socket.IO server has no listener for the server-side event ${show(event)}, which expects an acknowledgement; add one on every server`
+    throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
   /** Sends to the clients of this server. Reports an error instead of throwing it. */

@@ -53,6 +53,12 @@ export interface Address {
   readonly key?: string | undefined
 }
 
+/** Hears why a message was not sent. */
+export type OnFailed = (error: unknown) => void
+
+/** The first letter of a server's id tells the others its carrier. The ids of 0.10.0 begin with neither. */
+const idLetters = { direct: 'x', topic: 't' }
+
 /** A message, as it was read from the topic. */
 export interface Envelope {
   readonly message: unknown
@@ -86,6 +92,8 @@ export class Link {
    * 0.
    */
   emitters: ReadonlySet<string> = new Set()
+  /** The servers that use the other kind of carrier, and so hear nothing from this one. */
+  strangers: readonly string[] = []
   /** False until `others` was read for the first time. */
   isKnown = false
   /** Our session timeout, as an estimate of how long the ensemble needs to detect another server's crash. */
@@ -93,7 +101,8 @@ export class Link {
   /** Resolves when this server has subscribed and knows the other servers, or after `maxWaitMs`. */
   readonly started: Promise<unknown>
   readonly seal = new Seal()
-  readonly id = randomBytes(8).toString('hex')
+  readonly id: string
+  readonly isDirect: boolean
   readonly #app: App
   readonly #name: string
   readonly #carrier: Topic<Part> | DirectCarrier<Part>
@@ -127,6 +136,10 @@ export class Link {
   ) {
     this.#app = app
     this.#name = name
+    this.isDirect = carrier instanceof DirectChannels
+    // Offsets for recovery hold an id of 16 characters.
+    this.id =
+      idLetters[this.isDirect ? 'direct' : 'topic'] + randomBytes(8).toString('hex').slice(1)
     this.#carrier = carrier instanceof DirectChannels ? this.#listenTo(carrier) : carrier
     this.hasParser = hasParser
     this.#listener = listener
@@ -162,16 +175,25 @@ export class Link {
   }
 
   /** Resolves with true when the message is committed, or with false when its failure is reported. */
-  send(message: object, to?: Address): Promise<boolean> {
-    let bytes: Buffer
+  send(message: object, to?: Address, onFailed?: OnFailed): Promise<boolean> {
+    const bytes = this.encode(message, to, onFailed)
+    return bytes === undefined ? Promise.resolve(false) : this.sendEncoded(bytes, to, onFailed)
+  }
+
+  /** Returns `undefined` after it has reported a failure. */
+  encode(message: object, to?: Address, onFailed?: OnFailed): Buffer | undefined {
     try {
-      bytes = encode(message, this.hasParser)
-      if (to?.key !== undefined) bytes = encode(this.seal.close(bytes, to.key), false)
+      const bytes = encode(message, this.hasParser)
+      return to?.key === undefined ? bytes : encode(this.seal.close(bytes, to.key), false)
     } catch (cause) {
-      this.reportUnencodable(cause)
-      return Promise.resolve(false)
+      const error = this.reportUnencodable(cause)
+      onFailed?.(error)
+      return undefined
     }
-    const publish = (): Promise<boolean> => this.#publish(bytes, to?.server ?? null)
+  }
+
+  sendEncoded(bytes: Buffer, to?: Address, onFailed?: OnFailed): Promise<boolean> {
+    const publish = (): Promise<boolean> => this.#publish(bytes, to?.server ?? null, onFailed)
     return (this.#lastSent = this.#queuedUntilStart?.length
       ? new Promise<boolean>((resolve) => this.whenStarted(() => resolve(publish())))
       : publish())
@@ -181,9 +203,17 @@ export class Link {
     this.#app.reportError(error, `adapter ${this.#name}`)
   }
 
-  reportUnencodable(cause: unknown): void {
+  reportUnencodable(cause: unknown): CoordinationError {
     const text = `a message of Socket.IO cannot be sent to the other servers: ${messageOf(cause)}; emit, and keep in socket.data, only what JSON can hold, and binary data`
-    this.report(new CoordinationError('BAD_ARGUMENT', text, { cause }))
+    const error = new CoordinationError('BAD_ARGUMENT', text, { cause })
+    this.report(error)
+    return error
+  }
+
+  /** Returns the error that says why `strangers` hear nothing. */
+  strangersError(): CoordinationError {
+    const text = `this Socket.IO server has direct: ${this.isDirect}, and ${this.strangers.length} of the others have direct: ${!this.isDirect}, so broadcasts and requests do not pass between them; give all servers the same value`
+    return new CoordinationError('BAD_OPTION', text)
   }
 
   async close(): Promise<void> {
@@ -210,14 +240,23 @@ export class Link {
   }
 
   /** This server's own sockets get a broadcast in any case, so it does not depend on the ownership of its caller. */
-  #publish(bytes: Buffer, to: string | null): Promise<boolean> {
-    return unbound(() => this.#publishParts(bytes, to))
+  #publish(bytes: Buffer, to: string | null, onFailed?: OnFailed): Promise<boolean> {
+    const fail = (error: unknown): false => {
+      this.#reportFailure(error)
+      onFailed?.(error)
+      return false
+    }
+    return unbound(() => this.#publishParts(bytes, to, fail))
   }
 
-  #publishParts(bytes: Buffer, to: string | null): Promise<boolean> {
+  #publishParts(
+    bytes: Buffer,
+    to: string | null,
+    fail: (error: unknown) => false,
+  ): Promise<boolean> {
     const carrier = this.#carrier
     if (carrier instanceof DirectCarrier)
-      return carrier.publish([this.id, to, 0, 1, bytes], to).then(this.#onSent, this.#onFailed)
+      return carrier.publish([this.id, to, 0, 1, bytes], to).then(this.#onSent, fail)
     const count = Math.ceil(bytes.length / partBytes)
     const sent: Promise<boolean>[] = []
     for (let index = 0; index < count; index += 1) {
@@ -227,7 +266,7 @@ export class Link {
         to === recoveryAddress
           ? this.#publishForRecovery(carrier, message)
           : carrier.publish(message)
-      sent[index] = publishing.then(this.#onSent, this.#onFailed)
+      sent[index] = publishing.then(this.#onSent, fail)
     }
     return sent.reduce(async (earlier, last) => (await last) && earlier)
   }
@@ -311,6 +350,10 @@ export class Link {
     const left = [...this.others].filter((server) => !servers.includes(server))
     this.others = new Set(servers.filter((server) => server !== this.id))
     this.emitters = new Set(members.filter(({ weight }) => weight === 0).map(idOf))
+    const hadStrangers = this.strangers.length > 0
+    const otherLetter = idLetters[this.isDirect ? 'topic' : 'direct']
+    this.strangers = servers.filter((server) => server.startsWith(otherLetter))
+    if (!hadStrangers && this.strangers.length > 0) this.report(this.strangersError())
     for (const server of left) this.#incompleteMessages.delete(server)
     this.#listener.onLeft(left)
   }
@@ -382,11 +425,10 @@ export class Link {
   }
 
   /** An outage is reported once, and not for each broadcast. */
-  readonly #onFailed = (error: unknown): false => {
+  #reportFailure(error: unknown): void {
     const { code } = error as CoordinationError
     if (code !== this.#lastFailure) this.report(error)
     this.#lastFailure = code
-    return false
   }
 }
 

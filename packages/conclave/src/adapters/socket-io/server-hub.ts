@@ -2,20 +2,33 @@
  * Routes the messages of one Socket.IO server to its namespaces, and tracks the pending replies to its requests, such
  * as `fetchSockets`. Socket.IO's `ClusterAdapter` (the *base class* of the adapters) waits for one reply from each
  * server. So the hub substitutes an empty reply for a server that leaves, only emits, or lacks the namespace.
+ * If a request or its reply cannot be sent, or a listener throws, it substitutes a `Failure`.
  *
  * The *link* (link.ts) carries the messages between the servers.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
+import { CoordinationError } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
 import { Deadline, systemClock } from '@conclave/recipes'
 import { MessageType, type ClusterMessage, type ClusterResponse } from 'socket.io-adapter'
-import { maxWaitMs, type Link, type LinkListener } from './link.ts'
+import { maxWaitMs, type Address, type Link, type LinkListener } from './link.ts'
 import { isReplayed, Recovery } from './recovery.ts'
 import type { Retention } from './replay-log.ts'
+import { Replies } from './replies.ts'
 
 /** The placeholder for a server that does not reply to `serverSideEmit`. */
 export const noAnswer = Symbol('no answer')
 /** The time after which Socket.IO gives up a request that has no limit of its own. */
 export const defaultRequestMs = 5_000
+
+/** Stands among the answers for a server that could give none. */
+export class Failure {
+  readonly error: unknown
+
+  constructor(error: unknown) {
+    this.error = error
+  }
+}
 
 /** The adapter of one namespace. */
 export interface Receiver {
@@ -31,6 +44,12 @@ export interface Receiver {
 interface Absence {
   readonly type: 'absent'
   readonly data: { readonly requestId: string }
+}
+
+/** Says why a server cannot reply. One of 0.10.0 ignores it, and waits for its timeout. */
+interface Refusal {
+  readonly type: 'failed'
+  readonly data: { readonly requestId: string; readonly reason: string }
 }
 
 interface Request {
@@ -63,6 +82,7 @@ const answerTypes: readonly unknown[] = [
   MessageType.FETCH_SOCKETS_RESPONSE,
   MessageType.SERVER_SIDE_EMIT_RESPONSE,
   'absent',
+  'failed',
 ]
 
 export class ServerHub implements LinkListener {
@@ -75,10 +95,12 @@ export class ServerHub implements LinkListener {
   readonly #requests = new Map<string, Request>()
   /** The calls that need the link until they have their answers. */
   readonly #holds = new Set<Promise<void>>()
+  readonly #replies: Replies
 
   /** `retention` turns connection state recovery on. */
   constructor(linkTo: (listener: LinkListener) => Link, retention: Retention | undefined) {
     this.link = linkTo(this)
+    this.#replies = new Replies(this.link, () => this.hold())
     this.recovery = retention && new Recovery(this.link, retention)
   }
 
@@ -123,20 +145,28 @@ export class ServerHub implements LinkListener {
       const timer = setTimeout(end, opts?.flags?.timeout ?? defaultRequestMs).unref()
       this.#trackRequest({ id: requestId, message, receiver, end })
     })
-    return link.send({ ...message, key: link.seal.publicKey })
+    const onFailed = (error: unknown): void =>
+      link.whenStarted(() => {
+        const request = this.#requests.get(requestId)
+        if (request !== undefined) this.#fail(request, request.missing, error)
+      })
+    return link.send({ ...message, key: link.seal.publicKey }, undefined, onFailed)
   }
 
   /** Sends a reply, which is never plain text. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
-  answer(uid: string, response: ClusterResponse): Promise<unknown> {
+  answer(uid: string, response: ClusterResponse): void {
     const [server = '', key = ''] = uid.split(' ')
-    return this.link.send(response, { server, key })
+    const to = { server, key }
+    this.#replies.send(response, to, (error) => this.#refuse(response.data.requestId, to, error))
   }
 
   onMessage(given: unknown, from: string): void {
     if (answerTypes.includes((given as Absence).type)) {
-      const answer = given as ClusterResponse | Absence
+      const answer = given as ClusterResponse | Absence | Refusal
       const request = this.#requests.get(answer.data.requestId)
-      if (request !== undefined) this.#onAnswer(request, answer, from)
+      if (request === undefined) this.#replies.onAnswer(answer.data.requestId, from)
+      else if (answer.type === 'failed') this.#onRefusal(request, answer, from)
+      else this.#onAnswer(request, answer, from)
       return
     }
     const message = given as ClusterMessage
@@ -144,9 +174,15 @@ export class ServerHub implements LinkListener {
     const { data, key = '' } = message as RequestFields
     // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
     const uid = `${from} ${key}`
-    if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })
-    else if (data?.requestId !== undefined)
-      void this.link.send({ type: 'absent', data: { requestId: data.requestId } }, { server: from })
+    const requestId = data?.requestId
+    try {
+      if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })
+      else if (requestId !== undefined)
+        void this.link.send({ type: 'absent', data: { requestId } }, { server: from })
+    } catch (error) {
+      if (requestId !== undefined) this.#refuse(requestId, { server: from, key }, error)
+      throw error
+    }
   }
 
   onLeft(servers: readonly string[]): void {
@@ -155,6 +191,9 @@ export class ServerHub implements LinkListener {
 
   onGap(): void {
     this.recovery?.log.clear()
+    const text = 'this Socket.IO server has missed messages, perhaps a reply; ask again'
+    for (const request of this.#requests.values())
+      this.#fail(request, request.missing, new CoordinationError('RESULT_LOST', text))
     for (const receiver of this.receivers.values()) receiver.onGap()
   }
 
@@ -171,7 +210,7 @@ export class ServerHub implements LinkListener {
   }
 
   #trackRequest(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
-    const { others, emitters, isKnown } = this.link
+    const { others, emitters, strangers, isKnown } = this.link
     // The other servers are not known yet, so let the request time out.
     if (!isKnown) return
     const asked = new Set([...others].filter((server) => !emitters.has(server)))
@@ -179,6 +218,27 @@ export class ServerHub implements LinkListener {
     this.#requests.set(request.id, request)
     if (others.size === 0) this.#onAllReplied(request)
     else this.#substituteReplies(request, emitters)
+    if (strangers.length > 0) this.#fail(request, strangers, this.link.strangersError())
+  }
+
+  #refuse(requestId: string, to: Address, error: unknown): void {
+    const refusal: Refusal = { type: 'failed', data: { requestId, reason: messageOf(error) } }
+    this.#replies.send(refusal, to)
+  }
+
+  #onRefusal(request: Request, { data }: Refusal, from: string): void {
+    const text = `another Socket.IO server could not reply: ${data.reason}`
+    const error = new CoordinationError('RESULT_LOST', text)
+    if (request.message.type !== MessageType.BROADCAST) return this.#fail(request, [from], error)
+    this.link.report(error)
+  }
+
+  /** Socket.IO lets only its timeout fail a broadcast. A substitute would make that succeed with answers missing. */
+  #fail(request: Request, servers: Iterable<string>, error: unknown): void {
+    const { id, message } = request
+    if (message.type === MessageType.BROADCAST) return
+    for (const server of servers)
+      this.#onAnswer(request, substitute(message, id, server, new Failure(error)), server)
   }
 
   #substituteReplies(request: Request, servers: Iterable<string>): void {
@@ -192,7 +252,7 @@ export class ServerHub implements LinkListener {
    */
   #onAnswer(request: Request, given: ClusterResponse | Absence, from: string): void {
     const { id, message, receiver, asked, missing } = request
-    const answer = given.type === 'absent' ? emptyAnswer(message, id, from) : given
+    const answer = given.type === 'absent' ? substitute(message, id, from) : given
     if (answer.type === MessageType.BROADCAST_ACK) {
       if (!asked.has(from)) return
       request.ackCount += 1
@@ -220,15 +280,21 @@ function countOf({ nsp }: ClusterMessage, requestId: string, clientCount: number
   return { uid: 'others', nsp, type, data: { requestId, clientCount } }
 }
 
-function emptyAnswer(message: ClusterMessage, requestId: string, uid: string): ClusterResponse {
+function substitute(
+  message: ClusterMessage,
+  requestId: string,
+  uid: string,
+  failure?: Failure,
+): ClusterResponse {
   const { type, nsp } = message
   if (type === MessageType.BROADCAST) return countOf(message, requestId, 0)
+  const sockets = failure === undefined ? [] : [failure]
   return type === MessageType.FETCH_SOCKETS
-    ? { uid, nsp, type: MessageType.FETCH_SOCKETS_RESPONSE, data: { requestId, sockets: [] } }
+    ? { uid, nsp, type: MessageType.FETCH_SOCKETS_RESPONSE, data: { requestId, sockets } }
     : {
         uid,
         nsp,
         type: MessageType.SERVER_SIDE_EMIT_RESPONSE,
-        data: { requestId, packet: noAnswer },
+        data: { requestId, packet: failure ?? noAnswer },
       }
 }
