@@ -44,6 +44,7 @@ export {
   readKeys,
   refuseUnknownKeys,
   requireBag,
+  wholeMs,
   wordOption,
   type Bag,
 } from './option-checks.ts'

@@ -121,9 +121,22 @@ export function integerOption(
   throw badOption(key, value, `expected ${what}, an integer from ${String(min)} to ${String(max)}`)
 }
 
-/** Checks a duration in ms. The default maximum is the limit of `setTimeout`. */
-export function durationOption(value: unknown, key: string, min = 0, max = 2 ** 31 - 1): number {
-  return integerOption(value, key, { min, max, what: 'a time in ms' })
+/** Returns a duration in whole ms, rounded up, or throws `BAD_OPTION`. The default maximum is the limit of `setTimeout`. */
+export function durationOption(
+  value: unknown,
+  key: string,
+  min = 0,
+  max = 2 ** 31 - 1,
+  what = 'a time in ms',
+): number {
+  const ms = typeof value === 'number' && value >= 0 ? wholeMs(value) : NaN
+  if (ms >= min && ms <= max) return ms
+  throw badOption(key, value, `expected ${what}, from ${String(min)} to ${String(max)}`)
+}
+
+/** Rounds a computed time up, so that a key lives and a window lasts at least that long. 1.1 × 3,600,000 stays 3,960,000. */
+export function wholeMs(ms: number): number {
+  return Number.isInteger(ms) ? ms : Math.ceil(Number(ms.toPrecision(15)))
 }
 
 /** Returns one of the words, or `undefined` if the option is missing. */

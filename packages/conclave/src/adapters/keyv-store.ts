@@ -110,7 +110,7 @@ export class KeyvConclave {
   }
 
   async #set(key: string, value: unknown, leftMs: number | undefined): Promise<boolean> {
-    const ttlMs = leftMs && Math.min(Math.ceil(leftMs), maxTtlMs)
+    const ttlMs = leftMs && Math.min(leftMs, maxTtlMs)
     if (ttlMs !== undefined && ttlMs <= 0) return this.delete(key).then(() => true)
     const map = this.#map
     const stored = this.#write(key, value, () => map.set(key, value, { ...this.#call, ttlMs }))

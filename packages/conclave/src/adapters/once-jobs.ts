@@ -17,6 +17,7 @@ import {
 } from './nest-parts.ts'
 import { scheduledFire } from './scheduled-fire.ts'
 
+type Timer = ReturnType<SchedulerRegistry['getCronJob']>
 type Method = (this: object, ...args: unknown[]) => unknown
 
 /** Options of `@Once()`: those of `app.schedule`. The time zone is that of `@Cron()`. */
@@ -35,6 +36,8 @@ interface CronMetadata {
   readonly timeZone?: string
   readonly utcOffset?: number
   readonly disabled?: boolean
+  readonly initialDelay?: number
+  readonly waitForCompletion?: boolean
 }
 
 /**
@@ -56,8 +59,6 @@ const minKeepMs = 60_000
  * How long a job with options keeps its claim. Only NestJS timers compete for it, and they are at most seconds late.
  */
 const scheduledKeepMs = 600_000
-/** How often and how long to look for the timer of a job. Other modules can delay its start. */
-const timerSearch = { everyMs: 100, count: 600 }
 
 /**
  * Lets one process run each scheduled time of a job, at most once. Put it below `@Cron()`, which
@@ -78,8 +79,7 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
         const message = `@Once() of ${String(key)} has no app: import ConclaveModule`
         throw new CoordinationError('BAD_OPTION', message)
       }
-      if (options === undefined)
-        return jobs.fire(cronOf(this, key).name, () => method.apply(this, args))
+      if (options === undefined) return jobs.fire(cronOf(this, key), () => method.apply(this, args))
       return scheduledRuns.delete(args[0] as object) ? method.apply(this, args) : undefined
     }
     // Copy the metadata that inner decorators have attached to the original method.
@@ -97,7 +97,8 @@ export class OnceJobs {
   readonly #discovery: DiscoveryService
   readonly #scanner: MetadataScanner
   readonly #moduleRef: ModuleRef
-  readonly #methods: (readonly [instance: object, key: string])[] = []
+  /** By the names of their jobs. */
+  readonly #methods = new Map<string, readonly [instance: object, key: string]>()
   readonly #scheduled = new Map<string, Job>()
   #registry: SchedulerRegistry | undefined
 
@@ -113,42 +114,33 @@ export class OnceJobs {
     this.#moduleRef = moduleRef
   }
 
-  /** Finds the methods with `@Once()`. Throws `BAD_OPTION` if one has no name, so that the start fails, not the job. */
+  /** Finds the methods with `@Once()`. Throws `BAD_OPTION` if one could never run, so that the start fails, not the job. */
   async onModuleInit(): Promise<void> {
-    const found = [...this.#discovery.getProviders(), ...this.#discovery.getControllers()]
-    for (const { instance } of found as { instance: unknown }[]) {
+    for (const wrapper of [
+      ...this.#discovery.getProviders(),
+      ...this.#discovery.getControllers(),
+    ]) {
+      const instance: unknown = wrapper.instance
       if (typeof instance !== 'object' || instance === null) continue
-      const keys = this.#onceMethodsOf(instance)
-      if (keys.length === 0) continue
-      for (const key of keys) cronOf(instance, key)
-      this.#methods.push(...keys.map((key) => [instance, key] as const))
-      jobsOf.set(instance, this)
-      // Import lazily: applications without such jobs need not install the package.
-      const { SchedulerRegistry } = await import('@nestjs/schedule')
-      this.#registry ??= this.#moduleRef.get(SchedulerRegistry, { strict: false })
-    }
-  }
-
-  /** Schedules the methods that have options, when NestJS starts its timers. Throws if one is invalid. */
-  onApplicationBootstrap(): void {
-    for (const [instance, key] of this.#methods) {
-      const { options } = Reflect.getMetadata(onceMetadata, instance, key) as OnceMetadata
-      const { name, cronTime, timeZone, utcOffset, disabled = false } = cronOf(instance, key)
-      if (options === undefined) void this.#makeUpMissed(cronOf(instance, key))
-      if (options === undefined || disabled) continue
-      if (utcOffset !== undefined) {
-        const message = `@Cron() of ${key} has utcOffset ${String(utcOffset)}, and @Once() has options: use timeZone instead`
-        throw new CoordinationError('BAD_OPTION', message)
+      for (const key of this.#onceMethodsOf(instance)) {
+        if (!wrapper.isDependencyTreeStatic()) {
+          const message = `the method ${key} with @Once() would never run, because ${String(wrapper.name)} or one of its dependencies is request-scoped: move the job to a provider without such a dependency`
+          throw new CoordinationError('BAD_OPTION', message)
+        }
+        this.#methods.set(cronOf(instance, key).name, [instance, key])
+        jobsOf.set(instance, this)
       }
-      const when =
-        typeof cronTime === 'string' ? cronTime : new Date(cronTime.valueOf()).toISOString()
-      const localZone = new Intl.DateTimeFormat().resolvedOptions().timeZone
-      const job = this.#app.schedule(name, when, (run) => this.#runScheduled(instance, key, run), {
-        ...options,
-        // As in NestJS.
-        timeZone: timeZone === undefined || timeZone === '' ? localZone : timeZone,
-      })
-      this.#scheduled.set(name, job)
+    }
+    if (this.#methods.size === 0) return
+    // Import lazily: applications without such jobs need not install the package.
+    const { SchedulerRegistry } = await import('@nestjs/schedule')
+    const registry: SchedulerRegistry = this.#moduleRef.get(SchedulerRegistry, { strict: false })
+    this.#registry = registry
+    // No event tells when NestJS starts a timer, and with `cronJobs: false` it starts none.
+    const addCronJob = registry.addCronJob.bind(registry)
+    registry.addCronJob = (name, timer) => {
+      addCronJob(name, timer)
+      this.#onTimer(name, timer)
     }
   }
 
@@ -161,37 +153,54 @@ export class OnceJobs {
   }
 
   /** Calls the method if this process wins the job's current fire. The grace period of a shutdown covers the call. */
-  fire(name: string, method: () => unknown): Promise<unknown> {
-    return this.#app.duringGrace(`job ${name}`, async () =>
-      (await this.#claimCurrentFire(name)) ? method() : undefined,
+  fire({ name, waitForCompletion }: CronMetadata, method: () => unknown): Promise<unknown> {
+    return this.#app.duringGrace(`job ${name}`, async () => {
+      if (!(await this.#claimCurrentFire(name))) return undefined
+      if (waitForCompletion !== true) return method()
+      return (await this.#app.tryLock(`job ${name}`, () => method()))?.result
+    })
+  }
+
+  /** Begins a job when NestJS has made its timer. Throws `BAD_OPTION`, which fails the start. */
+  #onTimer(name: string, timer: Timer): void {
+    const [instance, key] = this.#methods.get(name) ?? []
+    if (instance === undefined || key === undefined) return
+    this.#methods.delete(name)
+    const { options } = Reflect.getMetadata(onceMetadata, instance, key) as OnceMetadata
+    const cron = cronOf(instance, key)
+    if (options === undefined) return void this.#makeUpMissed(cron, timer)
+    if (cron.disabled === true) return
+    const job = this.#app.schedule(
+      name,
+      whenOf(key, cron, timer),
+      (run) => this.#runScheduled(instance, key, run),
+      {
+        ...options,
+        // As in NestJS.
+        timeZone:
+          cron.timeZone === undefined || cron.timeZone === ''
+            ? new Intl.DateTimeFormat().resolvedOptions().timeZone
+            : cron.timeZone,
+      },
     )
+    this.#scheduled.set(name, job)
   }
 
   /** Fires a job's timer for its last scheduled time. That does nothing if a process has claimed the time. */
-  async #makeUpMissed(cron: CronMetadata): Promise<void> {
+  async #makeUpMissed(cron: CronMetadata, timer: Timer): Promise<void> {
     const { name, cronTime, timeZone, utcOffset, disabled = false } = cron
     // The claim of a single date expires, although no later time follows.
     if (typeof cronTime !== 'string') return
     try {
       const timing = JSON.stringify([cronTime, timeZone, utcOffset, disabled])
       const startMs = await timerStartMs(this.#app, name, timing)
-      const job = await this.#findTimer(name)
       // `cron` has renamed `running` to `isActive`.
-      const { isActive, running } = Object(job) as { isActive?: boolean; running?: boolean }
-      if (job === undefined || (isActive ?? running) !== true || job.lastDate()) return
-      if (scheduledFire(job, systemClock.now()).plannedMs > startMs) await job.fireOnTick()
+      const { isActive, running } = timer as { isActive?: boolean; running?: boolean }
+      if ((isActive ?? running) !== true || timer.lastDate()) return
+      if (scheduledFire(timer, systemClock.now()).plannedMs > startMs) await timer.fireOnTick()
     } catch (error) {
       if (this.#app.health().state !== 'closed') this.#app.reportError(error, `schedule ${name}`)
     }
-  }
-
-  async #findTimer(name: string): Promise<ReturnType<SchedulerRegistry['getCronJob']> | undefined> {
-    for (let count = 0; count < timerSearch.count; count += 1) {
-      const job = this.#registry?.getCronJobs().get(name)
-      if (job !== undefined || this.#app.health().state === 'closed') return job
-      await systemClock.sleep(timerSearch.everyMs)
-    }
-    return undefined
   }
 
   async #claimCurrentFire(name: string): Promise<boolean> {
@@ -239,6 +248,33 @@ export class OnceJobs {
       return found !== undefined && Reflect.get(found.target, key) === Reflect.get(prototype, key)
     })
   }
+}
+
+/** Returns the times of a job for `app.schedule`. Throws `BAD_OPTION` for an option of `@Cron()` that it cannot honour. */
+function whenOf(
+  key: string,
+  { cronTime, utcOffset, initialDelay = 0 }: CronMetadata,
+  timer: Timer,
+): string {
+  const refuse = (option: string, advice: string): CoordinationError =>
+    new CoordinationError(
+      'BAD_OPTION',
+      `@Cron() of ${key} has ${option}, and @Once() has options: ${advice}`,
+    )
+  if (utcOffset !== undefined)
+    throw refuse(`utcOffset ${String(utcOffset)}`, 'use timeZone instead')
+  if (initialDelay > 0)
+    throw refuse(
+      `initialDelay ${String(initialDelay)}`,
+      'remove it, and let the method wait for what it needs',
+    )
+  if (typeof cronTime !== 'string') return new Date(cronTime.valueOf()).toISOString()
+  // The parsers differ in presets and in the fields for days, so those are taken as NestJS has read them. For it, `0-6` is `*`.
+  const parsed = timer.cronTime.toJSON()
+  const timeFields = cronTime.trim().split(/\s+/).slice(0, -3)
+  return [...(timeFields.length > 0 ? timeFields : parsed.slice(0, 3)), ...parsed.slice(3)].join(
+    ' ',
+  )
 }
 
 /** Returns the `@Cron()` metadata of a method. Like NestJS, reads it from the outermost decorator's function. */

@@ -8,6 +8,7 @@ import type { RunCoordinator } from 'node-cron'
 import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { DurableFires } from './durable-fires.ts'
 import { claimFire, type Fire } from './fires.ts'
+import { TaskLocks } from './task-locks.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
 
 /** Options of `runCoordinator`. */
@@ -28,6 +29,8 @@ export interface RunCoordinatorOptions {
 
 /** The minimum lifetime of a claim. It must cover a late timer, clock skew and `timeoutMs`. */
 const minKeepMs = 30_000
+/** The key of a fire is the name of its task, and then its time. */
+const timeSuffix = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/
 
 /**
  * Returns a coordinator for `setRunCoordinator` of node-cron: each fire of a task with `distributed: true` runs in one
@@ -49,19 +52,22 @@ export function runCoordinator(
   const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
   const durable = flagOption(options.durable, 'durable') ? new DurableFires(source) : undefined
   const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(source, fire)
-  /** Ends the grace period's wait for each fire that runs here. */
+  const locks = new TaskLocks(source, `${path}-running`, timeoutMs)
+  /** Ends the wait for each fire that runs here. */
   const running = new Map<string, () => void>()
   return {
     shouldRun(key, ttlMs) {
       const fire = { parent: path, key, keepMs: Math.max(ttlMs, minKeepMs), timeoutMs }
-      if (!('eachSession' in source)) return claim(fire)
       return new Promise((resolve, reject) => {
         const run = async (): Promise<void> => {
           if (!(await claim(fire))) return
           resolve(true)
           await new Promise<void>((end) => running.set(key, end))
         }
-        source.duringGrace(`task ${key}`, run).then(() => resolve(false), reject)
+        const runAlone = (): Promise<void> => locks.during(key.replace(timeSuffix, ''), run)
+        const ran =
+          'eachSession' in source ? source.duringGrace(`task ${key}`, runAlone) : runAlone()
+        ran.then(() => resolve(false), reject)
       })
     },
     // The znode stays: a process that asks late must still find it.

@@ -10,8 +10,8 @@ import { PostgresObjectStore } from './postgres/postgres-object-store.ts'
 import { briefBytes, TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
-export function openArchive({ place }: ArchiveLocation): Archive {
-  return new Archive(new TimedObjectStore(openObjectStore(place), machineClock), () =>
+export function openArchive({ place }: ArchiveLocation, wakeMs?: number): Archive {
+  return new Archive(new TimedObjectStore(openObjectStore(place), machineClock, wakeMs), () =>
     systemEntropy.seed(),
   )
 }

@@ -39,8 +39,12 @@ export class TimedObjectStore implements ObjectStore {
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
   #isClosed = false
+  /** The least time limit, until the first answer. */
+  #wakeMs: number
 
-  constructor(place: ObjectStore, clock: Clock) {
+  /** `wakeMs` is for a caller that does not repeat its requests: a serverless database holds the first one while it resumes. */
+  constructor(place: ObjectStore, clock: Clock, wakeMs = 0) {
+    this.#wakeMs = wakeMs
     this.database = place.database
     this.#place = place
     this.#clock = clock
@@ -122,12 +126,13 @@ export class TimedObjectStore implements ObjectStore {
 
   /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
   #within<T>(
-    ms: number,
+    usualMs: number,
     request: Request<T>,
     isTransient = (error: unknown): boolean => error instanceof TransientError,
   ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {
+      const ms = Math.max(usualMs, this.#wakeMs)
       const cancelling = new AbortController()
       const fail = (error: Error): void => {
         release()
@@ -149,6 +154,7 @@ export class TimedObjectStore implements ObjectStore {
       const attempt = (count: number): void => {
         request(cancelling.signal).then(
           (result) => {
+            this.#wakeMs = 0
             release()
             resolve(result)
           },

@@ -22,8 +22,8 @@ import {
   badOption,
   callKeys,
   checkCallOptions,
+  durationOption,
   flagOption,
-  integerOption,
   readKeys,
   refuseUnknownKeys,
   requireBag,
@@ -231,8 +231,7 @@ function modeOption(mode: unknown): CreateMode | undefined {
   const bag = requireBag(mode, 'option mode')
   refuseUnknownKeys(bag, ['ttlMs'], 'mode.')
   if (bag['ttlMs'] === Infinity) return 'persistent'
-  const bounds = { min: 1, max: maxTtlMs, what: 'ms' }
-  return { ttlMs: integerOption(bag['ttlMs'], 'mode.ttlMs', bounds) }
+  return { ttlMs: durationOption(bag['ttlMs'], 'mode.ttlMs', 1, maxTtlMs) }
 }
 
 const words: readonly (CreateMode & string)[] = ['persistent', 'ephemeral', 'container']

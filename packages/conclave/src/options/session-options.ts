@@ -1,6 +1,6 @@
 /** Checks the options of `peer.session`, and fills in the defaults. */
 import type { Timing } from '@conclave/core/internal'
-import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { checkCall, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { onWaitOption, type WaitOptions } from './wait-options.ts'
 
 /** Options of `peer.session`. */
@@ -29,11 +29,8 @@ const defaultSessionTimeoutMs = 10_000
 export function resolveSessionTimeout(given: unknown, timing: Timing): number {
   const minMs = minSessionTimeoutMs(timing)
   if (given === undefined) return Math.max(minMs, defaultSessionTimeoutMs)
-  return integerOption(given, 'sessionTimeoutMs', {
-    min: minMs,
-    max: maxSessionTimeoutMs,
-    what: 'ms, at least three times timing.silentPeerMs, so that sessions survive an election',
-  })
+  const what = 'ms, at least three times timing.silentPeerMs, so that sessions survive an election'
+  return durationOption(given, 'sessionTimeoutMs', minMs, maxSessionTimeoutMs, what)
 }
 
 /** Checks the options of `peer.session`. Returns the session timeout in ms. */

@@ -7,7 +7,7 @@ import {
 } from 'conclave/nest'
 import { App, type JobRun } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { Injectable, Module, type INestApplicationContext } from '@nestjs/common'
+import { Injectable, Module, Scope, type INestApplicationContext } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule'
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus'
@@ -19,11 +19,16 @@ import { signal } from './signal.ts'
 interface Start {
   readonly options: HostedAppOptions
   readonly providers?: (new () => object)[]
+  readonly cronJobs?: boolean
 }
 
-async function startNest({ options, providers = [] }: Start): Promise<INestApplicationContext> {
+async function startNest({
+  options,
+  providers = [],
+  cronJobs = true,
+}: Start): Promise<INestApplicationContext> {
   const conclave = ConclaveModule.forRootAsync({ useFactory: async () => options })
-  @Module({ imports: [ScheduleModule.forRoot(), TerminusModule, conclave], providers })
+  @Module({ imports: [ScheduleModule.forRoot({ cronJobs }), TerminusModule, conclave], providers })
   class Root {}
   const quiet = { logger: false, abortOnError: false } as const
   // NestJS declares its options as a class, and takes any object.
@@ -231,6 +236,71 @@ describe('@Once()', () => {
     await group.advance(2_000)
 
     expect(await nest.get(ConclaveJobs).get('report').lastRun()).toMatchObject({ state: 'done' })
+  })
+
+  test('with options reads the days as NestJS does, and obeys cronJobs: false', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const join = { clock: group.clock }
+    const start = (path: string, cronTime: string, cronJobs = true) => {
+      class Invoices {
+        @Cron(cronTime, { name: 'invoices', timeZone: 'UTC' })
+        @Once({})
+        send(): void {}
+      }
+      Injectable()(Invoices)
+      return startNest({
+        options: { path, source: group.peer(1), join },
+        providers: [Invoices],
+        cronJobs,
+      })
+    }
+    const nextOf = async (path: string, cronTime: string) =>
+      (
+        await (await start(path, cronTime)).get(ConclaveJobs).get('invoices').nextRun()
+      )?.toISOString()
+
+    // The clock begins on Tuesday, 14 November 2023.
+    expect(await nextOf('/a', '0 3 20 * 0-6')).toBe('2023-11-20T03:00:00.000Z')
+    expect(await nextOf('/b', '0 0 3 1-31 * sat')).toBe('2023-11-18T03:00:00.000Z')
+    expect(await nextOf('/c', '@weekends')).toBe('2023-11-18T00:00:00.000Z')
+    const web = await start('/d', '* * * * * *', false)
+    expect(() => web.get(ConclaveJobs).get('invoices')).toThrow('there is no job')
+  })
+
+  test('waitForCompletion skips a time while another process runs the job', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const runs: string[] = []
+    const start = async (cronTime: string, work: () => Promise<void>) => {
+      class Syncs {
+        @Cron(cronTime, { name: 'sync', waitForCompletion: true })
+        @Once()
+        run(): Promise<void> {
+          runs.push(cronTime)
+          return work()
+        }
+      }
+      Injectable()(Syncs)
+      const options = { path: '/billing', source: group.peer(1) }
+      return (await startNest({ options, providers: [Syncs] })).get(Syncs)
+    }
+    // A direct call counts for the last scheduled time, which differs between these.
+    const second = await start('0 0 2 1 *', () => Promise.resolve())
+    await (await start('0 0 1 1 *', () => second.run())).run()
+
+    expect(runs).toEqual(['0 0 1 1 *'])
+  })
+
+  test('a job in a request-scoped provider fails the start', async () => {
+    await using group = await ensemble({ peers: 1 })
+    class Reminders {
+      @Cron('0 3 * * *', { name: 'reminders' })
+      @Once({})
+      send(): void {}
+    }
+    Injectable({ scope: Scope.REQUEST })(Reminders)
+    const options = { path: '/billing', source: group.peer(1) }
+
+    await expect(startNest({ options, providers: [Reminders] })).rejects.toThrow('request-scoped')
   })
 
   test('a job without a name fails the start', async () => {

@@ -57,6 +57,25 @@ describe('runCoordinator', () => {
     ])
   })
 
+  test('while a task runs, only its process takes the next times', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [one, other] = [
+      runCoordinator(await group.peer(1).session()),
+      runCoordinator(await group.peer(1).session()),
+    ]
+    const at = (second: number, task = 'sync'): string => `${task}:2026-12-19T03:00:0${second}.000Z`
+    const answers = [await one.shouldRun(at(1), 1), await other.shouldRun(at(2), 1)]
+    answers.push(await one.shouldRun(at(2), 1), await other.shouldRun(at(2, 'mail'), 1))
+    await one.onComplete?.(at(1))
+    await group.advance(100)
+    answers.push(await other.shouldRun(at(3), 1))
+    await one.onComplete?.(at(2))
+    await group.advance(100)
+    answers.push(await other.shouldRun(at(4), 1))
+
+    expect(answers).toEqual([true, false, true, true, false, true])
+  })
+
   test('the process whose reply was lost runs the fire', async () => {
     await using group = await ensemble()
     await using app = await join(async () => losingReply(await group.peer(1).session()), '/billing')

@@ -47,9 +47,9 @@ describe('a write', () => {
       "option mode is \"lasting\": expected 'persistent', 'ephemeral', 'container' or { ttlMs }",
     ],
     [null, "option mode is null: expected 'persistent', 'ephemeral', 'container' or { ttlMs }"],
-    [{}, 'option mode.ttlMs is undefined: expected ms, an integer from 1 to 1099511627775'],
-    [{ ttlMs: 0 }, 'option mode.ttlMs is 0: expected ms, an integer from 1 to 1099511627775'],
-    [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: expected ms'],
+    [{}, 'option mode.ttlMs is undefined: expected a time in ms, from 1 to 1099511627775'],
+    [{ ttlMs: 0 }, 'option mode.ttlMs is 0: expected a time in ms, from 1 to 1099511627775'],
+    [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: expected a time in ms'],
     [
       { ttl: 5 },
       'option mode.ttl is a number: there is no such option, write mode.ttlMs, in ms; known are ttlMs',

@@ -339,7 +339,7 @@ describe('the options of peer.session', () => {
     expect(resolveSessionOptions({}, { ...timing, silentPeerMs: 5_000 })).toBe(15_000)
   })
 
-  test.each([2_999, 60_001, 10_000.5, '10000', Number.NaN])(
+  test.each([2_999, 60_001, 60_000.5, '10000', Number.NaN])(
     '%s as timeout: refused, with the range',
     (sessionTimeoutMs) => {
       const call = (): number => resolveSessionOptions({ sessionTimeoutMs }, timing)

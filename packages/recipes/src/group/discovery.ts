@@ -2,7 +2,7 @@
  * Client-side load balancing over a group's members: weighted round-robin or random, with a cooldown for members that
  * have failed.
  */
-import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
+import { checkOptions, durationOption, wordOption } from '@conclave/runtime'
 import { link } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -53,7 +53,7 @@ export class Discovery implements Disposable {
     const { order = 'round-robin', restMs = 10_000 } = options
     this.#members = members
     this.#order = wordOption(order, 'order', ['round-robin', 'random'])
-    this.#restMs = integerOption(restMs, 'restMs', { min: 1, max: 86_400_000, what: 'ms' })
+    this.#restMs = durationOption(restMs, 'restMs', 1, 86_400_000)
     this.#clock = context.clock
     this.#entropy = context.entropy
   }

@@ -1,5 +1,5 @@
 /** Refuses a second window for the name of a limiter: both would count the takes of the other. */
-import { badOption } from '@conclave/runtime'
+import { badOption, wholeMs } from '@conclave/runtime'
 import type { LimiterOptions } from './limiter.ts'
 
 /** An app uses at most 1,000 limiters of each kind at a time. Beyond that, the oldest name is forgotten. */
@@ -10,7 +10,8 @@ export class Windows {
   readonly #perMs = new Map<string, number>()
 
   /** Throws `BAD_OPTION` if the app has used the name with another window. The two kinds of limiter share no takes. */
-  claim(name: string, { perMs, exact = true }: LimiterOptions): void {
+  claim(name: string, options: LimiterOptions): void {
+    const [perMs, { exact = true }] = [wholeMs(options.perMs), options]
     const id = `${String(exact)} ${name}`
     const firstMs = this.#perMs.get(id) ?? perMs
     if (firstMs !== perMs) {

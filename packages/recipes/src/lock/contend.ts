@@ -28,6 +28,9 @@ import { handleId, type ContenderKind } from './layout.ts'
 import { LockNode, type Acquisition } from './lock-node.ts'
 import { publishAcquired, publishTimedOut } from './lock-waits.ts'
 import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
+import { tryInRounds } from './tries.ts'
+
+type Turn = Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>
 
 /** One kind of contender in one queue. */
 export interface LockRequest {
@@ -76,10 +79,28 @@ export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): Ch
  * Enters the queue, and returns the lock once it is acquired. If `waits` is false, returns `undefined` instead of
  * waiting. When `signal`, which comes from the call's `Deadline`, aborts, leaves the queue and rejects.
  */
-export async function contend(
+export function contend(
   request: LockRequest,
   signal: LinkedSignal,
-  { waits, timeoutMs, onQueued }: Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>,
+  turn: Turn,
+): Promise<Holding | undefined> {
+  const { queue, kind, size = 1, what } = request
+  if (turn.waits || kind === 'read') return enterAndOwn(request, signal, turn)
+  const { session, layout, path, clock } = queue
+  const contested = { session, key: `${layout} ${String(size)} ${path}`, size }
+  return tryInRounds(contested, signal, () => enterAndOwn(request, signal, turn)).catch(
+    (error: unknown) => {
+      if (error !== signal.reason || codeOf(error) !== 'TIMEOUT') throw error
+      publishTimedOut(path)
+      throw silenceError({ ...turn, what, path, clock }, { outcome: 'not-applied' }, session)
+    },
+  )
+}
+
+async function enterAndOwn(
+  request: LockRequest,
+  signal: LinkedSignal,
+  { waits, timeoutMs, onQueued }: Turn,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
   const acquisition: Acquisition = {

@@ -105,12 +105,10 @@ export class LockNode {
     const place = acquisition.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
-      if (place === undefined)
-        return await this.#waitUntilUnblocked(entered, acquisition, signal, () => undefined)
-      await orAborted(place.reached, signal)
-      // If another waiter of this session is listing the queue, wait and reuse its result.
+      if (place !== undefined) await orAborted(place.reached, signal)
+      // If another contender of this session is listing the queue, wait and reuse its result.
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
-      return await this.#waitUntilUnblocked(entered, acquisition, signal, place.pass)
+      return await this.#waitUntilUnblocked(entered, acquisition, signal, () => place?.pass())
     } finally {
       place?.pass()
     }

@@ -11,13 +11,14 @@ import {
   badSecretOption,
   callKeys,
   checkCallOptions,
-  refuseUnknownKeys,
-  type Bag,
   checkOptions,
-  flagOption,
   durationOption,
+  flagOption,
   readKeys,
+  refuseUnknownKeys,
+  wholeMs,
   wordOption,
+  type Bag,
 } from '@conclave/runtime'
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
@@ -321,7 +322,7 @@ export class SharedMap<T = unknown> {
       }
       const { next, result } = decide(old, nowMs)
       if (next === undefined) return { entry, result }
-      const ttlMs = Math.min(Math.ceil(next.ttlMs), maxTtlMs)
+      const ttlMs = Math.min(wholeMs(next.ttlMs), maxTtlMs)
       return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
     }
     return this.#write('update', key, apply, 0, options, options.read === 'linearizable')

@@ -1,6 +1,12 @@
 /** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
 import { CoordinationError, type Call } from '@conclave/core'
-import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  durationOption,
+  integerOption,
+} from '@conclave/runtime'
 import { packView } from '../support/encoding/message-pack.ts'
 import type { Destination } from '../support/encoding/plain-data.ts'
 import { destinationOf } from './batch.ts'
@@ -38,10 +44,7 @@ export interface SubscribeOptions {
 }
 
 export const subscribeKeys = ['since', ...callKeys]
-const retentionBounds = {
-  maxAgeMs: { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' },
-  maxBytes: { min: 16_384, max: maxStoredBytes, what: 'a size in bytes' },
-}
+const sizeBounds = { min: 16_384, max: maxStoredBytes, what: 'a size in bytes' }
 
 /**
  * Messages that all subscribers get in one order, each once. Get it from `app.topic`. It holds no resources, so it
@@ -125,10 +128,12 @@ export class Topic<T = unknown> {
 }
 
 function retentionOf(options: TopicOptions): Partial<Retention> {
-  checkOptions(options, Object.keys(retentionBounds), 'a topic')
-  const given = (key: keyof Retention): Partial<Retention> =>
-    options[key] === undefined
-      ? {}
-      : { [key]: integerOption(options[key], key, retentionBounds[key]) }
-  return { ...given('maxAgeMs'), ...given('maxBytes') }
+  checkOptions(options, ['maxAgeMs', 'maxBytes'], 'a topic')
+  const { maxAgeMs, maxBytes } = options
+  return {
+    ...(maxAgeMs !== undefined && {
+      maxAgeMs: durationOption(maxAgeMs, 'maxAgeMs', 1_000, Number.MAX_SAFE_INTEGER),
+    }),
+    ...(maxBytes !== undefined && { maxBytes: integerOption(maxBytes, 'maxBytes', sizeBounds) }),
+  }
 }

@@ -156,3 +156,21 @@ test.each(['counter.add', 'value.update', 'runNow', 'plans.delete', 'forceReleas
     await expect(calls[name]?.(app, { read: 'local' } as Call)).rejects.toThrow('option read')
   },
 )
+
+test('a computed duration is rounded up, and an interval may exceed 24 days', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const limiter = () => app.limiter('a', { limit: 1, perMs: 1_000 / 3 })
+  await app.map('a').set('a', 1, { ttlMs: 60_000.4 })
+  await app.topic('a', { maxAgeMs: 1_000.5 }).publish(1)
+  await (await app.acquire('a', { ttlMs: 0.3 })).release()
+  await limiter().take('a')
+  const everyMs = 30.1 * 86_400_000
+  const reports = app.schedules('reports')
+  await reports.set('a', { everyMs })
+
+  expect((await limiter().take('a')).isAllowed).toBe(false)
+  expect(await reports.get('a')).toMatchObject({ when: { everyMs: 2_600_640_000 } })
+  expect(Number(await app.schedule('a', { everyMs }, () => 0).nextRun()) % 2_600_640_000).toBe(0)
+  expect(() => app.map('a', { ttlMs: -0.5 })).toThrow('expected a time in ms, from 1')
+})

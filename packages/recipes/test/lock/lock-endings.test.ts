@@ -273,3 +273,25 @@ test('a shutdown stops loops of locks between two locks, long before the end of 
   const refused = { reason: { code: 'SESSION_CLOSED' } }
   expect(await loops).toMatchObject([refused, refused])
 })
+
+test.each([1, 3])(
+  'of a burst of tries for %i permits, only that many enter the queue',
+  async (size) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const work = () => group.clock.sleep(20)
+    const attempt = (call?: { signal: AbortSignal }) =>
+      size === 1 ? app.tryLock('a', work, call) : app.trySemaphore('a', size, work, call)
+    const session = await app.session()
+    const before = await session.sync()
+    const stopping = new AbortController()
+    const cancelled = attempt({ signal: stopping.signal })
+    const burst = Promise.all(Array.from({ length: 500 }, () => attempt()))
+    stopping.abort()
+
+    await expect(cancelled).rejects.toMatchObject({ code: 'ABORTED' })
+    expect((await burst).filter(Boolean)).toHaveLength(size)
+    expect((await session.sync()) - before).toBeLessThan(30)
+    expect(await attempt()).toBeDefined()
+  },
+)

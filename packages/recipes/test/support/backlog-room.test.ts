@@ -28,3 +28,15 @@ test('a small backlog has room in a full container, and any backlog without a co
 test('an application that fills its own memory keeps the backlog of 0.5.0', () => {
   expect(new BacklogRoom(fullContainer).measure(60 * mib)).toBe(Infinity)
 })
+
+test('tiny calls are refused once less than 64 MiB is free, but never the first 10,000', () => {
+  const countUpTo = (usedMib: number): number => {
+    let count = 0
+    const usedBytes = (): number => usedMib * mib + count * 2_048
+    const room = new BacklogRoom(() => () => ({ limitBytes: 256 * mib, usedBytes: usedBytes() }))
+    while (room.hasRoomAfter(count)) count += 1
+    return count
+  }
+
+  expect([countUpTo(128), countUpTo(250)]).toEqual([33_000, 10_000])
+})

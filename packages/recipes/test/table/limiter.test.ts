@@ -146,7 +146,7 @@ test('bad input is refused at the call', async () => {
   const limiter = app!.limiter('l', { limit: 2, perMs: 1_000 })
 
   expect(() => app!.limiter('l', undefined as never)).toThrow('option limit is undefined')
-  expect(() => app!.limiter('l', { limit: 1, perMs: 0.5 })).toThrow('option perMs is 0.5')
+  expect(() => app!.limiter('l', { limit: 1, perMs: 0 })).toThrow('option perMs is 0')
   await expect(limiter.wait('k', { cost: 3 })).rejects.toThrow('from 1 to 2')
   await expect(limiter.take(undefined as never)).rejects.toThrow('expected a string')
 })

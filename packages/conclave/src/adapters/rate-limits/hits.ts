@@ -128,7 +128,7 @@ export class Hits {
   }
 
   #use<T>(key: string, rate: Rate, call: (limiter: Limiter) => Promise<T>): Promise<T> {
-    return this.#limiters.use(key, limitOf(rate), Math.max(1, Math.ceil(rate.perMs)), call)
+    return this.#limiters.use(key, limitOf(rate), Math.max(1, rate.perMs), call)
   }
 
   /** Counts a refusal, and returns the number of refusals since the key last had capacity. */

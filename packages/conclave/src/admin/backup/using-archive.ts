@@ -21,6 +21,9 @@ export function locationOf(backup: string): ArchiveLocation {
   throw badOption('backup', backup, advice)
 }
 
+/** A paused database of Aurora can take half a minute to resume. */
+const maxWakeMs = 60_000
+
 /** Runs `work`, and names the archive in its errors. A failure of the place becomes `STORAGE_FAILED`. */
 export async function usingArchive<T>(
   what: string,
@@ -39,7 +42,8 @@ export async function usingLocation<T>(
   work: (archive: Archive, location: ArchiveLocation) => Promise<T>,
 ): Promise<T> {
   refuseAborted(call, what)
-  const archive = openArchive(location)
+  // The request must fail before the call does, because its error has the advice.
+  const archive = openArchive(location, Math.min((call.timeoutMs ?? Infinity) - 1_000, maxWakeMs))
   let cancellation: Cancellation | undefined
   const release = onCancelled(call, machineClock, (one) => {
     cancellation = one

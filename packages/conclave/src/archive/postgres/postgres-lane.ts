@@ -2,6 +2,7 @@
  * Runs statements one after the other, on at most one connection to the primary. No statement relies on the session's state, so
  * a pooler may give each to another server process. A failure ends the connection, which may lead to a former primary.
  */
+import { randomUUID } from 'node:crypto'
 import { messageOf } from '@conclave/core/internal'
 import { machineClock, type CancelTimer } from '@conclave/runtime'
 import {
@@ -46,6 +47,9 @@ export class PostgresLane {
   readonly #passwords: PostgresPasswords
   readonly #probes: boolean
   readonly #onConnected: LaneOptions['onConnected']
+  /** Marks its statements, because behind a proxy nothing else shows which server process has one. */
+  readonly #id = randomUUID()
+  #hasLeftStatement = false
   #session: PostgresSession | undefined
   /** The callers bound its length: each waits for its statement, and `signal` drops one that has timed out. */
   #queue: Promise<unknown> = Promise.resolve()
@@ -190,13 +194,17 @@ export class PostgresLane {
     signal: AbortSignal | undefined,
   ): Promise<PostgresSession> {
     await this.#session?.end()
+    this.#hasLeftStatement ||= this.#session?.hasLeftStatement === true
     signal?.throwIfAborted()
     if (this.#isClosed) throw new Error('the peer has closed')
-    const session = new PostgresSession(this.#driver, login, server, tls)
+    const session = new PostgresSession(this.#driver, login, server, tls, this.#id)
     this.#session = session
     const cancelTimer =
       this.#hosts.order.length > 1 ? machineClock.after(hostMs, this.#disconnect) : undefined
     await session.open().finally(cancelTimer)
+    // A role without the right to do that can still work.
+    if (this.#hasLeftStatement) await session.cancelLeftStatements().catch(() => undefined)
+    this.#hasLeftStatement = false
     return session
   }
 }

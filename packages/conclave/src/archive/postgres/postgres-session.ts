@@ -39,6 +39,9 @@ export class PostgresSession {
   readonly #driver: Driver
   readonly #client: Sdk.Client
   readonly #needsChannelBinding: boolean
+  readonly #prefix: string
+  /** True if `end` could not cancel its statement, so that a server process may still wait with it. */
+  hasLeftStatement = false
   #isBusy = false
   #isBroken = false
   #isReadOnly = false
@@ -55,7 +58,10 @@ export class PostgresSession {
     { database, user, password, options }: PostgresLogin,
     server: PostgresServer,
     tls: PostgresTls | null,
+    laneId: string,
   ) {
+    // Without the first comment, Pgpool-II sends reads to standbys.
+    this.#prefix = `/*NO LOAD BALANCE*/ /*${laneId}*/`
     this.#driver = driver
     this.server = server
     this.#needsChannelBinding = tls?.needsChannelBinding ?? false
@@ -124,8 +130,7 @@ export class PostgresSession {
       await this.query('DISCARD PLANS')
     this.#isBusy = true
     try {
-      // Without the comment, Pgpool-II sends reads to standbys.
-      const text = `/*NO LOAD BALANCE*/ ${typeof statement === 'string' ? statement : statement.text}`
+      const text = `${this.#prefix} ${typeof statement === 'string' ? statement : statement.text}`
       const query = { text, values: [...values], ...(isPrepared && { name: statement.name }) }
       const { rows } = await this.#client.query<Row>(query)
       if (this.#unreplicated === undefined) return rows
@@ -134,6 +139,18 @@ export class PostgresSession {
       this.#isBusy = false
       this.#unreplicated = undefined
     }
+  }
+
+  /**
+   * Cancels the statements of this lane's earlier connections that wait for a lock. Some proxies drop cancel requests, and
+   * each attempt would then use up a connection until the lock is free.
+   */
+  async cancelLeftStatements(): Promise<void> {
+    await this.query(
+      `SELECT pg_cancel_backend(pid) FROM pg_stat_activity
+        WHERE wait_event_type = 'Lock' AND usename = current_user AND starts_with(query, $1)`,
+      [this.#prefix],
+    )
   }
 
   /** Cancels the statement in flight, and closes the connection. Never rejects. */
@@ -148,6 +165,7 @@ export class PostgresSession {
   async #end(): Promise<void> {
     // A server that waits for a lock does not notice a closed socket, and a pooler only cancels for a client that is connected.
     if (this.#isBusy) await this.#cancel()
+    this.hasLeftStatement = this.#isBusy
     this.#client.end().catch(() => undefined)
     await closeOf(this.#socket)
   }

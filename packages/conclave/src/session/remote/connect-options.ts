@@ -7,6 +7,7 @@ import {
   badOption,
   badSecretOption,
   checkCall,
+  durationOption,
   integerOption,
   refuseUnknownKeys,
   requireBag,
@@ -120,12 +121,8 @@ function resolve(options: unknown, ensembleOf: () => Ensemble): ResolvedConnect 
     sessionTimeoutMs:
       sessionTimeoutMs === undefined
         ? defaultSessionTimeoutMs
-        : integerOption(sessionTimeoutMs, 'sessionTimeoutMs', {
-            min: 1,
-            max: maxSessionTimeoutMs,
-            what: 'ms',
-          }),
-    graceMs: integerOption(graceMs, 'graceMs', { min: 0, max: maxSessionTimeoutMs, what: 'ms' }),
+        : durationOption(sessionTimeoutMs, 'sessionTimeoutMs', 1, maxSessionTimeoutMs),
+    graceMs: durationOption(graceMs, 'graceMs', 0, maxSessionTimeoutMs),
     onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
     proofs: authOption(bag['auth']),
     sasl: saslLoginOption(bag['sasl']),

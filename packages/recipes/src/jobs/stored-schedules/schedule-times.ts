@@ -4,7 +4,7 @@
  * `reading` is the schedule as it is now, and `record` describes its last run. Each has a `sinceMs`, the time at which
  * its timing was set. If the two differ, `set` has changed the timing since that run began.
  */
-import { badOption } from '@conclave/runtime'
+import { badOption, wholeMs } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
@@ -20,7 +20,7 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
   if (!isDate(when)) {
     checkNewTiming(when, timeZone)
     scheduledTimes(when, timeZone, nowMs)
-    return { when: typeof when === 'string' ? when : { everyMs: when.everyMs }, timeZone }
+    return { when: typeof when === 'string' ? when : { everyMs: wholeMs(when.everyMs) }, timeZone }
   }
   if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with a Date')
   return { when: { atMs: timeOf(when) } }

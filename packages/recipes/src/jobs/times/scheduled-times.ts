@@ -4,14 +4,14 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { badOption, integerOption } from '@conclave/runtime'
+import { badOption, durationOption } from '@conclave/runtime'
 import { Cron, CronDate, CronPattern } from 'croner'
 import { isDateText, zonedDateMs } from './date-text.ts'
 
 /**
  * When a job runs: a cron expression with five fields (minute, hour, day of month, month, day of week), or six with
  * seconds first; one date as ISO 8601 text, such as `2030-01-01T09:00:00`; or an interval in ms, from 1,000 to
- * 2,147,483,647. Intervals are counted from 1970 in UTC: a job of every 3,600,000 ms runs at each full hour.
+ * ten years. Intervals are counted from 1970 in UTC: a job of every 3,600,000 ms runs at each full hour.
  */
 export type When =
   | string
@@ -28,7 +28,8 @@ export interface ScheduledTimes {
   upTo(ms: number): number | undefined
 }
 
-const everyBounds = { min: 1_000, max: 2 ** 31 - 1, what: 'an interval in ms' }
+/** Ten years. */
+const maxEveryMs = 315_576_000_000
 
 /** Returns the times of a schedule. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or never has a time. */
 export function scheduledTimes(
@@ -47,7 +48,7 @@ export function scheduledTimes(
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with everyMs')
-  const intervalMs = integerOption(everyMs, 'everyMs', everyBounds)
+  const intervalMs = durationOption(everyMs, 'everyMs', 1_000, maxEveryMs, 'an interval in ms')
   return {
     after: (ms) => (Math.floor(ms / intervalMs) + 1) * intervalMs,
     upTo: (ms) => Math.floor(ms / intervalMs) * intervalMs,

@@ -11,15 +11,29 @@ const minRoomBytes = 8 * 1024 * 1024
 const garbageBytes = 64 * 1024 * 1024
 /** Measuring reads files, so it is repeated only when the backlog has changed by this much. */
 const stepBytes = 1024 * 1024
+/** A pending call takes about 2 KB besides its value. `minCount` are always allowed, and memory is measured after each `stepCount` more. */
+const calls = { minCount: 10_000, stepCount: 500 }
 
 export class BacklogRoom {
   /** True from the first write that the leader has refused for lack of memory. Deletes do not shrink a process. */
   wasMemoryFull = false
   readonly #findContainer: typeof processMemory
   #measured = { atBytes: 0, roomBytes: Infinity }
+  #counted = { atCount: 0, hasRoom: true }
 
   constructor(findContainer = processMemory) {
     this.#findContainer = findContainer
+  }
+
+  /** Returns false if a backlog of `count` calls may not grow, however small their values are. */
+  hasRoomAfter(count: number): boolean {
+    if (count < calls.minCount) {
+      this.#counted.atCount = 0
+      return true
+    }
+    if (Math.abs(count - this.#counted.atCount) >= calls.stepCount)
+      this.#counted = { atCount: count, hasRoom: this.#spareBytes() > 0 }
+    return this.#counted.hasRoom
   }
 
   /** Returns the size that a backlog of `bytes` may have. */
@@ -28,11 +42,13 @@ export class BacklogRoom {
       this.#measured.atBytes = 0
       return Infinity
     }
-    if (Math.abs(bytes - this.#measured.atBytes) >= stepBytes) {
-      const { limitBytes = Infinity, usedBytes = 0 } = this.#findContainer()?.() ?? {}
-      const roomBytes = Math.max(limitBytes - usedBytes - garbageBytes, minRoomBytes)
-      this.#measured = { atBytes: bytes, roomBytes }
-    }
+    if (Math.abs(bytes - this.#measured.atBytes) >= stepBytes)
+      this.#measured = { atBytes: bytes, roomBytes: Math.max(this.#spareBytes(), minRoomBytes) }
     return this.#measured.roomBytes
+  }
+
+  #spareBytes(): number {
+    const { limitBytes = Infinity, usedBytes = 0 } = this.#findContainer()?.() ?? {}
+    return limitBytes - usedBytes - garbageBytes
   }
 }

@@ -106,6 +106,8 @@ export class WriteQueue<
       const limit = this.#count >= maxCount ? `${maxCount} ${name}` : `${maxBytes} bytes`
       throw this.#busyError(path, what, limit)
     }
+    if (count > 0 && !this.#room.hasRoomAfter(this.#count))
+      throw this.#busyError(path, what, "that many, because the container's memory is low")
     const lane = this.lane(path)
     this.#count += count
     this.#bytes += bytes
