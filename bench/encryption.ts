@@ -34,7 +34,7 @@ const lines: readonly Line[] = [
   ...(['leader', 'follower'] as const).map((role, at): Line => ({
     title: `time of a write at the ${role}`,
     unit: 'µs',
-    turn: async (pair) => inUs(await pair[at]!.ask<number[]>(['writeTimes', ms])),
+    turn: async (pair) => inUs(await pair[at === 0 ? 0 : 1].ask<number[]>(['writeTimes', ms])),
   })),
   {
     title: 'rate of writes, with 48 callers at each replica',

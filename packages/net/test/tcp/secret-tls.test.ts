@@ -1,9 +1,9 @@
 /** The TLS that a secret starts. `handshake.test.ts` tests when it starts, and the proofs inside it. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
+import { TLSSocket } from 'node:tls'
 import { silentAnnouncement, type MemberAddress } from '@conclave/core/internal'
-import { expect, onTestFinished, test } from 'vitest'
+import { assert, expect, onTestFinished, test } from 'vitest'
 import { encodeFrame, frameHeaderBytes, type Frame } from '../../src/frame.ts'
 import { AcceptorHandshake } from '../../src/handshake/handshake.ts'
 import { Prober } from '../../src/tcp/probe.ts'
@@ -42,7 +42,8 @@ async function openEcho(
     far.on('data', (chunk: Buffer) => onChunk(chunk, 'peer')).pipe(near)
   })
   const { socket } = (await new Prober({ secret }).enter(proxy)) as { socket: Socket }
-  return socket.resume() as TLSSocket
+  assert(socket instanceof TLSSocket)
+  return socket.resume()
 }
 
 async function recordEcho(options?: Partial<TcpTransportOptions>) {
@@ -118,7 +119,7 @@ test('a dialler sends nothing to the certificate of another secret', async () =>
 
   expect(await new Prober({ secret }).enter(address)).toMatchObject({
     code: 'ENCRYPTION_FAILED',
-    failure: expect.stringMatching(/could not encrypt the connection \(\w+\); check/),
+    failure: expect.stringMatching(/could not encrypt the connection \(\w+\); check/) as string,
   })
   expect(received).toEqual([])
 })

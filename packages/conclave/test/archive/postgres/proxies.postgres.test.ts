@@ -1,7 +1,6 @@
 /** A real PostgreSQL behind the proxies of hosted databases. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'pg'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
@@ -15,7 +14,7 @@ afterAll(() => server.close())
 const cancelRequestCode = 80_877_102
 
 /** Returns a URL through a proxy that drops cancel requests, and holds its connections until `awake`. */
-async function throughProxy(owner: string, awake?: Promise<void>): Promise<string> {
+async function throughProxy(owner: string, awake?: Promise<unknown>): Promise<string> {
   const proxy = createServer((client) => {
     const pass = async (first: Buffer): Promise<void> => {
       if (first.readInt32BE(4) === cancelRequestCode) return void client.end()
@@ -33,7 +32,7 @@ async function throughProxy(owner: string, awake?: Promise<void>): Promise<strin
 }
 
 test('a command waits for a database that resumes', async () => {
-  const url = await throughProxy(await newOwner(server), sleep(7_000))
+  const url = await throughProxy(await newOwner(server), server.query('SELECT pg_sleep(6)'))
   const read = usingArchive('list', url, { timeoutMs: 30_000 }, ({ place }) =>
     place.getVersioned('head'),
   )
