@@ -17,7 +17,7 @@ import { bucketName, secrets } from '../bucket/vendor.ts'
 import { databaseEvents } from '../registry/database-events.ts'
 import { patienceMs, releasedReplica, type Fleet } from '../registry/fleet.ts'
 import { moveCommand } from '../registry/moves.ts'
-import { block, rotateSecret, run } from '../registry/procedures.ts'
+import { block, run, splitSecret } from '../registry/procedures.ts'
 import type { StepsOf } from '../registry/program.ts'
 
 type Steps = StepsOf<unknown>
@@ -49,11 +49,14 @@ async function useNewUser(fleet: Fleet): Promise<void> {
 
 /** The running replica cannot write any more, so nothing proves that the new URL leads to its database. */
 async function lockOutOldUser(fleet: Fleet): Promise<void> {
-  const { postgres } = fleet.server
+  const [{ postgres }, old] = [fleet.server, fleet.ids]
   await useNewUser(fleet)
   await postgres.query(`ALTER ROLE ${role} NOLOGIN`)
   await postgres.stop()
   await postgres.start()
+  await fleet.start()
+  // Its calls never end, so it cannot drain.
+  await fleet.kill(old)
 }
 
 async function failOverToNewUrl(fleet: Fleet): Promise<void> {
@@ -65,6 +68,13 @@ async function failOverToNewUrl(fleet: Fleet): Promise<void> {
   const url = await urlThrough(fleet, `http://127.0.0.1:${standby.port}`)
   const { host, pathname } = new URL(url)
   fleet.variables = { ENSEMBLE: `${url}&conclave.movedTo=${host}${pathname}` }
+}
+
+async function rotateSecret(fleet: Fleet): Promise<void> {
+  splitSecret(fleet, 'identity')
+  fleet.secret = `${fleet.secret},${otherSecret}`
+  await fleet.roll()
+  fleet.secret = otherSecret
 }
 
 async function move(fleet: Fleet): Promise<void> {
@@ -179,7 +189,7 @@ const everywhere: Record<string, Steps> = {
   pooler: continuesAfter(
     async (fleet) => (fleet.variables = { ENSEMBLE: await urlThrough(fleet) }),
   ),
-  rotation: rotateSecret(1),
+  rotation: continuesAfter(rotateSecret),
   move: continuesAfter(move),
   'last-release': ofLastRelease,
   copy: continuesAfter(stagingOnCopy),

@@ -131,15 +131,20 @@ export async function drill(fleet: Fleet): Promise<void> {
   assert.deepEqual(fleet.relay.requests.slice(length), [])
 }
 
+/** Lets the next replicas read a list of secrets, as the manual says. `name` keeps the files of concurrent programs apart. */
+export function splitSecret(fleet: Fleet, name: string): void {
+  const source = readFileSync(fleet.program, 'utf8')
+  const options = block(security, 'const options', 'js')
+  fleet.program = fleet.program.replace(/\.mjs$/, `-rotating-${name}.mjs`)
+  writeFileSync(fleet.program, source.replace(/^var options = .*$/m, options))
+}
+
 export function rotateSecret(replicaCount: number): Procedure {
   return async (fleet) => {
     const secrets = { OLD: fleet.secret, NEW: 'b'.repeat(64) }
     await fleet.start(replicaCount)
     await fleet.settled()
-    const source = readFileSync(fleet.program, 'utf8')
-    const options = block(security, 'const options', 'js')
-    fleet.program = fleet.program.replace(/\.mjs$/, `-rotating-${replicaCount}.mjs`)
-    writeFileSync(fleet.program, source.replace(/^var options = .*$/m, options))
+    splitSecret(fleet, String(replicaCount))
 
     const worker = await workingClient(fleet, { SECRET: `${secrets.OLD},${secrets.NEW}` })
 
