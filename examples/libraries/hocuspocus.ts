@@ -1,8 +1,8 @@
-// A Hocuspocus extension that shares edits, awareness and stateless messages between processes.
-// Every process that has a document open stores it, so wrap your `onStoreDocument` in `app.lock`.
+// An extension for Hocuspocus 3 and 4 that shares edits, awareness and stateless messages between processes.
+// Each process stores the document after the edits of its own users, so wrap your `onStoreDocument` in `app.lock`.
 // What one process lacks of a document must fit into one message of 16 MiB.
 import { randomUUID } from 'node:crypto'
-import type { Document, Extension } from '@hocuspocus/server'
+import type { Document, Extension, onLoadDocumentPayload } from '@hocuspocus/server'
 import type { App } from 'conclave/recipes'
 import { applyAwarenessUpdate, encodeAwarenessUpdate } from 'y-protocols/awareness'
 import { applyUpdate, encodeStateAsUpdate, encodeStateVector } from 'yjs'
@@ -17,21 +17,36 @@ interface Message {
   vector?: Uint8Array
 }
 
-type Send = (message: Omit<Message, 'from'>) => void
+interface Sharing {
+  send(message: Omit<Message, 'from'>): void
+  onLoaded(): void
+}
+
+/** Hocuspocus 3 does not destroy a document whose loading has failed. */
+const loadingMs = 60_000
 
 export function sharedDocuments(app: App): Extension {
-  const senders = new WeakMap<Document, Send>()
+  const all = new WeakMap<Document, Sharing>()
   return {
-    afterLoadDocument: async ({ document }) => senders.set(document, await share(app, document)),
+    // Ask the other processes before the database is read. One that closes the document meanwhile has saved it by then.
+    priority: 1_000,
+    onLoadDocument: async (loading) => void all.set(loading.document, await share(app, loading)),
+    afterLoadDocument: async ({ document }) => all.get(document)?.onLoaded(),
     beforeBroadcastStateless: async ({ document, payload }) =>
-      senders.get(document)?.({ stateless: payload }),
+      all.get(document)?.send({ stateless: payload }),
   }
 }
 
-async function share(app: App, document: Document): Promise<Send> {
+/** Returns the origins of an edit that another process stores, and of one that this process must store too. */
+function originsOf({ requestHeaders, context }: onLoadDocumentPayload): [unknown, unknown] {
+  const isVersion4 = requestHeaders instanceof Headers
+  return [isVersion4 && { source: 'redis' }, { source: 'local', context: context as unknown }]
+}
+
+async function share(app: App, loading: onLoadDocumentPayload): Promise<Sharing> {
+  const [{ document }, [relayed, repaired]] = [loading, originsOf(loading)]
   const channels = app.channels<Message>('hocuspocus', { direct: true })
   const [me, unloaded, { name, awareness }] = [randomUUID(), new AbortController(), document]
-  let isLoading = true
   let retry: NodeJS.Timeout | undefined
   let onAnswer: (() => void) | undefined
 
@@ -55,9 +70,9 @@ async function share(app: App, document: Document): Promise<Send> {
   }
   function receive({ from, to, update, awareness: states, stateless, vector }: Message): void {
     if (from === me || (to && to !== me)) return
-    // Hocuspocus stores after an update with a truthy origin, which would keep an unused document open.
-    if (update)
-      applyUpdate(document, update, (isLoading || document.getConnectionsCount() > 0) && me)
+    // After a gap, each side may have overwritten what the other had stored. A store would keep an unused document open.
+    const isRepair = to !== undefined && document.getConnectionsCount() > 0
+    if (update) applyUpdate(document, update, isRepair ? repaired : relayed)
     if (states) applyAwarenessUpdate(awareness, states, me)
     if (stateless !== undefined)
       document.getConnections().forEach((one) => one.sendStateless(stateless))
@@ -67,18 +82,25 @@ async function share(app: App, document: Document): Promise<Send> {
     if (to) onAnswer?.()
   }
 
+  function onLoaded(): void {
+    clearTimeout(failure)
+    document.on(
+      'update',
+      (update, origin) => origin !== relayed && origin !== repaired && send({ update }),
+    )
+    awareness.on('update', (changes: Record<string, number[]>, origin: unknown) => {
+      if (origin !== me)
+        send({ awareness: encodeAwarenessUpdate(awareness, Object.values(changes).flat()) })
+    })
+    sync()
+  }
+
+  const failure = setTimeout(() => unloaded.abort(), loadingMs).unref()
   document.on('destroy', () => unloaded.abort())
   await channels.subscribe(name, receive, { onGap: sync, signal: unloaded.signal })
-  document.on('update', (update, origin) => origin !== me && origin !== false && send({ update }))
-  awareness.on('update', (changes: Record<string, number[]>, origin: unknown) => {
-    if (origin !== me)
-      send({ awareness: encodeAwarenessUpdate(awareness, Object.values(changes).flat()) })
-  })
-
   // Another process may have edits that are not stored yet. Wait for them, but not for long.
   const answered = new Promise<void>((resolve) => setTimeout((onAnswer = resolve), 5_000).unref())
   sync()
   if ((await channels.subscriberCount(name).catch(() => 1)) > 1) await answered
-  isLoading = false
-  return send
+  return { send, onLoaded }
 }

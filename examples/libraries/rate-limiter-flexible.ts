@@ -1,4 +1,6 @@
-// A store for rate-limiter-flexible: new RateLimiterConclave({ storeClient: app.map('limits'), points: 5, duration: 60 }).
+// A store for rate-limiter-flexible. Clients choose the keys, so let its map evict:
+// new RateLimiterConclave({ storeClient: app.map('limits', { evict: true }), points: 5, duration: 60 }).
+import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type { SharedMap } from 'conclave/recipes'
 import {
@@ -14,6 +16,14 @@ const Store = createRequire(import.meta.url)(
 
 type Count = readonly [consumed: number, leftMs: number | undefined]
 
+/** A cost from a configuration can be text, which the package's Redis store accepts. */
+type Points = number | string
+
+/** The key of a map has at most 4,096 characters, and a token can be longer. */
+function shortKey(key: string): string {
+  return key.length > 4_096 ? createHash('sha256').update(key).digest('base64url') : key
+}
+
 export class RateLimiterConclave extends Store {
   readonly #counts: SharedMap<number>
 
@@ -22,30 +32,35 @@ export class RateLimiterConclave extends Store {
     this.#counts = options.storeClient as SharedMap<number>
   }
 
-  async _upsert(key: string, points: number, durationMs: number, isReset = false): Promise<Count> {
-    const ttlMs = durationMs > 0 ? Math.ceil(durationMs) : Infinity
+  async _upsert(given: string, cost: Points, durationMs: number, isReset = false): Promise<Count> {
+    const [key, points, ttlMs] = [
+      shortKey(given),
+      Number(cost),
+      durationMs > 0 ? durationMs : Infinity,
+    ]
     if (!isReset)
       return [await this.#counts.increment(key, points, { ttlMs }), await this.#counts.ttl(key)]
     await this.#counts.set(key, points, { ttlMs })
     return [points, ttlMs]
   }
 
-  async _get(key: string): Promise<Count | null> {
+  async _get(given: string): Promise<Count | null> {
+    const key = shortKey(given)
     const consumed = await this.#counts.get(key)
     return consumed === undefined ? null : [consumed, await this.#counts.ttl(key)]
   }
 
   _delete(key: string): Promise<boolean> {
-    return this.#counts.delete(key)
+    return this.#counts.delete(shortKey(key))
   }
 
-  _getRateLimiterRes(_key: string, points: number, [consumed, leftMs = 0]: Count): RateLimiterRes {
+  _getRateLimiterRes(_key: string, points: Points, [consumed, leftMs = 0]: Count): RateLimiterRes {
     const remaining = Math.max(this.points - consumed, 0)
     return new RateLimiterRes(
       remaining,
       leftMs === Infinity ? -1 : leftMs,
       consumed,
-      consumed === points,
+      consumed === Number(points),
     )
   }
 }

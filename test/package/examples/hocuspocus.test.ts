@@ -1,8 +1,10 @@
 /** The example for Hocuspocus, with its servers on two replicas. Times are virtual. */
 import { Hocuspocus, type Document } from '@hocuspocus/server'
+import { Hocuspocus as Hocuspocus4 } from '@hocuspocus/server-4'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { describe, expect, test } from 'vitest'
+import { applyUpdate, Doc, encodeStateAsUpdate } from 'yjs'
 import { sharedDocuments } from '../../../examples/libraries/hocuspocus.ts'
 
 test('a document of 5 MB is the same on both replicas, also after a partition', async () => {
@@ -52,4 +54,90 @@ test('a document of 5 MB is the same on both replicas, also after a partition', 
     0, 1,
   ])
   await one.connection.disconnect()
+})
+
+describe.each([
+  [3, Hocuspocus],
+  [4, Hocuspocus4 as unknown as typeof Hocuspocus],
+])('version %i', (_, Server) => {
+  /** Two servers with one row of a database. A read returns the row as it was at its start, after `readMs`. */
+  async function serviceOf(group: TestEnsemble, readMs = 0) {
+    let row = encodeStateAsUpdate(new Doc())
+    const editors: unknown[] = []
+    const serverOf = async (id: number) =>
+      new Server({
+        extensions: [sharedDocuments(await join(group.peer(id), '/docs', { clock: group.clock }))],
+        async onLoadDocument({ document }) {
+          const found = row
+          await group.clock.sleep(readMs)
+          applyUpdate(document, found)
+        },
+        async onStoreDocument(payload) {
+          const { context, lastContext = context } = payload as {
+            context?: unknown
+            lastContext?: unknown
+          }
+          editors.push(lastContext)
+          row = encodeStateAsUpdate(payload.document)
+        },
+      })
+    const open = async (server: Hocuspocus, user: string) => {
+      let isOpen = false
+      const opening = server.openDirectConnection('notes', user).finally(() => (isOpen = true))
+      await group.until(() => isOpen)
+      return opening
+    }
+    const stored = (): string => {
+      const document = new Doc()
+      applyUpdate(document, row)
+      return document.getText().toJSON()
+    }
+    return { one: await serverOf(1), other: await serverOf(2), open, stored, editors }
+  }
+  const isStoring = (server: Hocuspocus): boolean =>
+    server.debouncer.isDebounced('onStoreDocument-notes')
+
+  test('an edit is stored only by the replica of its user', async () => {
+    await using group = await ensemble({ peers: 2 })
+    const { one, other, open, stored, editors } = await serviceOf(group)
+    const [ada, bob] = [await open(one, 'Ada'), await open(other, 'Bob')]
+    await ada.transact((document) => document.getText().insert(0, 'hello'))
+    await group.advance(100)
+
+    expect([bob.document?.getText().toJSON(), isStoring(other)]).toEqual(['hello', false])
+    await ada.disconnect()
+    expect([stored(), new Set(editors)]).toEqual(['hello', new Set(['Ada'])])
+  })
+
+  test('a document that is opened during its last save has that edit', async () => {
+    await using group = await ensemble({ peers: 2 })
+    const { one, other, open } = await serviceOf(group, 300)
+    const ada = await open(one, 'Ada')
+    ada.document?.getText().insert(0, 'hello')
+    const document = ada.document as Document
+    const closing = group.clock
+      .sleep(100)
+      .then(() => ada.disconnect())
+      .then(() => one.unloadDocument(document))
+    const reloaded = await open(other, 'Ada')
+    await closing
+
+    expect(reloaded.document?.getText().toJSON()).toBe('hello')
+  })
+
+  test('edits that a partition has kept apart are stored together', async () => {
+    await using group = await ensemble({ peers: 2 })
+    const { one, other, open, stored } = await serviceOf(group)
+    const users = [await open(one, 'Ada'), await open(other, 'Bob')]
+    group.partition([1])
+    await group.advance(10_000)
+    for (const user of users) await user.transact((document) => document.getText().insert(0, 'a'))
+    for (const server of [one, other]) await server.debouncer.executeNow('onStoreDocument-notes')
+    expect(stored()).toBe('a')
+    group.heal()
+    await group.advance(10_000)
+    for (const server of [one, other]) await server.debouncer.executeNow('onStoreDocument-notes')
+
+    expect(stored()).toBe('aa')
+  })
 })

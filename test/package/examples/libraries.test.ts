@@ -66,3 +66,26 @@ test('rate-limiter-flexible counts in a fixed window, which its calls do not ren
   expect(await other.get('ada')).toMatchObject({ remainingPoints: 0, msBeforeNext: -1 })
   expect([await other.delete('ada'), await one.get('ada')]).toEqual([true, null])
 })
+
+test("better-auth's requests are still counted when the map of its sessions is full", async () => {
+  await using group = await ensemble({ peers: 2 })
+  const [storage] = await onTwo(group, (app) => authStorage(app, 'auth', { maxKeys: 1 }))
+  await storage.set('token', 'Ada', 60)
+
+  await expect(storage.set('other', 'Bob', 60)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+  expect([await storage.increment('192.0.2.1', 10), await storage.get('token')]).toEqual([1, 'Ada'])
+})
+
+test('rate-limiter-flexible takes numbers as text, and long keys', async () => {
+  await using group = await ensemble({ peers: 2 })
+  const [one, other] = await onTwo(
+    group,
+    (app) => new RateLimiterConclave({ storeClient: app.map('limits'), points: 5, duration: 10 }),
+  )
+  const token = 'a'.repeat(5_000)
+  await one.set('ada', '3' as never, 10)
+
+  expect(await other.consume('ada')).toMatchObject({ consumedPoints: 4 })
+  expect(await one.consume(token, '2' as never)).toMatchObject({ isFirstInDuration: true })
+  expect([(await other.get(token))?.consumedPoints, await one.delete(token)]).toEqual([2, true])
+})
