@@ -91,7 +91,7 @@ describe('versions', () => {
     for (const path of [...manifests, 'docs/package.json']) {
       const { dependencies, devDependencies } = readManifest(path)
       for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
-        const isExact = /^(npm:[\w-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)
+        const isExact = /^(npm:[\w@/-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)
         if (!isExact || (seen.get(name) ?? version) !== version) {
           loose.push(`${path}: ${name} ${version}`)
         }
