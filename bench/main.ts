@@ -8,6 +8,7 @@ await runNamed('bench', {
   starts: ['bench/starts.ts', 'the CPU time of a start'],
   clients: ['bench/clients.ts', 'processes that are no replica'],
   direct: ['bench/direct.ts', 'direct channels'],
+  'direct-maps': ['bench/direct-maps.ts', 'direct maps on PostgreSQL, beside Redis'],
   durable: ['bench/durable.ts', 'writes to a bucket, and the growth of a database'],
   wal: ['bench/wal.ts', "PostgreSQL's WAL under durable writes"],
   registry: ['bench/registry.ts', 'replicas whose ensemble is a bucket'],

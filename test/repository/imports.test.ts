@@ -26,7 +26,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
 const mayDependOn: Readonly<Record<string, readonly string[]>> = {
   storage: ['level', 'msgpackr'],
   net: ['msgpackr'],
-  recipes: ['croner', 'msgpackr'],
+  recipes: ['croner', 'lru-cache', 'msgpackr'],
   conclave: [
     '@exodus/bytes',
     '@aws-sdk/client-s3',

@@ -87,6 +87,7 @@ const chapters: Record<string, Record<string, string>> = {
     ListenerOptions: 'For `subscribe()` of channels.',
     CacheOptions: 'For `app.cache()`.',
     MapOptions: 'For `app.map()`.',
+    DirectMapOptions: 'For a direct map of `app.map()`.',
     MapWriteOptions: 'For `set()`, `add()` and `update()` of a map.',
     PrefixOptions: 'For `keys()`, `entries()` and `clear()` of a map.',
     LimiterOptions: 'For `app.limiter()`.',

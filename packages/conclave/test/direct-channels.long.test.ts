@@ -1,4 +1,4 @@
-/** Direct channels over real sockets, from each kind of source. test/system has separate processes. */
+/** Direct channels and maps over real sockets, from each kind of source. test/system has separate processes. */
 import { readFileSync } from 'node:fs'
 import { createServer, get, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -98,6 +98,21 @@ test('a client publishes through a rollout without a loss or a gap, and a listen
   await expect.poll(() => events.at(-1), patience).toBe(count)
   expect(events).toEqual(Array.from({ length: count }, (_, at) => at + 1))
   expect(ofClient.filter((one) => typeof one === 'string')).toEqual(['disconnected', 'reconnected'])
+})
+
+test('a replica, a client and a shared directory read the values of each other in a direct map', async () => {
+  const [service, dir] = [await newService({ thread: 'inline' }), await temporaryFolder()]
+  const peer = await service.add({ dir })
+  const apps = [await appOn(peer), await joined(service.client), await appOn(`unix:${dir}`)]
+  const maps = apps.map((app) => app.map<number>('pages', direct))
+
+  for (const [at, writer] of maps.entries()) {
+    await writer.set('home', at)
+    // A busy machine can cause a miss, but no other value.
+    const reads = async (): Promise<unknown[]> => Promise.all(maps.map((one) => one.get('home')))
+    expect((await reads()).filter((one) => one !== undefined && one !== at)).toEqual([])
+    await expect.poll(reads, patience).toEqual([at, at, at])
+  }
 })
 
 test('without the secret, neither a client nor a peer can send or listen', async () => {

@@ -93,6 +93,7 @@ export {
 export type { RelayPlace } from './channels/relay-line.ts'
 export type { ChannelSubscription } from './channels/router.ts'
 export { copyMap, type CopiedKeys } from './map/copy-map.ts'
+export { DirectMap, type DirectMapOptions } from './map/direct/direct-map.ts'
 export { readMapEntry, readMapPage, type MapPage } from './map/map-page.ts'
 export { openMap } from './map/open-map.ts'
 export {

@@ -48,6 +48,7 @@ export {
   type Bag,
 } from './option-checks.ts'
 export { editDistance } from './edit-distance.ts'
+export { freeBuffer } from './free-buffer.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
 export { routeName, Routes, type Route } from './routes.ts'

@@ -108,3 +108,16 @@ test('the store evicts like its map, and refuses bad options at once', async () 
   await expect(storeAt(group, 1, { read: 'fresh' as never })).rejects.toThrow('option read')
   await expect(storeAt(group, 1, { timeout: 1 } as never)).rejects.toThrow('timeoutMs')
 })
+
+test('a direct store shares values beyond 512 KiB, and a refused one removes the old one', async () => {
+  await using group = await ensemble({ peers: 2 })
+  const a = new Keyv({ store: await storeAt(group, 1, { direct: true, maxBytes: 1_000_000 }) })
+  const b = new Keyv({ store: await storeAt(group, 2, { direct: true, maxBytes: 1_000_000 }) })
+  const errors: unknown[] = []
+  a.on('error', (error) => errors.push(error))
+  const page = 'x'.repeat(720_000)
+  expect([await a.set('k', page), (await b.get('k')) === page]).toEqual([true, true])
+
+  expect([await a.set('k', page + page), await b.get('k')]).toEqual([false, undefined])
+  expect(errors).toMatchObject([{ code: 'LIMIT_EXCEEDED' }])
+})

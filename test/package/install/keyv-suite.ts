@@ -1,5 +1,5 @@
 /**
- * The installed `conclave/keyv` under Keyv's own test suite. The suite depends on sqlite3, which it never loads. So it gets a
+ * The installed `conclave/keyv` under Keyv's own test suite, on both kinds of map. The suite depends on sqlite3, which it never loads. So it gets a
  * project of its own, where no install script runs and nothing is compiled.
  */
 import assert from 'node:assert/strict'
@@ -17,7 +17,10 @@ import { Keyv } from 'keyv'
 const vitest = { it, test, describe, beforeEach, afterEach, beforeAll, afterAll, expect, vi }
 let group
 let app
-const store = () => new KeyvConclave(app, 'cache')
+const stores = {
+  'a map': () => new KeyvConclave(app, 'cache'),
+  'a direct map': () => new KeyvConclave(app, 'direct-cache', { direct: true }),
+}
 
 beforeAll(async () => {
   group = await ensemble({ peers: 1, realTime: true })
@@ -28,7 +31,7 @@ afterAll(async () => {
   await group.close()
 })
 
-describe('the suite of Keyv', () => {
+describe.each(Object.entries(stores))('the suite of Keyv on %s', (_, store) => {
   // It expects a key to be there a moment after set(). On a busy machine, Keyv's own check of the time would disagree.
   beforeEach(({ task }) => {
     if (!/expired|when expires/.test(task.name)) vi.spyOn(Date, 'now').mockReturnValue(Date.now())
@@ -37,7 +40,9 @@ describe('the suite of Keyv', () => {
   keyvTestSuite(vitest, Keyv, store)
 })
 
-describe('the suite of Keyv for iterators', () => keyvIteratorTests(vitest, Keyv, store))
+describe.each(Object.entries(stores))('the suite of Keyv for iterators on %s', (_, store) =>
+  keyvIteratorTests(vitest, Keyv, store),
+)
 `
 
 /** Returns the number of tests, all of which have passed. */

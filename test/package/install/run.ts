@@ -116,8 +116,9 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   await project.install([tarball, 'node-cron@3.0.3', 'prom-client@13.2.0', 'fastify@3.29.5'])
   await checkOlderHosts(project)
   const tree = await run('npm', ['ls', '--all'], { cwd: project.folder })
-  for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)
-  say('tarball: installed beside older hosts, with level, msgpackr and croner')
+  for (const name of ['level', 'msgpackr', 'croner', 'lru-cache'])
+    assert.ok(tree.includes(` ${name}@`), tree)
+  say('tarball: installed beside older hosts, with its four dependencies')
   // The job mostly waits for the next second.
   await Promise.all([
     checkPrograms(project, nodes),

@@ -1,19 +1,30 @@
 /** A Keyv store backed by an app's maps. Keyv accepts any object with the right methods, so it is not imported. */
 import type { Call, ReadOptions } from '@conclave/core'
 import { maxTtlMs, type CoordinationError } from '@conclave/core/internal'
-import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
+import {
+  systemClock,
+  type App,
+  type DirectMap,
+  type MapOptions,
+  type SharedMap,
+} from '@conclave/recipes'
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
 import { checkHostVersion } from '../platform/host-versions.ts'
 import { PendingWrites } from './pending-writes.ts'
 import { requireApp } from '../options/require-app.ts'
 import { RunningClear } from './running-clear.ts'
 
-const optionKeys = ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
+const optionKeys = ['direct', 'ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
 /** The error codes with which a healthy ensemble rejects a value. */
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
-export interface KeyvOptions extends MapOptions {
+export interface KeyvOptions extends Omit<MapOptions, 'direct'> {
+  /**
+   * Uses direct maps, whose values stay in the memory of the processes and can have 16 MiB. A read returns the latest value
+   * or a miss. For caches. Default: false.
+   */
+  readonly direct?: boolean | undefined
   /**
    * `linearizable` sees every acknowledged write, as Redis does. `local` does too, but after a second without a quorum it
    * answers from the replica's memory instead of failing. Default: `linearizable`.
@@ -40,7 +51,7 @@ export class KeyvConclave {
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd', url: 'like-redis' }
   readonly #app: App
   readonly #name: string
-  readonly #options: MapOptions
+  readonly #options: Omit<KeyvOptions, 'read' | 'timeoutMs'>
   readonly #call: Call
   readonly #readOptions: ReadOptions
   readonly #pending = new PendingWrites()
@@ -48,7 +59,7 @@ export class KeyvConclave {
   readonly #clears = new Map<string | undefined, RunningClear>()
   #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
-  #current: { readonly namespace: string | undefined; readonly map: SharedMap }
+  #current: { readonly namespace: string | undefined; readonly map: SharedMap | DirectMap }
 
   /** Creates a store whose maps are named `name`, or `name/namespace`. */
   constructor(app: App, name: string, options?: KeyvOptions) {
@@ -62,7 +73,7 @@ export class KeyvConclave {
     this.#app = app
     this.#name = name
     this.#options = ofMap
-    this.#current = { namespace: undefined, map: app.map(name, ofMap) }
+    this.#current = { namespace: undefined, map: this.#open(name) }
   }
 
   /** @internal Only Keyv 6 reads this. It then passes absolute expiry times, and expects a result for each key from `deleteMany`. */
@@ -115,6 +126,8 @@ export class KeyvConclave {
     const map = this.#map
     const stored = this.#write(key, value, () => map.set(key, value, { ...this.#call, ttlMs }))
     const writing: Promise<void> = stored.catch(async (error: unknown) => {
+      // A direct map has deleted the key itself.
+      if (this.#options.direct === true) throw error
       // Skip the deletion if a later write of the key is in flight, because that replaces the old value.
       if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
         await map.delete(key, this.#call).catch((failure: unknown) => {
@@ -207,11 +220,16 @@ export class KeyvConclave {
     for (const listener of this.#listeners) listener(error)
   }
 
-  get #map(): SharedMap {
+  #open(name: string): SharedMap | DirectMap {
+    // No overload takes a `direct` that is only known at run time.
+    return this.#app.map(name, this.#options as MapOptions)
+  }
+
+  get #map(): SharedMap | DirectMap {
     const { namespace } = this
     if (namespace !== this.#current.namespace) {
       const name = namespace ? `${this.#name}/${namespace}` : this.#name
-      this.#current = { namespace, map: this.#app.map(name, this.#options) }
+      this.#current = { namespace, map: this.#open(name) }
     }
     return this.#current.map
   }

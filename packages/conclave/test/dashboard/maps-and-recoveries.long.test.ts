@@ -52,6 +52,17 @@ test('no page shows the id or the data of a session', async () => {
   }
 })
 
+test('a direct map is listed as one, and its page hides the end of its keys', async () => {
+  await using group = await ensemble({ peers: 1, realTime: true })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  await app.map('pages', { direct: true }).set('reset:a-credential', 'a page')
+  const pages = dashboard(group.peer(1), { authorize: () => true })
+
+  expect(await pageOf(pages, '')).toMatch(/direct-map[^]*bytes without values/)
+  const page = await pageOf(pages, 'znode=/shop/direct-maps/pages/keys')
+  expect([page.includes('reset:a-c…'), page.includes('a-credential')]).toEqual([true, false])
+})
+
 test("an application's own znodes keep their pages, even if they are named like a map", async () => {
   await using group = await ensemble({ peers: 1, realTime: true })
   const session = await group.peer(1).session()

@@ -34,7 +34,9 @@ import { LocalLimiters } from '../limiter/local-limiters.ts'
 import { Windows } from '../limiter/windows.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
-import { SharedMap, type MapOptions } from '../map/shared-map.ts'
+import type { DirectMap, DirectMapOptions } from '../map/direct/direct-map.ts'
+import { Maps } from '../map/maps.ts'
+import type { MapOptions, SharedMap } from '../map/shared-map.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
@@ -137,6 +139,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #windows = new Windows()
   /** Resolves once the first attempt to register as a member has ended. */
   readonly #registered: Promise<void>
+  #maps: Maps | undefined
   #topics: Topics | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
@@ -527,11 +530,20 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
+   * Returns a cache whose values stay in the memory of the members, and out of the log. A read returns the latest value or a
+   * miss. Throws `UNIMPLEMENTED` if the app has joined through `zk://` or a function.
+   */
+  map<T = unknown>(name: string, options: DirectMapOptions): DirectMap<T>
+  /**
    * Returns keys with values that all members share, and that can expire:
    * `await app.map('codes').set(user, code, { ttlMs })`.
    */
-  map<T = unknown>(name: string, options?: MapOptions): SharedMap<T> {
-    return new SharedMap(this.#tables, name, this.#pathOf('maps', name), options)
+  map<T = unknown>(name: string, options?: MapOptions): SharedMap<T>
+  map<T>(name: string, options?: MapOptions | DirectMapOptions): SharedMap<T> | DirectMap<T> {
+    this.#maps ??= new Maps(this.#reconnecting, this.#tables, this.path, () =>
+      requireRelay(this.#findDirectRouter(), 'direct maps'),
+    )
+    return this.#maps.open(name, options)
   }
 
   /**
@@ -755,12 +767,12 @@ export class App<Peer = any> implements AsyncDisposable {
     return new Group(this.#reconnecting, this.#membersPath, this.#context)
   }
 
-  /** Returns the path of a named recipe, such as `/billing/locks/invoice%2F7`. */
   #findDirectRouter(): DirectRouter | undefined {
     const relay = this.#directRouter === undefined ? this.#host.findRelay?.() : undefined
     return (this.#directRouter ??= relay && new DirectRouter(this.#reconnecting, relay))
   }
 
+  /** Returns the path of a named recipe, such as `/billing/locks/invoice%2F7`. */
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
   }

@@ -105,6 +105,11 @@ export class DirectRouter {
     })
   }
 
+  /** Returns a promise that waits for messages. With virtual time, the time passes until it settles. */
+  during<T>(promise: Promise<T>): Promise<T> {
+    return this.#line.during(promise)
+  }
+
   count(name: string, key: string, options: Call | undefined): Promise<number> {
     const call = this.#begin<number>(`subscriberCount of ${name}`, options, defaultTimeoutMs)
     return this.#run(call, () => this.#line.count(key, (count) => call.resolve(count)))

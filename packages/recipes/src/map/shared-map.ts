@@ -40,6 +40,8 @@ export interface MapOptions extends SizeLimits {
    * then the least recently written. For caches. Default: false.
    */
   readonly evict?: boolean | undefined
+  /** With `true`, `app.map` returns a direct map, which is a cache and has options of its own. Default: false. */
+  readonly direct?: false | undefined
 }
 
 /**
@@ -98,7 +100,7 @@ export class SharedMap<T = unknown> {
   /** @internal Call `app.map`. */
   constructor(tables: Tables, name: string, path: string, options: MapOptions = {}) {
     this.#name = `map ${name}`
-    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict'], this.#name)
+    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'direct'], this.#name)
     this.#tables = tables
     this.#path = path
     this.#capacity = { ...capacityOf(options), evicts: flagOption(options.evict, 'evict') }

@@ -22,6 +22,7 @@ const folders = new Set([
   'schedules',
   'topics',
   'maps',
+  'direct-maps',
   'limiters',
 ])
 

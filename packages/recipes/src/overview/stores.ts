@@ -13,16 +13,17 @@ import { byPath, isFolder, lastOf, parentOf, placeOf, type Place } from './place
 /** A topic, a map or a limiter, with its size. */
 export interface StoreState extends Place {
   /** The recipe. */
-  readonly kind: 'topic' | 'map' | 'limiter'
+  readonly kind: 'topic' | 'map' | 'direct-map' | 'limiter'
   /** The number of keys, with those that have expired and are not swept yet; `undefined` for a topic. */
   readonly keyCount: number | undefined
-  /** The size of its keys and values, or of its messages, as `maxBytes` counts it. */
+  /** The size of its keys and values, or of its messages, as `maxBytes` counts it. For a direct map, that of its keys and ids. */
   readonly bytes: number
 }
 
 const kinds = new Map<string, StoreState['kind']>([
   ['topics', 'topic'],
   ['maps', 'map'],
+  ['direct-maps', 'direct-map'],
   ['limiters', 'limiter'],
 ])
 /**
@@ -53,7 +54,7 @@ export class FoundStores {
     return new Set(this.#stores.keys())
   }
 
-  /** Adds the path as a candidate, and returns true, if its parent is `topics`, `maps` or `limiters`. */
+  /** Adds the path as a candidate, and returns true, if its parent is a folder of stores, such as `maps`. */
   add(path: string): boolean {
     if (!kinds.has(lastOf(parentOf(path)))) return false
     if (!this.#candidates.has(path) && this.#candidates.size < maxStores) {

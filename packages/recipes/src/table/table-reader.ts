@@ -15,6 +15,7 @@ import { Fullness } from './fullness.ts'
 import type { TableContext } from './table-context.ts'
 import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
+import { isDirectMap, refuseOtherKind } from './map-kinds.ts'
 import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
 import { noSize, readLedger, rereadLedger, type Ledger, type Size } from './size.ts'
@@ -103,6 +104,9 @@ export class TableReader {
         this.#readSize(session, capacity, (one) => (one === path && own ? own : session.find(one))),
       ])
       const dependencies = this.dependenciesOf(session)
+      // A process of 0.10.0, or one that begins at the same moment, can still make a map with a direct map's name.
+      if (keys === undefined || (path === undefined && isDirectMap(this.layout.root)))
+        await refuseOtherKind(session, this.name, this.layout.root)
       if (keys === undefined) await ensureZnode(dependencies, this.layout.keys)
       if (tickets === undefined) await ensureZnode(dependencies, this.layout.turns)
       if (path === undefined || receipt === undefined) {

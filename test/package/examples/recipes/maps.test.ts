@@ -1,4 +1,4 @@
-/** The examples of docs/recipes/maps.md and limiters.md. */
+/** The examples of docs/recipes/maps.md, cache.md and limiters.md. */
 import { KeyvConclave } from 'conclave/keyv'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
@@ -21,11 +21,33 @@ test('a login code is valid for a minute, and attempts are counted', async () =>
   expect([isValid, count, await codes.has(user)]).toEqual([true, 1, false])
 })
 
+test('a page is rendered once, and then comes from a direct map', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  let renderCount = 0
+  const render = (path: string): Promise<string> => Promise.resolve(`${path} ${(renderCount += 1)}`)
+
+  const pages = app.map<string>('pages', { direct: true, ttlMs: 600_000 })
+
+  async function pageOf(path: string): Promise<string> {
+    const cached = await pages.get(path)
+    if (cached !== undefined) return cached
+    const page = await render(path)
+    await pages.set(path, page)
+    return page
+  }
+
+  expect([await pageOf('/home'), await pageOf('/home')]).toEqual(['/home 1', '/home 1'])
+})
+
 test('Keyv stores in a map', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock })
 
-  const keyv = new Keyv({ store: new KeyvConclave(app, 'cache'), namespace: 'users' })
+  const keyv = new Keyv({
+    store: new KeyvConclave(app, 'cache', { direct: true }),
+    namespace: 'users',
+  })
   await keyv.set('ada', { plan: 'pro' }, 600_000)
 
   expect(await keyv.get('ada')).toEqual({ plan: 'pro' })

@@ -18,7 +18,7 @@ export async function mapPage(
   path: string,
   query: URLSearchParams,
 ): Promise<Markup | undefined> {
-  const mapPath = /^(.*\/maps\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(path)?.[1]
+  const mapPath = /^(.*\/(?:direct-)?maps\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(path)?.[1]
   if (mapPath === undefined) return undefined
   const [, bucket = 0, offset = 0] =
     /^(\d+)-(\d+)$/.exec(query.get('from') ?? '')?.map(Number) ?? []

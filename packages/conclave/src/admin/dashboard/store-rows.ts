@@ -21,7 +21,7 @@ export function storeRows(stores: readonly StoreState[]): Markup {
         ({ path, name, group, kind, keyCount, bytes }) =>
           html`<tr>
             <td>${znodeLink(path, name)} <small>${group} · ${kind}</small></td>
-            ${cell('Size', size(bytes))}
+            ${cell('Size', kind === 'direct-map' ? `${size(bytes)} without values` : size(bytes))}
             ${cell('Keys', keyCount !== undefined && counted(keyCount, 'key'))}
           </tr>`,
       )}

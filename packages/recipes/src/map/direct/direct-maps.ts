@@ -1,0 +1,132 @@
+/** What the direct maps of one app share: their values, the exchange with other processes, and the limits of their writes. */
+import { CoordinationError, type Call } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { badOption } from '@conclave/runtime'
+import { LRUCache } from 'lru-cache'
+import type { DirectRouter } from '../../channels/direct-router.ts'
+import { after, listen } from '../../support/abort-signals.ts'
+import { unbound } from '../../support/calls/binding.ts'
+import { PendingCall } from '../../support/calls/call-timeouts.ts'
+import { codeOf, isEnding } from '../../support/error-codes.ts'
+import { Fetcher } from './fetcher.ts'
+import { HeldValues } from './held-values.ts'
+import { Holders, type DirectMapsHost, type Wanted } from './holders.ts'
+
+/** An app uses at most this many maps at a time. Beyond it, the values of the one that was used least recently are dropped. */
+const maxMapCount = 1_000
+/** The limit of the values whose ids wait for the ensemble. */
+const maxWritingBytes = 64 * 1024 * 1024
+/** This many deletions after a failed `set` wait for the end of an outage. More would fill the write queue of all maps. */
+const maxWaitingDeletions = 10_000
+/** The longest wait for a value, also behind other transfers. */
+const maxFetchMs = 4_000
+
+export class DirectMaps {
+  readonly #host: DirectMapsHost
+  readonly #router: DirectRouter
+  readonly #byName = new LRUCache<string, HeldValues>({ max: maxMapCount })
+  readonly #holders: Holders
+  readonly #fetcher: Fetcher
+  #writingBytes = 0
+  #deletionCount = 0
+  #reportedCode: string | undefined
+
+  constructor(host: DirectMapsHost, router: DirectRouter) {
+    this.#host = host
+    this.#router = router
+    const find = ([map, key, id]: Wanted) => this.#byName.get(map)?.find(key, id)?.bytes
+    this.#holders = new Holders(host, router, find)
+    this.#fetcher = new Fetcher(this.#holders)
+    host.drained.onRelease(() => this.#byName.clear())
+  }
+
+  /** Returns the values of a map, for one call. Throws `BAD_OPTION` if the app has used it with another limit. */
+  use(name: string, maxBytes: number): HeldValues {
+    let values = this.#byName.get(name)
+    if (values === undefined) this.#byName.set(name, (values = new HeldValues(maxBytes)))
+    if (values.maxBytes === maxBytes) return values
+    const advice = `direct map ${name} already has ${values.maxBytes} bytes in this app; pass the same options in each call`
+    throw badOption('maxBytes', maxBytes, advice)
+  }
+
+  /** Returns the id for a value that this process writes. */
+  newId(): string {
+    return this.#holders.address + this.#host.entropy.id()
+  }
+
+  /** Returns the time at which a call that begins now has used up its `timeoutMs`. */
+  deadlineOf(call: Call | undefined): number {
+    const timeoutMs = call?.timeoutMs
+    return typeof timeoutMs === 'number' ? this.#host.clock.now() + timeoutMs : Infinity
+  }
+
+  /** Returns a value of another process, or `undefined` if none sends it in time. Rejects only if the signal aborts. */
+  fetch(
+    wanted: Wanted,
+    signal: AbortSignal | undefined,
+    deadlineMs: number,
+  ): Promise<Uint8Array | undefined> {
+    const fetching = unbound(() => this.#fetcher.fetch(wanted))
+    return this.#wait(`a read of map ${wanted[0]}`, fetching, signal, deadlineMs)
+  }
+
+  /** Waits until the others can fetch from this process, which they cannot right after its start. Never rejects. */
+  async reachable(signal: AbortSignal | undefined, deadlineMs: number): Promise<void> {
+    const { greeted } = this.#holders
+    if (greeted) await this.#wait('set', greeted, signal, deadlineMs).catch(() => undefined)
+  }
+
+  /** Counts a value until the returned function is called. Throws `BUSY`. */
+  reserve(what: string, bytes: number): () => void {
+    if (this.#writingBytes + bytes > maxWritingBytes) {
+      const message = `${what} was refused: values of direct maps with ${this.#writingBytes} bytes wait for the ensemble, and the limit is ${maxWritingBytes}; await some of them`
+      throw new CoordinationError('BUSY', message, { outcome: 'not-applied' })
+    }
+    this.#writingBytes += bytes
+    return () => void (this.#writingBytes -= bytes)
+  }
+
+  /**
+   * Deletes a key after its `set` has failed, and reports if that fails too. The caller's limits and ownership do not apply:
+   * they may be why it has failed, and a deletion can only cause a miss.
+   */
+  invalidate(name: string, remove: (call: Call) => Promise<unknown>): void {
+    const timeoutMs = this.#deletionCount < maxWaitingDeletions ? Infinity : undefined
+    this.#deletionCount += 1
+    unbound(() => remove({ timeoutMs }))
+      .then(
+        () => (this.#reportedCode = undefined),
+        (error: unknown) => this.#onNotDeleted(name, error),
+      )
+      .finally(() => (this.#deletionCount -= 1))
+      .catch(() => undefined)
+  }
+
+  #onNotDeleted(name: string, cause: unknown): void {
+    const code = codeOf(cause) ?? 'ABORTED'
+    if (isEnding(cause) || code === this.#reportedCode) return
+    this.#reportedCode = code
+    const message = `map ${name} may still have the old value of a key whose set has failed: ${messageOf(cause)}`
+    this.#host.onError(new CoordinationError(code, message, { cause }), `map ${name}`)
+  }
+
+  /** Resolves like the promise, or with `undefined` at the deadline. */
+  #wait<T>(
+    what: string,
+    promise: Promise<T>,
+    signal: AbortSignal | undefined,
+    deadlineMs: number,
+  ): Promise<T | undefined> {
+    const { clock } = this.#host
+    const call = new PendingCall<T | undefined>(what, undefined, () => undefined)
+    const leftMs = Math.max(0, Math.min(deadlineMs - clock.now(), maxFetchMs))
+    after(clock, leftMs, call.over, () => call.resolve(undefined))
+    if (signal?.aborted === true) call.cancel(signal.reason)
+    else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
+    promise.then(
+      (result) => call.resolve(result),
+      (error: unknown) => call.fail(error),
+    )
+    return this.#router.during(call.promise)
+  }
+}
