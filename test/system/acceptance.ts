@@ -13,7 +13,7 @@ await runNamed('acceptance', {
   losses: ['test/system/acceptance/losses/run.ts', 'the loss of all replicas of a service'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
-  'direct-maps': ['test/system/acceptance/direct-maps/run.ts', 'a cache under faults and rollouts'],
+  cache: ['test/system/acceptance/direct-maps/run.ts', 'a direct map under faults and rollouts'],
   passwords: ['test/system/acceptance/passwords/run.ts', 'a database whose password expires'],
   stopping: ['test/system/acceptance/stopping.ts', "the README's program under signals"],
   rollouts: ['test/system/acceptance/web-rollouts/run.ts', 'web frameworks in a rollout'],

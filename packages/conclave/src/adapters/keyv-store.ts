@@ -19,7 +19,7 @@ const optionKeys = ['direct', 'ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', '
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
-export interface KeyvOptions extends Omit<MapOptions, 'direct'> {
+export interface KeyvOptions extends MapOptions {
   /**
    * Uses direct maps, whose values stay in the memory of the processes and can have 16 MiB. A read returns the latest value
    * or a miss. For caches. Default: false.

@@ -35,7 +35,6 @@ import { Windows } from '../limiter/windows.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
 import type { DirectMap, DirectMapOptions } from '../map/direct/direct-map.ts'
-import { Maps } from '../map/maps.ts'
 import type { MapOptions, SharedMap } from '../map/shared-map.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
@@ -63,6 +62,7 @@ import {
   type LockRunCall,
   type Ran,
 } from './app-locks.ts'
+import { AppMaps } from './app-maps.ts'
 import { runDurable } from './durable.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import { Candidate } from './leading.ts'
@@ -139,7 +139,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #windows = new Windows()
   /** Resolves once the first attempt to register as a member has ended. */
   readonly #registered: Promise<void>
-  #maps: Maps | undefined
+  #maps: AppMaps | undefined
   #topics: Topics | undefined
   #routers: Routers | undefined
   #directRouter: DirectRouter | undefined
@@ -538,9 +538,12 @@ export class App<Peer = any> implements AsyncDisposable {
    * Returns keys with values that all members share, and that can expire:
    * `await app.map('codes').set(user, code, { ttlMs })`.
    */
-  map<T = unknown>(name: string, options?: MapOptions): SharedMap<T>
+  map<T = unknown>(
+    name: string,
+    options?: MapOptions & { readonly direct?: false | undefined },
+  ): SharedMap<T>
   map<T>(name: string, options?: MapOptions | DirectMapOptions): SharedMap<T> | DirectMap<T> {
-    this.#maps ??= new Maps(this.#reconnecting, this.#tables, this.path, () =>
+    this.#maps ??= new AppMaps(this.#reconnecting, this.#tables, this.path, () =>
       requireRelay(this.#findDirectRouter(), 'direct maps'),
     )
     return this.#maps.open(name, options)

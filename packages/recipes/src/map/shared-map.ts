@@ -40,8 +40,6 @@ export interface MapOptions extends SizeLimits {
    * then the least recently written. For caches. Default: false.
    */
   readonly evict?: boolean | undefined
-  /** With `true`, `app.map` returns a direct map, which is a cache and has options of its own. Default: false. */
-  readonly direct?: false | undefined
 }
 
 /**

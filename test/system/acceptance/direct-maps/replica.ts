@@ -41,9 +41,9 @@ async function read(key: string): Promise<void> {
   const begun = recorder.begin(String(process.pid), readOf('get', key))
   const page = await pages.get(key).catch(() => undefined)
   // A miss is always allowed, so it tells the checker nothing.
-  if (page === undefined) return recorder.end(begun, { outcome: 'not-applied', error: 'MISS' })
-  hitCount += 1
-  recorder.end(begun, { outcome: 'ok', result: { value: page.name } })
+  if (page === undefined) recorder.end(begun, { outcome: 'not-applied', error: 'MISS' })
+  else recorder.end(begun, { outcome: 'ok', result: { value: page.name } })
+  hitCount += Number(page !== undefined)
 }
 
 async function record(operation: HistoryOperation, call: () => Promise<unknown>): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- direct-maps [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
+ * `npm run acceptance -- cache [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
  * and rolled out. Their writes and hits must be linearizable, so no hit has a value that a finished write had replaced. Needs PostgreSQL.
  */
 import assert from 'node:assert/strict'

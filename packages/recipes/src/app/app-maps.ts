@@ -6,15 +6,15 @@ import type { DirectRouter } from '../channels/direct-router.ts'
 import { encodeName } from '../support/encoding/names.ts'
 import { mapFolders } from '../table/map-kinds.ts'
 import type { Tables } from '../table/table.ts'
-import { DirectMap, type DirectMapOptions } from './direct/direct-map.ts'
-import { DirectMaps } from './direct/direct-maps.ts'
-import type { DirectMapsHost } from './direct/holders.ts'
-import { SharedMap, type MapOptions } from './shared-map.ts'
+import { DirectMap, type DirectMapOptions } from '../map/direct/direct-map.ts'
+import { DirectMaps } from '../map/direct/direct-maps.ts'
+import type { DirectMapsHost } from '../map/direct/holders.ts'
+import { SharedMap, type MapOptions } from '../map/shared-map.ts'
 
 /** An app uses at most this many maps at a time. */
 const maxNameCount = 1_000
 
-export class Maps {
+export class AppMaps {
   readonly #host: DirectMapsHost
   readonly #tables: Tables
   readonly #appPath: string
@@ -31,7 +31,10 @@ export class Maps {
   }
 
   open<T>(name: string, options?: MapOptions | DirectMapOptions): SharedMap<T> | DirectMap<T> {
-    const isDirect = flagOption(options?.direct, 'direct')
+    const isDirect = flagOption(
+      (options as Partial<DirectMapOptions> | undefined)?.direct,
+      'direct',
+    )
     const folder = childPath(this.#appPath, isDirect ? mapFolders.direct : mapFolders.logged)
     const path = childPath(folder, encodeName(name, 'one of the maps'))
     if (this.#isDirectByName.get(name) === !isDirect) {
@@ -40,7 +43,7 @@ export class Maps {
     }
     const map = isDirect
       ? new DirectMap<T>(this.#directMaps, this.#tables, name, path, options as DirectMapOptions)
-      : new SharedMap<T>(this.#tables, name, path, options as MapOptions | undefined)
+      : new SharedMap<T>(this.#tables, name, path, options)
     this.#isDirectByName.set(name, isDirect)
     return map
   }
