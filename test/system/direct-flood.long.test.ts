@@ -1,7 +1,7 @@
 /** A flood of direct messages beside frozen processes. Reads /proc, so it needs Linux. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { maxRelayBytes } from '../../packages/net/src/relay/limits.ts'
+import { maxBacklogBytes } from '../../packages/net/src/relay/limits.ts'
 import { sleep, until } from '../support/processes/waiting.ts'
 import {
   expectToHear,
@@ -13,14 +13,14 @@ import {
 } from './direct-channels-replicas.ts'
 
 const mib = 1024 * 1024
-/** What a busy process adds outside the relay: its heaps grow, and its sockets have buffers. */
-const runtimeBytes = 16 * mib
+/** What a process adds outside the relay: V8 lets 32 MiB of a listener's dead messages collect, and the heaps grow. */
+const runtimeBytes = (32 + 16) * mib
 
 function residentBytesOf({ pid }: Process): number {
   return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024
 }
 
-test('a minute of flood beside a frozen replica and client stays within the budget, and costs no leader and no lock', async () => {
+test('a minute of flood beside a frozen replica and client takes the memory of one backlog, and costs no leader and no lock', async () => {
   const { replicas, ensemble } = await startReplicas(3)
   await until('all vote', async () => (await statusOf(replicas[0]!)).failuresTolerated === 1)
   const roles = (await Promise.all(replicas.map(statusOf))).map(({ role }) => role)
@@ -58,6 +58,6 @@ test('a minute of flood beside a frozen replica and client stays within the budg
   expect(await statusOf(follower)).toMatchObject({ epoch, role: 'follower' })
   for (const one of all) await expectToHear(one, leader, `to ${one.pid}`)
   for (const one of [frozen, client]) expect((await heardBy(one)).gaps).toContain('reconnected')
-  // Last, so that an excess hides no other failure.
-  expect(Math.max(...added)).toBeLessThanOrEqual((maxRelayBytes + runtimeBytes) / mib)
+  // Last, so that an excess hides no other failure. All connections wait with the same frames.
+  expect(Math.max(...added)).toBeLessThanOrEqual((maxBacklogBytes + runtimeBytes) / mib)
 })

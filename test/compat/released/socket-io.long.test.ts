@@ -36,3 +36,16 @@ test('broadcasts and requests pass in both directions, also beside a new worker'
   }
   expect(errors).toEqual([])
 })
+
+test('a server of the last release gets a burst of paced direct replies', async () => {
+  const program = await releasedProgram('test/compat/released/stores-entry.ts')
+  const version = (await import(program.href)) as typeof Entry
+  const { start, errors } = await socketIoReplicas({ direct: true })
+  const [old, current] = [await start({ version }), await start()]
+  current.io.on('connection', (socket) => (socket.data = Buffer.alloc(1024 * 1024)))
+  await current.client()
+  await untilMet(old, current)
+  const fetches = Array.from({ length: 5 }, async () => (await old.io.fetchSockets()).length)
+
+  expect([await Promise.all(fetches), errors]).toEqual([[1, 1, 1, 1, 1], []])
+})

@@ -36,6 +36,8 @@ export class Outbox {
   #writingBytes = 0
   /** The largest piece since the outbox was empty. */
   #largestBytes = 0
+  /** True from a `skip` until the stream takes something. A receiver that has stopped gains nothing from a second backlog. */
+  #isStalled = false
 
   constructor(stream: Stream, budget: RelayBudget | undefined) {
     this.#stream = stream
@@ -49,7 +51,7 @@ export class Outbox {
   /** The largest piece does not count, so that it costs those behind it nothing. */
   get isOverfull(): boolean {
     const waitingBytes = this.queuedBytes - (this.#waiting[0]?.givenBytes ?? 0)
-    return waitingBytes - this.#largestBytes > maxBacklogBytes
+    return waitingBytes - this.#largestBytes > (this.#isStalled ? 2 * windowBytes : maxBacklogBytes)
   }
 
   /** Writes the pieces after all earlier ones, and releases them. */
@@ -68,6 +70,7 @@ export class Outbox {
       piece.isSkippable && givenBytes === 0
     const last = this.#waiting.findLast(isSkipped)
     if (last === undefined) return false
+    this.#isStalled = true
     const gap = { bytes: encodeControl({ type: 'gap', reason: 'overflow' }), isSkippable: true }
     this.#waiting = this.#waiting.flatMap((entry) => {
       if (!isSkipped(entry)) return [entry]
@@ -119,6 +122,7 @@ export class Outbox {
 
   #onWritten(size: number, wholeCount: number): void {
     this.#writingBytes -= size
+    this.#isStalled = false
     for (const entry of this.#given.splice(0, wholeCount)) {
       this.#leave(entry)
       release(entry.piece.bytes)

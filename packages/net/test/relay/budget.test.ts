@@ -119,6 +119,16 @@ test('a gap stands where the skipped messages stood, and later ones follow it', 
   expect(slow.heard).toEqual([6 * mib, 'overflow', 1])
 })
 
+test('a listener that stays frozen after an overflow holds no second backlog', async () => {
+  const { relay, pass, connect } = start()
+  const [frozen, { client }] = [await connect('doc'), await connect('none')]
+  frozen.isFrozen = true
+  for (let count = 0; count < 120; count += 1) void client.publish('doc', new Uint8Array(mib / 4))
+  await pass(100)
+
+  expect(relay.budget.usedBytes).toBeLessThan(3 * mib)
+})
+
 test('an app that freezes within a large message keeps others waiting only briefly', async () => {
   const { pass, connect } = start()
   const [listener, frozen, next] = [await connect('doc'), await connect('a'), await connect('b')]
