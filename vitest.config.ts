@@ -110,7 +110,7 @@ const deferred = [
   'packages/conclave/test/backup/{corrupt-snapshot,dead-address,directory,dump,exit,folder,lost-writes,moved-recipes}',
   'packages/conclave/test/backup/{partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
   'packages/conclave/test/client/{failures,monitoring,recipes,replacements}',
-  'packages/conclave/test/dashboard/{dashboard,discovery,pair,tree-reader,whole-ensemble}',
+  'packages/conclave/test/dashboard/{dashboard,discovery,pair,search-and-labels,tree-reader,whole-ensemble}',
   'packages/conclave/test/discovery/{adapters,ensemble,pause-warnings,recover-running,recover,standalone-in-production}',
   'packages/conclave/test/durable/{durable-jobs,sessions}',
   'packages/conclave/test/http/{backup-route,commands,foreign-change,metrics,tool-routes}',

@@ -19,7 +19,7 @@ export { App, type AppHealth } from './app/app.ts'
 export type { AcquireCall, LockCall, LockRunCall, Ran } from './app/app-locks.ts'
 export type { HeldLocks } from './app/several-locks.ts'
 export type { Job } from './app/jobs.ts'
-export { encodeName } from './support/encoding/names.ts'
+export { decodeName, encodeName } from './support/encoding/names.ts'
 export { jobCondition, troubledFirst, type JobCondition } from './overview/job-conditions.ts'
 export type { JobState } from './overview/jobs.ts'
 export type { LockState, LockUser } from './overview/locks.ts'
@@ -57,6 +57,7 @@ export {
 export type { PartitionOwner, PartitionWork } from './partitions/partition-run.ts'
 export type { PlanFunction, PlanOptions, Schedules, SchedulesOptions } from './app/schedules.ts'
 export {
+  findPlanKeys,
   listPlans,
   type PlanListOptions,
   type PlanPage,

@@ -9,6 +9,7 @@ import type { Peer, Session } from 'conclave'
 import { Group, Lock } from 'conclave/recipes'
 import { sleep, until } from '../../support/processes/waiting.ts'
 import { openPage, startBrowser } from './browser.ts'
+import { checkEveryday } from './everyday.ts'
 import { checkJobs } from './jobs.ts'
 import { startEnsemble, startShop } from './lively-ensemble.ts'
 
@@ -153,6 +154,7 @@ try {
   await checkChanges(browser, address, session)
   say('a value is changed with the keyboard, and never over that of somebody else')
   await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
+  await checkEveryday(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await fill(peers)
   say(`with ${znodeCount} znodes and ${sessionCount} sessions:`)
   if (process.argv.includes('--measure')) await measure(browser, address, session)

@@ -42,7 +42,10 @@ test('the page says what a replica waits for, then who votes and why, and a seco
 
   const otherEnsembles = [{ ensembleId: 7, address: 'b:7000', hasLeader: true }]
   const status = { ...peer.status(), otherEnsembles, discoveryFailure: 'no registry' }
-  const { text } = mainPart({ status, term: undefined, isClosed: false, place: 'overview' }, html``)
+  const { text } = mainPart(
+    { status, term: undefined, isClosed: false, nowMs: 0, place: 'overview' },
+    html``,
+  )
   expect(withoutMarkup(text)).toMatch(
     /sees it A second ensemble works: .* Ensemble 7 works at b:7000.* Discovery fails: no registry/,
   )

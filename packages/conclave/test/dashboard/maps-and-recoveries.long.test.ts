@@ -22,7 +22,7 @@ test('a map shows each of its keys once, with its expiry and without its value',
   const both =
     first + (await pageOf(pages, `znode=/shop/maps/codes&${/from=[\d-]+/.exec(first)?.[0]}`))
 
-  expect(both.match(/user\/[^<]*/g)?.sort()).toEqual(
+  expect(both.match(/user\/[^<\s]*/g)?.sort()).toEqual(
     keys.map((key) => `${key.slice(0, 12)}…`).sort(),
   )
   expect([both.match(/"Expires">\s*<time/g)?.length, both.match(/never/g)?.length]).toEqual([

@@ -35,7 +35,10 @@ test.each([
   [{ ensemble: { discover: 's3://bucket/shop', shrink: false } }, 'means shrink=true'],
   [{ ensemble: 's3://bucket/shop?bootstrap=3' }, 'means bootstrap=1'],
   [{ ensemble: 's3://bucket/shop?regoin=eu' }, "Write 's3://bucket/shop?region=eu'"],
-  [{ ensemble: 's3://bucket/shop?colour=red' }, 'only these exist: keepDays, endpoint, region'],
+  [
+    { ensemble: 's3://bucket/shop?colour=red' },
+    'only these exist: keepDays, adopt, endpoint, region',
+  ],
   [{ ensemble: 's3://bucket/shop?port=7001', listen: { port: 7002 } }, 'has the port 7002'],
   [{ ensemble: 's3://key:hunter2@bucket/shop' }, /^(?!.*hunter2).*must not hold credentials/],
   [{ ensemble: 's3://bucket/shop?bucketOutage=halt' }, 'leave it out'],

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { silentAnnouncement, type MemberAddress } from '@conclave/core/internal'
-import { assert, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { encodeFrame, frameHeaderBytes, type Frame } from '../../src/frame.ts'
 import { AcceptorHandshake } from '../../src/handshake/handshake.ts'
 import { Prober } from '../../src/tcp/probe.ts'
@@ -29,7 +29,7 @@ async function serve(onSocket: (socket: Socket) => unknown): Promise<MemberAddre
 async function openEcho(
   onChunk: (chunk: Buffer, from: 'client' | 'peer') => unknown,
   options: Partial<TcpTransportOptions> = {},
-): Promise<TLSSocket> {
+): Promise<Socket> {
   const harness = new TcpHarness()
   onTestFinished(() => harness.close())
   const announce = () => silentAnnouncement(directoryId)
@@ -42,7 +42,6 @@ async function openEcho(
     far.on('data', (chunk: Buffer) => onChunk(chunk, 'peer')).pipe(near)
   })
   const { socket } = (await new Prober({ secret }).enter(proxy)) as { socket: Socket }
-  assert(socket instanceof TLSSocket)
   return socket.resume()
 }
 
@@ -84,7 +83,7 @@ test('a connection uses TLS 1.3, with whichever secret of a list the dialler has
   const secrets = [other, secret].map((one) => Buffer.from(one))
   const { socket, recording } = await recordEcho({ secret: secrets })
 
-  expect(socket.getProtocol()).toBe('TLSv1.3')
+  expect(socket instanceof TLSSocket && socket.getProtocol()).toBe('TLSv1.3')
   expect(recording).toContain('CONCLAVE')
   expect(recording).not.toContain('private')
 })

@@ -27,6 +27,7 @@ import {
   type Answer,
   type PageRequest,
 } from './exchange.ts'
+import { findKeys } from './found-keys.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
 import { mapPage } from './map-page.ts'
@@ -192,6 +193,7 @@ class Pages {
         status: await this.#status(),
         term: this.#events.term,
         isClosed: this.#isClosed,
+        nowMs: this.#clock.wallMs(),
         place: path === null ? 'overview' : 'tree',
       },
       body,
@@ -236,11 +238,15 @@ class Pages {
   async #overview(query: URLSearchParams, waits: boolean): Promise<Markup> {
     let overview: Overview | undefined
     let problem: string | undefined
+    let keys: Markup[] = []
+    const filter = query.get('find') ?? ''
     // If the previous scan of the tree was slow, show its result first.
     const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     try {
       await this.#assertReadable()
       overview = last?.overview ?? (await this.#newOverview(waits))
+      if (overview !== undefined && filter !== '')
+        keys = await findKeys(await this.#tree.session(), overview, filter, this.#clock.wallMs())
     } catch (error) {
       problem = messageOf(error)
     }
@@ -250,6 +256,7 @@ class Pages {
       overview,
       readMs: last?.wallMs,
       problem,
+      keys,
       events: this.#events.with(status.lostSessions),
       nowMs: this.#clock.wallMs(),
       query,
@@ -270,7 +277,7 @@ class Pages {
     const format = given === 'hex' || given === 'text' ? given : undefined
     try {
       const session = await this.#tree.session()
-      const ofMap = await mapPage(session, path, query)
+      const ofMap = await mapPage(session, path, query, this.#clock.wallMs())
       if (ofMap !== undefined) return ofMap
       return await znodePage(session, {
         path,

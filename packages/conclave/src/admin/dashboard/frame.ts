@@ -13,6 +13,7 @@ export interface FrameFacts {
   readonly status: Status
   readonly term: LeaderTerm | undefined
   readonly isClosed: boolean
+  readonly nowMs: number
   readonly place: 'overview' | 'tree'
 }
 
@@ -37,8 +38,11 @@ const icon =
   "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Ccircle cx='8' cy='8' r='6' fill='%233b6fd4'/%3E%3C/svg%3E"
 
 /** Renders the `<main>` element, which the page's script refreshes periodically. */
-export function mainPart({ status, term, isClosed, place }: FrameFacts, body: Markup): Markup {
-  const state = sentenceOf(status, term)
+export function mainPart(
+  { status, term, isClosed, place, nowMs }: FrameFacts,
+  body: Markup,
+): Markup {
+  const state = sentenceOf(status, term, nowMs)
   const tone = isClosed ? 'bad' : state.tone
   const noticeTone = tone === 'good' && hasDiscoveryTrouble(status) ? 'warning' : tone
   const title = isClosed
@@ -88,6 +92,7 @@ export function wholePage(main: Markup): string {
       </head>
       <body>
         <p id="lost" role="status" hidden></p>
+        <p id="failed" role="alert" hidden></p>
         ${main} ${trusted(`<script>${pageScript}</script>`)}
       </body>
     </html> `.text

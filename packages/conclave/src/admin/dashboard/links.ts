@@ -2,6 +2,7 @@
  * Builds links between dashboard pages. They consist of only a query string, so they work below any path at which a
  * framework mounts the dashboard, with or without a trailing slash.
  */
+import { decodeName } from '@conclave/recipes'
 import { html, type Markup } from './markup.ts'
 
 /** Returns the address of a znode's page. */
@@ -22,4 +23,9 @@ export function jobHref(path: string): string {
 /** Returns the address of the page with the stored schedules at a path. */
 export function schedulesHref(path: string, more: Readonly<Record<string, string>> = {}): string {
   return `?${new URLSearchParams({ plans: path, ...more }).toString()}`
+}
+
+/** Returns the last name of a path as the application has given it: `invoice/7`, not `invoice%2F7`. */
+export function shownName(path: string): string {
+  return decodeName(path.slice(path.lastIndexOf('/') + 1))
 }

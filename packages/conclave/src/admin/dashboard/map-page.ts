@@ -4,8 +4,9 @@
  */
 import type { Session } from '@conclave/core'
 import { readMapEntry, readMapPage, type MapPage } from '@conclave/recipes'
+import { isRecord } from '@conclave/runtime'
 import { znodeHref } from './links.ts'
-import { hidden, html, moment, type Markup } from './markup.ts'
+import { hidden, html, moment, type Content, type Markup } from './markup.ts'
 import { breadcrumbs } from './znode-page.ts'
 
 const pageSize = 100
@@ -17,6 +18,7 @@ export async function mapPage(
   session: Session,
   path: string,
   query: URLSearchParams,
+  nowMs: number,
 ): Promise<Markup | undefined> {
   const mapPath = /^(.*\/maps\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(path)?.[1]
   if (mapPath === undefined) return undefined
@@ -25,6 +27,8 @@ export async function mapPage(
   const page = await readMapPage(session, mapPath, [bucket, offset], pageSize, { timeoutMs })
   if (page === undefined) return undefined
   const { entries, next } = page
+  const isFirst = bucket + offset === 0
+  const emptiness = isFirst ? 'This map has no keys.' : 'There are no further keys.'
   const key = query.get('key') ?? ''
   const found = key === '' ? undefined : await readMapEntry(session, mapPath, key, { timeoutMs })
   return html`${breadcrumbs(mapPath)}
@@ -40,25 +44,23 @@ export async function mapPage(
           placeholder="Look up a whole key"
         />
       </form>
-      ${key !== '' && html`<p role="status">${lookupText(key, found?.expiresMs)}</p>`}
-      ${entries.length === 0 ? html`<p class="empty">This map has no keys.</p>` : keyTable(entries)}
-      ${
-        next &&
-        html`<nav class="pages" aria-label="Pages of keys">
-          <a href="${znodeHref(mapPath, { from: next.join('-') })}">Next →</a>
-        </nav>`
-      }
+      ${key !== '' && html`<p role="status">${lookupText(key, found?.expiresMs, nowMs)}</p>`}
+      ${entries.length === 0 ? html`<p class="empty">${emptiness}</p>` : keyTable(entries, nowMs)}
+      <nav class="pages" aria-label="Pages of keys">
+        ${!isFirst && html`<a href="${znodeHref(mapPath)}">← First</a>`}
+        ${next && html`<a href="${znodeHref(mapPath, { from: next.join('-') })}">Next →</a>`}
+      </nav>
     </section>`
 }
 
-function keyTable(entries: MapPage['entries']): Markup {
+function keyTable(entries: MapPage['entries'], nowMs: number): Markup {
   const rows = entries.map(
     ({ key, expiresMs, value }) =>
       html`<tr>
-        <td>${isSession(value) ? html`<span class="dim">a session</span>` : shortened(key)}</td>
-        <td data-label="Expires">
-          ${expiresMs === Infinity ? 'never' : moment(expiresMs, 'seconds')}
+        <td>
+          ${isSession(value) ? html`<span class="dim">hidden, because it may be the id of a session</span>` : shortened(key)}
         </td>
+        <td data-label="Expires">${expiry(expiresMs, nowMs)}</td>
       </tr>`,
   )
   return html`<table>
@@ -76,13 +78,25 @@ function keyTable(entries: MapPage['entries']): Markup {
 
 /** Nothing marks the map of a session store, but both frameworks store JSON with a cookie. better-auth has a `session`. */
 function isSession(value: unknown): boolean {
-  return typeof value === 'string' && /"(cookie|session)":\{/.test(value)
+  if (typeof value !== 'string' || !/"(cookie|session)":\{/.test(value)) return false
+  try {
+    const { cookie, session } = Object(JSON.parse(value)) as Record<string, unknown>
+    return isRecord(cookie) || isRecord(session)
+  } catch {
+    return false
+  }
 }
 
-function lookupText(key: string, expiresMs: number | undefined): Markup {
-  if (expiresMs === undefined) return html`The map has no key <code>${key}</code>.`
-  const expiry = expiresMs === Infinity ? 'never' : moment(expiresMs, 'seconds')
-  return html`The map has the key <code>${key}</code>. Expires: ${expiry}.`
+/** A key stays in the map for a moment after its time. */
+function expiry(expiresMs: number, nowMs: number): Content {
+  if (expiresMs === Infinity) return 'never'
+  return [expiresMs <= nowMs && 'expired at ', moment(expiresMs, 'seconds')]
+}
+
+function lookupText(key: string, expiresMs: number | undefined, nowMs: number): Markup {
+  if (expiresMs === undefined || expiresMs <= nowMs)
+    return html`The map has no key <code>${key}</code>.`
+  return html`The map has the key <code>${key}</code>. Expires: ${expiry(expiresMs, nowMs)}.`
 }
 
 /** A key can be a token, or a short code. So at least half of it stays hidden. */

@@ -1,5 +1,6 @@
 /** The dashboard's start page: the peers, locks, jobs, partitions, stores, members and recent events. */
 import {
+  decodeName,
   jobCondition,
   troubledFirst,
   type Member,
@@ -28,6 +29,8 @@ export interface OverviewFacts {
   /** Set if `overview` is a cached result that is being refreshed: when it was read, in ms since 1970. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
+  /** The keys of stored schedules and maps that match the filter. */
+  readonly keys?: readonly Markup[]
   readonly events: readonly RecentEvent[]
   readonly nowMs: number
   /** The URL's query: the page number of each list, and the name filter `find`. */
@@ -117,7 +120,10 @@ function changeSection({ changes }: Status): Content {
   return section('Changes of the peers', undefined, eventList(latest))
 }
 
-function treeSections(overview: Overview, { status, query, nowMs, readMs }: OverviewFacts): Markup {
+function treeSections(
+  overview: Overview,
+  { status, query, keys = [], nowMs, readMs }: OverviewFacts,
+): Markup {
   const filter = query.get('find') ?? ''
   const wanted = filter.toLowerCase()
   const isShown = (...texts: readonly (string | undefined)[]): boolean =>
@@ -139,9 +145,11 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
   const stores = overview.stores
     .filter(({ path, name }) => isShown(path, name))
     .toSorted((a, b) => b.bytes - a.bytes)
-  const members = overview.groups.flatMap(({ path, members: all }) =>
-    all.filter(({ name, address }) => isShown(path, name, address)).map((one) => ({ path, one })),
-  )
+  const members = overview.groups
+    .filter(({ path }) => !buckets.has(path.slice(0, path.lastIndexOf('/'))))
+    .flatMap(({ path, members: all }) =>
+      all.filter(({ name, address }) => isShown(path, name, address)).map((one) => ({ path, one })),
+    )
   const list = <T>(
     [title, key, none]: readonly [string, string, string],
     items: readonly T[],
@@ -156,7 +164,7 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
   }
   return html`
     ${searchForm(overview, filter, status.ready, readMs)}
-    ${isPartial(overview) && incompleteNotice(overview)}
+    ${isPartial(overview) && incompleteNotice(overview)} ${filter !== '' && keySection(keys)}
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
@@ -164,6 +172,16 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     ${stores.length > 0 && list(lists.stores, stores, storeRows)}
     ${list(lists.members, members, groupTables)}
   `
+}
+
+function keySection(keys: readonly Markup[]): Markup {
+  const none = html`<p class="empty">
+    No stored schedule has such a key. A key of a map is found only as a whole.
+  </p>`
+  const list = html`<ul class="card">
+    ${keys.map((key) => html`<li>${key}</li>`)}
+  </ul>`
+  return section('Keys', keys.length, keys.length === 0 ? none : list)
 }
 
 function isPartial({ isComplete, unreadable }: Overview): boolean {
@@ -196,13 +214,13 @@ function searchForm(
 ): Markup {
   const size = `${counted(znodeCount, 'znode')}${isComplete ? '' : ' read, and there are more'}`
   const age = isReady ? '' : ', as this peer knew them last'
-  return html`<form class="finder" method="get" role="search">
+  return html`<form class="finder" method="get" role="search" data-own="find">
     <input
       type="search"
       name="find"
       value="${filter}"
       aria-label="Search by name"
-      placeholder="Search locks, jobs, members"
+      placeholder="Search locks, jobs, keys, members"
     />
     <span class="dim">
       ${size}${age}${readMs !== undefined && html`<span data-soon>, read at ${moment(readMs, 'seconds')}</span>`}
@@ -253,7 +271,7 @@ function groupTables(members: readonly { readonly path: string; readonly one: Me
     const shown = members.filter((member) => member.path === path).map(({ one }) => one)
     return html`<table>
       <caption>
-        ${path}
+        ${decodeName(path)}
       </caption>
       <thead>
         <tr>

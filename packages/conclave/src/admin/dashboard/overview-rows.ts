@@ -11,8 +11,8 @@ const kinds: Readonly<Record<LockState['kind'], string>> = {
   leadership: 'leader',
 }
 const layouts = { native: '', curator: ', of Curator', kazoo: ', of kazoo' }
-/** The number of names in a cell. */
-const maxNames = 5
+/** The number of names in a cell, and of those that it unfolds. */
+const maxNames = { shown: 5, folded: 500 }
 const hourMs = 3_600_000
 /** Why a job does not run at its scheduled times. */
 const delays: Readonly<Partial<Record<JobCondition, string>>> = {
@@ -55,13 +55,13 @@ function lockRow(lock: LockState, nowMs: number): Markup {
   const [next] = waiters
   return html`<tr>
     <td>${znodeLink(path, name)} <small>${group !== undefined && `${group} · `}${what}</small></td>
-    <td data-label="Held by"><strong>${names(owners)}</strong>${published(lock)}</td>
+    <td data-label="Held by"><strong>${names(owners, path)}</strong>${published(lock)}</td>
     <td data-label="Since">${first && moment(first.sinceMs)}</td>
     <td data-label="Token" class="number">${first?.token}</td>
     ${cell(
       'Waiting',
       next && [
-        names(waiters),
+        names(waiters, path),
         html` <small>the first for ${duration(nowMs - next.sinceMs)}</small>`,
       ],
     )}
@@ -77,10 +77,17 @@ function published({ kind, owners }: LockState): Content {
   return html` <small>${data.slice(0, 120)}</small>`
 }
 
-function names(users: readonly { readonly name: string }[]): string {
-  const shown = users.slice(0, maxNames).map(({ name }) => name)
-  const rest = users.length - shown.length
-  return `${shown.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`
+function names(users: readonly { readonly name: string }[], path: string): Content {
+  const all = users.map(({ name }) => name)
+  const [first, rest] = [all.slice(0, maxNames.shown), all.slice(maxNames.shown)]
+  if (rest.length === 0) return first.join(', ')
+  const unfolded =
+    rest.length > maxNames.folded ? znodeLink(path, 'See the whole queue') : rest.join(', ')
+  return html`${first.join(', ')}
+    <details>
+      <summary>and ${rest.length} more</summary>
+      ${unfolded}
+    </details>`
 }
 
 /** Returns the table of jobs. */

@@ -7,6 +7,7 @@
 export const pageScript = String.raw`'use strict'
 const pollMs = 2000
 const lost = document.getElementById('lost')
+const failed = document.getElementById('failed')
 let main = document.querySelector('main')
 let lostAt
 
@@ -22,11 +23,13 @@ const zoneOf = (date) => {
 
 // Converts timestamps to local time. Today's are formatted by hand, because the first Intl formatter loads slowly.
 const showTimes = (root) => {
-  const today = new Date().toDateString()
+  const now = new Date()
+  const today = now.toDateString()
   for (const element of root.querySelectorAll('time')) {
     const date = new Date(element.dateTime)
     const isToday = date.toDateString() === today
-    const day = isToday ? '' : date.toLocaleDateString([], { month: 'short', day: 'numeric' }) + ', '
+    const year = date.getFullYear() === now.getFullYear() ? undefined : 'numeric'
+    const day = isToday ? '' : date.toLocaleDateString([], { year, month: 'short', day: 'numeric' }) + ', '
     const seconds = element.className === 'seconds' ? ':' + two(date.getSeconds()) : ''
     element.textContent = day + two(date.getHours()) + ':' + two(date.getMinutes()) + seconds + zoneOf(date)
   }
@@ -50,12 +53,22 @@ const update = (old, next) => {
   for (const { name, value } of next.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value)
   }
-  const before = [...old.childNodes]
-  const after = [...next.childNodes]
+  const [before, after] = [[...old.childNodes], [...next.childNodes]]
+  // A notice that comes or goes must not shift the form that has the focus, so the nodes around that are patched apart.
+  const form = document.activeElement?.closest('[data-own]') ?? null
+  const twin = form && [...next.querySelectorAll('[data-own]')].find((one) => one.dataset.own === form.dataset.own)
+  const [from, to] = [before.findIndex((one) => one.contains(form)), after.findIndex((one) => one.contains(twin ?? null))]
+  if (from < 0 || to < 0) return patch(old, before, after, null)
+  patch(old, before.slice(0, from), after.slice(0, to), before[from])
+  patch(old, before.slice(from), after.slice(to), null)
+}
+
+// Patches some children of an element. Further ones go before the node that is given as their end.
+const patch = (parent, before, after, end) => {
   for (let at = 0; at < Math.max(before.length, after.length); at += 1) {
     const [from, to] = [before[at], after[at]]
     if (to === undefined) from.remove()
-    else if (from === undefined) old.append(to)
+    else if (from === undefined) parent.insertBefore(to, end)
     else if (from.isEqualNode(to)) continue
     else if (from.nodeType !== 1 || from.nodeName !== to.nodeName) from.replaceWith(to)
     else if (from.dataset.own !== to.dataset.own) from.replaceWith(to)
@@ -102,6 +115,7 @@ document.addEventListener('submit', async (event) => {
   const button = form.querySelector('button')
   button.disabled = true
   output.textContent = 'Working…'
+  failed.hidden = true
   try {
     // CSRF protection: other sites cannot send this header without a CORS preflight.
     const headers = { 'conclave-dashboard': 'change' }
@@ -111,8 +125,11 @@ document.addEventListener('submit', async (event) => {
       headers['conclave-form'] = String(body)
       body = undefined
     }
-    const response = await fetch(location.href, { method: 'POST', headers, body })
+    const response = await fetch(location.href, { method: 'POST', headers, body, signal: AbortSignal.timeout(25000) })
     const text = await response.text()
+    // A proxy answers with a page of its own, or with nothing.
+    const isOwn = response.headers.get('content-type')?.startsWith('text/plain') && text !== ''
+    if (!isOwn) throw new Error(response.ok ? 'Another page has answered, perhaps a login.' : 'The answer was ' + response.status + '.')
     if (!response.ok) throw new Error(text)
     const address = new URL(location.href)
     address.search = text
@@ -121,6 +138,9 @@ document.addEventListener('submit', async (event) => {
     location.replace(address)
   } catch (error) {
     output.textContent = error.message
+    // A refresh may have removed the form, for example because the job cannot be read either.
+    failed.textContent = button.textContent + ' has failed: ' + error.message
+    failed.hidden = form.isConnected
     button.disabled = false
   }
 })

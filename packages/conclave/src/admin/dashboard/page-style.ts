@@ -14,7 +14,7 @@ export const pageStyle = `
   }
 }
 * { box-sizing: border-box; }
-body { margin: 0; background: var(--back); color: var(--text); font: 15px/1.5 system-ui, sans-serif; }
+body { margin: 0; background: var(--back); color: var(--text); font: 15px/1.5 system-ui, sans-serif; overflow-wrap: anywhere; }
 main { max-width: 70rem; margin: 0 auto; padding: 1.25rem 1.5rem 3rem; }
 a { color: var(--link); text-decoration: none; overflow-wrap: anywhere; }
 a:hover { text-decoration: underline; }
@@ -41,7 +41,7 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 .dot { display: inline-block; flex: none; width: .55rem; height: .55rem; border-radius: 50%; background: var(--tone, var(--dim)); }
 .badge { padding: .1rem .5rem; border-radius: 1rem; background: var(--soft, var(--back)); color: var(--tone, var(--dim)); font-size: .8rem; white-space: nowrap; }
 .notice { margin: 0 0 1.25rem; padding: .6rem .9rem; border-radius: 8px; background: var(--soft); color: var(--tone); overflow-wrap: anywhere; }
-#lost { position: sticky; top: 0; z-index: 1; margin: 0; padding: .5rem 1.5rem; background: var(--bad); color: var(--card); }
+#lost, #failed { position: sticky; top: 0; z-index: 1; margin: 0; padding: .5rem 1.5rem; background: var(--bad); color: var(--card); }
 .peers { display: grid; grid-template-columns: repeat(auto-fit, minmax(15rem, 1fr)); gap: .75rem; margin-top: 0; }
 .card, .timeline, table, .partitions, .events, .empty { background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
 .card { padding: .75rem 1rem; font-size: .875rem; }
@@ -77,13 +77,13 @@ input, textarea, button { padding: .45rem .7rem; border: 1px solid var(--line); 
 .partitions, .events { padding: .75rem 1rem; font-size: .9rem; }
 .partitions + .partitions { margin-top: .75rem; }
 .partitions h3 .dim { font-weight: 400; }
-.partitions dl { display: grid; grid-template-columns: max-content 1fr; gap: .2rem 1.25rem; margin-top: .4rem; }
+.partitions dl { display: grid; grid-template-columns: fit-content(50%) 1fr; gap: .2rem 1.25rem; margin-top: .4rem; }
 .partitions dd { color: var(--dim); overflow-wrap: anywhere; }
 .events li { display: grid; grid-template-columns: 10rem 1fr; gap: .25rem 1rem; padding: .3rem 0; }
 .events time { color: var(--dim); }
 .events .dot { margin-right: .35rem; }
 .path { display: flex; flex-wrap: wrap; margin-bottom: -.5rem; font-size: 1.05rem; }
-.path li { display: flex; }
+.path li { display: flex; min-width: 0; }
 .path li + li::before { content: '/'; padding: 0 .4rem; color: var(--dim); }
 .path strong { overflow-wrap: anywhere; }
 pre, textarea { width: 100%; margin: 0; padding: .75rem 1rem; border: 1px solid var(--line); border-radius: 8px; background: var(--card); font: 13px/1.5 ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere; }
@@ -92,12 +92,13 @@ textarea { display: block; resize: vertical; }
 code { color: var(--dim); font: 13px/1.6 ui-monospace, monospace; }
 .facts { display: flex; flex-wrap: wrap; gap: .15rem 1.5rem; margin-top: .75rem; color: var(--dim); font-size: .875rem; }
 .buttons { display: flex; flex-wrap: wrap; gap: .5rem 1rem; align-items: center; margin-top: .6rem; font-size: .9rem; }
-.pages { display: flex; gap: 1rem; margin-top: .75rem; }
+.pages { display: flex; flex-wrap: wrap; gap: 1rem; margin-top: .75rem; }
 button { background: var(--link); border-color: transparent; color: var(--card); font-weight: 600; cursor: pointer; }
 button.danger { background: var(--bad); }
 button:disabled { opacity: .6; }
 output { color: var(--bad); }
 details { margin-top: .9rem; }
+td details { margin-top: 0; }
 summary { color: var(--link); cursor: pointer; }
 details form { display: grid; gap: .75rem; max-width: 36rem; margin-top: .75rem; }
 label { display: grid; gap: .25rem; color: var(--dim); font-size: .875rem; }

@@ -5,10 +5,10 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'
-import { schedulesHref } from './links.ts'
+import { schedulesHref, shownName } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
 import { tones } from './overview-rows.ts'
-import { counted, duration, errorText } from './words.ts'
+import { counted, errorText, interval } from './words.ts'
 
 const timeoutMs = 5_000
 const pageSize = 25
@@ -47,7 +47,9 @@ export async function schedulePage(
     throw new CoordinationError('NO_NODE', `there is no plan ${key} at ${path}`)
   return html`
     <section>
-      <h2 class="title">${key} <a class="count" href="${schedulesHref(path)}">${path}</a></h2>
+      <h2 class="title">
+        ${key} <a class="count" href="${schedulesHref(path)}">${shownName(path)}</a>
+      </h2>
       ${table(scheduleHeadings, scheduleRow(path, schedule, nowMs))}
       ${isWritable && buttons({ znode: path, key }, schedule.isPaused)}
     </section>
@@ -111,7 +113,7 @@ export async function schedulesPage(
   `
 }
 
-function scheduleLink(path: string, key: string): Markup {
+export function scheduleLink(path: string, key: string): Markup {
   return html`<a href="${schedulesHref(path, { key })}">${key}</a>`
 }
 
@@ -128,7 +130,7 @@ function scheduleRow(path: string, schedule: StoredPlan, nowMs: number): Markup 
       ? when
       : when instanceof Date
         ? 'once'
-        : `every ${duration(when.everyMs)}`
+        : `every ${interval(when.everyMs)}`
   return html`<tr>
     <td>${scheduleLink(path, key)} <small>${times} ${timeZone}</small></td>
     <td data-label="Last result">

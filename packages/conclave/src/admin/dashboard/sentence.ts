@@ -3,6 +3,8 @@ import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
 import type { Member, Status } from '../../peer/api/peer.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
+const lossShownMs = 3_600_000
+
 /** The current leader's term, as this peer has observed it. */
 export interface LeaderTerm {
   readonly leader: number
@@ -24,11 +26,14 @@ export interface Sentence {
 /** The facts of a status that the sentence uses. */
 export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' | 'silentVoters'> &
   Partial<
-    Pick<Status, 'otherEnsembles' | 'directoryId' | 'failuresTolerated' | 'missingVoters' | 'pair'>
+    Pick<
+      Status,
+      'otherEnsembles' | 'directoryId' | 'failuresTolerated' | 'missingVoters' | 'pair' | 'changes'
+    >
   >
 
 /** Says who leads, who is missing, and how many more voters may fail. */
-export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence {
+export function sentenceOf(status: SentenceStatus, term?: LeaderTerm, nowMs = Infinity): Sentence {
   const { leader, ready, silentVoters: silent } = status
   if (status.otherEnsembles?.some(({ hasLeader }) => hasLeader) === true) {
     return { tone: 'bad', parts: ['A second ensemble works: locks and jobs exist twice'] }
@@ -59,15 +64,22 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence 
   const tolerated = status.directoryId === undefined ? undefined : status.failuresTolerated
   const spare = tolerated ?? mayFail(quorum, present)
   if (absent.length === 0) {
-    const tone =
-      spare < (status.pair === undefined ? mayFail(quorum, present) : 1) ? 'warning' : 'good'
+    const loss = recentLoss(status, nowMs)
+    const isReduced = spare < (status.pair === undefined ? mayFail(quorum, present) : 1)
     return {
-      tone,
-      parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail without an outage`],
+      tone: isReduced || loss.length > 0 ? 'warning' : 'good',
+      parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail without an outage`, ...loss],
     }
   }
   const rest = spare === 0 ? 'no other may fail' : `${numberWord(spare)} more may fail`
   return { tone: 'warning', parts: [`${count}: ${doNotAnswer(absent)}, `, ...leads, `, ${rest}`] }
+}
+
+/** Names a peer that was removed for its silence, if no change has followed. One that has voted only briefly is not missed. */
+function recentLoss({ changes: [last] = [] }: SentenceStatus, nowMs: number): Sentence['parts'] {
+  const id = last && /(\d+) was silent/.exec(last.cause)?.[1]
+  if (last === undefined || id === undefined || nowMs - last.atMs > lossShownMs) return []
+  return [`. Peer ${id} has stopped answering, and was removed at `, last.atMs]
 }
 
 function withoutLeader(

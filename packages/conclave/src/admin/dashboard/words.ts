@@ -33,6 +33,21 @@ export function duration(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
 }
 
+const intervalUnits = [
+  [86_400_000, 'days'],
+  [3_600_000, 'h'],
+  [60_000, 'min'],
+  [1_000, 's'],
+] as const
+
+/** Returns a time without rounding it, such as `90 s` or `24 h`. */
+export function interval(ms: number): string {
+  const [unitMs, unit] = intervalUnits.find(
+    ([one]) => ms % one === 0 && (one < 86_400_000 || ms > one),
+  ) ?? [1, 'ms']
+  return `${digits.format(ms / unitMs)} ${unit}`
+}
+
 /** Returns the text with a capital letter in front. */
 export function capitalized(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1)

@@ -2,7 +2,7 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
-import { znodeHref, znodeLink } from './links.ts'
+import { shownName, znodeHref, znodeLink } from './links.ts'
 import { cell, exact, hidden, html, moment, type Content, type Markup } from './markup.ts'
 import { paged } from './paging.ts'
 import { capitalized, counted } from './words.ts'
@@ -34,7 +34,7 @@ export async function znodePage(session: Session, query: ZnodeQuery): Promise<Ma
     names.map((name) => childPath(path, name)),
     { timeoutMs },
   )
-  const rows = names.map((name, at) => childRow(childPath(path, name), name, read[at]))
+  const rows = names.map((name, at) => childRow(childPath(path, name), read[at]))
   return html`
     ${breadcrumbs(path)}
     <section>
@@ -64,10 +64,10 @@ export function missingZnode(path: string, error: unknown): Markup {
 
 export function breadcrumbs(path: string): Markup {
   const names = path.split('/').filter((name) => name !== '')
-  const links = names.map((name, at) => {
+  const links = names.map((_, at) => {
     const to = `/${names.slice(0, at + 1).join('/')}`
     return html`<li>
-      ${at === names.length - 1 ? html`<strong>${name}</strong>` : znodeLink(to, name)}
+      ${at === names.length - 1 ? html`<strong>${shownName(to)}</strong>` : znodeLink(to, shownName(to))}
     </li>`
   })
   return html`<nav aria-label="Path">
@@ -138,13 +138,13 @@ function childTable(rows: Content): Markup {
   </table>`
 }
 
-function childRow(path: string, name: string, znode: ReadResult | undefined): Content {
+function childRow(path: string, znode: ReadResult | undefined): Content {
   // The child was deleted after it was listed.
   if (znode === undefined) return undefined
   const { data, stat } = znode
   return html`<tr>
     <td>
-      ${znodeLink(path, name)}${stat.ephemeralOwner !== undefined && html` <small>ephemeral</small>`}
+      ${znodeLink(path, shownName(path))}${stat.ephemeralOwner !== undefined && html` <small>ephemeral</small>`}
     </td>
     ${cell('Value', data.length > 0 && html`<code>${preview(data)}</code>`)}
     ${cell('Children', stat.numChildren > 0 && stat.numChildren)}

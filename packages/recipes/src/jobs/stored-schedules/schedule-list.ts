@@ -2,7 +2,7 @@
  * Reads stored schedules with their last runs, for applications and tools. Schedules are hashed into bucket
  * znodes, so they are listed by bucket, and then by name.
  */
-import type { ReadOptions, Session } from '@conclave/core'
+import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { remainingLimits } from '../../support/calls/deadline.ts'
@@ -115,6 +115,26 @@ export async function listPlans<Data = unknown>(
     plans: schedules,
     next: paths.length > limit ? keyAt(paths[limit - 1] ?? '') : undefined,
   }
+}
+
+/** Returns up to `count` keys of the schedules at `path` that contain the text, in any case. It reads no schedule. */
+export async function findPlanKeys(
+  session: Session,
+  path: string,
+  text: string,
+  count: number,
+  call: Call,
+): Promise<string[]> {
+  const [wanted, found] = [text.toLowerCase(), [] as string[]]
+  for (let bucket = 0; bucket < bucketCount; bucket += 1) {
+    const folder = bucketPath(path, bucket)
+    for (const name of await childrenOf(session, folder, call)) {
+      const key = keyAt(childPath(folder, name))
+      if (key.toLowerCase().includes(wanted)) found.push(key)
+    }
+  }
+  // The shortest first, so that a whole key is never left out.
+  return found.sort((a, b) => a.length - b.length || (a < b ? -1 : 1)).slice(0, count)
 }
 
 /** Reads the schedule at `path` with its last run; `undefined` if there is none. */

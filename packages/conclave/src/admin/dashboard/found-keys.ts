@@ -1,0 +1,31 @@
+/** The part of the dashboard's search that the overview cannot answer: the keys of stored schedules and of maps. */
+import type { Session } from '@conclave/core'
+import { findPlanKeys, readMapEntry, type Overview } from '@conclave/recipes'
+import { znodeHref } from './links.ts'
+import { html, type Markup } from './markup.ts'
+import { scheduleLink } from './schedules-page.ts'
+
+const call = { timeoutMs: 5_000 }
+/** For each function with stored schedules. */
+const maxKeys = 25
+
+/** Returns a line for each hit. A key of a map can be a token, so only the whole of it matches. */
+export async function findKeys(
+  session: Session,
+  { schedules, stores }: Overview,
+  text: string,
+  nowMs: number,
+): Promise<Markup[]> {
+  const ofSchedules = schedules.map(async ({ path, name, group }) =>
+    (await findPlanKeys(session, path, text, maxKeys, call)).map(
+      (key) => html`${scheduleLink(path, key)} <small>${group} · stored schedules ${name}</small>`,
+    ),
+  )
+  const maps = stores.filter(({ kind }) => kind === 'map')
+  const ofMaps = maps.map(async ({ path, name, group }) => {
+    const { expiresMs = 0 } = (await readMapEntry(session, path, text, call)) ?? {}
+    const link = html`<a href="${znodeHref(path, { key: text })}">${text}</a>`
+    return expiresMs > nowMs ? [html`${link} <small>${group} · map ${name}</small>`] : []
+  })
+  return (await Promise.all([...ofSchedules, ...ofMaps])).flat()
+}
