@@ -27,7 +27,7 @@ async function serve(app: App): Promise<string> {
   })
   await server.register(rateLimit, { max: 100, store: fastifyRateLimitStore(app, 'requests') })
   const pages = dashboard(app.peer, { authorize: () => true, writable: true })
-  server.get('/', (incoming) => Object.assign(incoming.session, { user: 'Ada' }).user)
+  server.get('/', (incoming) => incoming.session.sessionId)
   server.all('/admin', (incoming, reply) => {
     reply.hijack()
     pages(incoming.raw, reply.raw)
@@ -69,8 +69,7 @@ test('every link works, no page shows the id of a session, and a job can be paus
   const job = app.schedule('report', '@yearly', () => undefined)
   await job.resume()
   const base = await serve(app)
-  const [, sessionId = ''] =
-    /=([\w-]+)/.exec((await fetch(`${base}/`)).headers.getSetCookie()[0] ?? '') ?? []
+  const sessionId = await (await fetch(`${base}/`)).text()
   const textOf = async (search: string) => (await fetch(`${base}/admin?part=main&${search}`)).text()
   await expect.poll(() => textOf(''), { timeout: 10_000 }).toContain('sessions')
   const links = [...(await textOf('')).matchAll(/href="\?([^"]*)"/g)].map(

@@ -13,7 +13,7 @@ async function pageOf(pages: ReturnType<typeof dashboard>, query: string): Promi
 }
 
 test('a map shows each of its keys once, with its expiry and without its value', async () => {
-  await using group = await ensemble({ peers: 1, realTime: true })
+  await using group = await ensemble({ peers: 1, realTime: true, startsAt: Date.now() })
   const map = (await join(group.peer(1), '/shop', { clock: group.clock })).map('codes')
   const keys = Array.from({ length: 120 }, (_, at) => `user/${at}/${'a-token'.repeat(4)}`)
   await Promise.all(keys.map((key, at) => map.set(key, 'a-secret', { ttlMs: at ? 1e6 : Infinity })))

@@ -138,10 +138,11 @@ document.addEventListener('submit', async (event) => {
     location.replace(address)
   } catch (error) {
     output.textContent = error.message
+    button.disabled = false
+    if (form.isConnected) return
     // A refresh may have removed the form, for example because the job cannot be read either.
     failed.textContent = button.textContent + ' has failed: ' + error.message
-    failed.hidden = form.isConnected
-    button.disabled = false
+    failed.hidden = false
   }
 })
 
