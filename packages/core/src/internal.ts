@@ -280,6 +280,6 @@ export {
   IdentityCheck,
   judgeMembers,
   withhold,
-} from './formation/identity.ts'
+} from './formation/identity/identity.ts'
 export { describeDifference, describeMove } from './formation/support/identity-reasons.ts'
 export { epochsSkippedAfterCrash, sessionGraceMs } from './formation/archive/support/timing.ts'

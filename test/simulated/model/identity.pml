@@ -1,6 +1,6 @@
 /*
  * Whose data it is: a model for Spin of an empty process that reads a head, and then joins the members that it names, or restores.
- * packages/core/src/formation/identity.ts is the code, docs/internals/PROTOCOL.md has the invariant, and checks.ts the checks.
+ * packages/core/src/formation/identity/identity.ts is the code, docs/internals/PROTOCOL.md has the invariant, and checks.ts the checks.
  *
  * Production's leader writes the head of the ORIGINAL storage. Somebody can copy that head at any time, again and again. The newcomer
  * has any secret, schema and storage. Its URL may also have the setting `adopt`, which an operator has made for the copy.

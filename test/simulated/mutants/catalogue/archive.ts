@@ -316,7 +316,7 @@ const rows: readonly Row[] = [
   [
     'B10',
     'an owner without secrets keeps others out',
-    '../identity',
+    '../identity/identity',
     'recorded.length === 0 || ',
     '',
     'does not wait if it',

@@ -62,7 +62,7 @@ const bugs = [
   ],
   [
     'a replica joins by a follower that fails',
-    'core/src/formation/identity',
+    'core/src/formation/identity/identity',
     'served.filter(({ id, leader }) => id === leader)',
     'served.filter(({ id, leader }) => id !== leader)',
     'does not join at the same URL',

@@ -178,7 +178,7 @@ const rows: readonly Row[] = [
     'U16',
     'a copy joins members that are locked out',
     'on a copy does not join',
-    'core/src/formation/identity',
+    'core/src/formation/identity/identity',
     'const isLockedOut = areFailing && !differs(own.route, head.profile.route)',
     'const isLockedOut = deciding.length > 0',
   ],

@@ -1,7 +1,7 @@
 /** Mutants of the rule of identity. */
 import { mutantsOf } from './registry.ts'
 
-const rule = 'core/src/formation/identity'
+const rule = 'core/src/formation/identity/identity'
 
 const bugs = [
   [

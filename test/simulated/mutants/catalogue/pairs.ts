@@ -12,6 +12,7 @@ type Row = readonly [
 ]
 
 const votes = 'core/src/formation/archive/pair/casting-vote'
+const reach = 'core/src/formation/archive/head/reach'
 const identity = 'core/src/formation/archive/pair/head-identity'
 const tenure = 'core/src/formation/archive/ownership/tenure'
 const policy = 'core/src/formation/membership/policy'
@@ -138,7 +139,7 @@ const rows: readonly Row[] = [
     'U14',
     'a peer asks although the chain is ahead of its log',
     'the winner has uploaded again',
-    [[votes, ' || head.last > voter.last', '']],
+    [[reach, ' || head.last > voter.last', '']],
   ],
   [
     'U13',
@@ -199,7 +200,7 @@ const rows: readonly Row[] = [
     'U12',
     'a head of an earlier epoch gives no vote',
     'has missed their last election',
-    [[votes, 'head.epoch > voter.epoch', 'head.epoch !== voter.epoch']],
+    [[reach, 'head.epoch > voter.epoch', 'head.epoch !== voter.epoch']],
   ],
   [
     'U12',

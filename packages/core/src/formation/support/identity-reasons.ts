@@ -1,5 +1,12 @@
 /** The refusals of identity.ts as sentences. Each names what differs, and the step that resolves it. `label` is the URL of the archive. */
-import type { Difference } from '../identity.ts'
+
+/** How a process differs from the service of a head. */
+export interface Difference {
+  readonly hasOtherSecret: boolean
+  readonly schemas: { readonly own: string; readonly recorded: string } | undefined
+  /** The value of the setting `adopt` that accepts the difference. */
+  readonly adoption: string
+}
 
 export function describeDifference(
   { hasOtherSecret, schemas, adoption }: Difference,

@@ -12,8 +12,8 @@ import type { Announcement, LogPosition } from '../../../step/announcement.ts'
 import type { ArchiveOptions, Head } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
-import type { Zxid } from '../../../zxid.ts'
 import type { HeadAccess } from '../head/head-access.ts'
+import { isAhead, reachOf } from '../head/reach.ts'
 import { headIdOf, ownPairingIn } from './head-identity.ts'
 import { assertNamesHead, assertOneHolder } from '../support/invariants.ts'
 import { afterStallMs, askAfterMs, busyMs, firstAskMs, headGapMs } from '../support/timing.ts'
@@ -184,15 +184,6 @@ export class CastingVotes {
       isIntact && !quorum.includes(present) && configurations.quorumWith(vote).includes(present)
     )
   }
-}
-
-export function reachOf({ epoch, chain }: Head): LogPosition {
-  return { epoch, last: chain?.end.last ?? (0 as Zxid) }
-}
-
-/** A head that knows more than a voter shows that its disk is an older copy, or that a record of the vote is lost. */
-export function isAhead(head: LogPosition, voter: LogPosition): boolean {
-  return head.epoch > voter.epoch || head.last > voter.last
 }
 
 /** The head has only the last record, so no earlier version is free. Its holder may extend it. */

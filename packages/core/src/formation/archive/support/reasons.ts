@@ -1,7 +1,11 @@
 /** Why the archive keeps an ensemble from starting or serving, as data, and as sentences for the status. */
 import type { Reason, RoutineStep } from '../../../step/reason.ts'
-import type { Difference } from '../../identity.ts'
-import { describeCopy, describeDifference, describeMove } from '../../support/identity-reasons.ts'
+import {
+  describeCopy,
+  describeDifference,
+  describeMove,
+  type Difference,
+} from '../../support/identity-reasons.ts'
 
 export type ArchiveBlocker =
   | { readonly type: 'reading' | 'restoring' | 'opening' | 'closed' }

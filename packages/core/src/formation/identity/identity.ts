@@ -7,21 +7,14 @@
  * Invariant U22: a process without the service's data joins or restores only with its secret, its schema and its current storage.
  * What a head does not record matches anything. test/simulated/model/identity.pml checks the rule.
  */
-import type { Announcement } from '../step/announcement.ts'
-import type { Head, HeadReading, OwnIdentity, Withheld } from '../step/archive.ts'
-import { Hasher } from '../tree/digest.ts'
-import { ownerOf, profileOf, type OwnData } from './archive/head/own-data.ts'
-import { isAhead, reachOf } from './archive/pair/casting-vote.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { Head, HeadReading, OwnIdentity, Withheld } from '../../step/archive.ts'
+import { Hasher } from '../../tree/digest.ts'
+import { ownerOf, profileOf, type OwnData } from '../archive/head/own-data.ts'
+import { isAhead, reachOf } from '../archive/head/reach.ts'
+import type { Difference } from '../support/identity-reasons.ts'
 
 type Found = Extract<HeadReading, { readonly version: string }>
-
-/** How a process differs from the service of a head. */
-export interface Difference {
-  readonly hasOtherSecret: boolean
-  readonly schemas: { readonly own: string; readonly recorded: string } | undefined
-  /** The value of the setting `adopt` that accepts the difference. */
-  readonly adoption: string
-}
 
 /** Returns true if both values are known, and differ. */
 export function differs<T>(own: T | null | undefined, recorded: T | null | undefined): boolean {
