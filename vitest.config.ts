@@ -99,12 +99,12 @@ const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 const deferred = [
   'packages/cli/test/{backup-commands,directory-commands,doctor-command,http-port,jobs-command,program-processes}',
   'packages/cli/test/{protected-port,restore-map,restore-service,serve-discovery,serve-life,serve-tls,service-status}',
-  'packages/cli/test/timeouts',
+  'packages/cli/test/{mistaken-urls,timeouts}',
   'packages/conclave/test/{aborted-signals,busy-directory,fake-timers,weighted-ensemble}',
   'packages/conclave/test/archive/clouds/{azure-directories,credentials}',
   'packages/conclave/test/backup/{corrupt-snapshot,dead-address,directory,dump,exit,folder,lost-writes,moved-recipes}',
-  'packages/conclave/test/backup/{partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
-  'packages/conclave/test/client/{failures,monitoring,recipes,replacements}',
+  'packages/conclave/test/backup/{interruptions,move,partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
+  'packages/conclave/test/client/{failures,latest-reads,monitoring,recipes,replacements}',
   'packages/conclave/test/dashboard/{dashboard,discovery,pair,search-and-labels,tree-reader,whole-ensemble}',
   'packages/conclave/test/discovery/{adapters,ensemble,pause-warnings,recover-running,recover,standalone-in-production}',
   'packages/conclave/test/durable/{durable-jobs,sessions}',
@@ -139,7 +139,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,identity,log,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{direct-flood,discovery-commands,salvage-command,text}',
+  'test/system/{direct-flood,discovery-commands,salvage-command,text,too-old}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
