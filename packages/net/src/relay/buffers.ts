@@ -4,12 +4,11 @@
  *
  * Each `adopt` or `retain` needs one `release`. Without it, as after a broken connection, the garbage collector steps in.
  */
-import { MessageChannel, type MessagePort } from 'node:worker_threads'
+import { freeBuffer } from '@conclave/runtime'
 
 /** Smaller buffers may be part of Node's pool, and are not worth the call. */
 const minBytes = 16 * 1024
 const userCounts = new WeakMap<ArrayBufferLike, number>()
-let closedPort: MessagePort | undefined
 
 /** Becomes the first user of a buffer that nobody else will read again. Ignores a view of a part. */
 export function adopt<T extends Uint8Array>(bytes: T): T {
@@ -28,14 +27,5 @@ export function release({ buffer }: Uint8Array): void {
   if (count === undefined) return
   if (count > 1) return void userCounts.set(buffer, count - 1)
   userCounts.delete(buffer)
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1
-    closedPort.close()
-  }
-  try {
-    // A transfer to nobody frees the memory. Node.js 20 lacks `ArrayBuffer.transfer`.
-    closedPort.postMessage(null, [buffer as ArrayBuffer])
-  } catch {
-    // This runtime refuses to transfer it.
-  }
+  freeBuffer(buffer)
 }
