@@ -3,7 +3,7 @@ import { env } from 'node:process'
 import { expect, test } from 'vitest'
 import { World, type Process } from './world.ts'
 
-const seedCount = Number(env['SEEDS'] ?? 25)
+const seedCount = Number(env['SEEDS'] ?? 100)
 
 /** Runs each seed, and returns what they have found. */
 function eachSeed(run: (world: World, report: (problem: string) => void) => void): string[] {
@@ -24,7 +24,8 @@ function serve(world: World, work: (process: Process) => void): void {
       const maxBurst = random.pick([1, 5, 40])
       const burst = (): void => {
         for (let left = random.integer(1, maxBurst); left > 0; left -= 1) work(process)
-        if (world.nowMs < 600) world.after(random.exponential(meanMs), () => process.run(burst))
+        const pauseMs = random.exponential(meanMs)
+        if (world.nowMs + pauseMs < 600) world.after(pauseMs, () => process.run(burst))
       }
       process.run(burst)
     })
