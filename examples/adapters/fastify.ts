@@ -7,5 +7,5 @@ await server.register(conclave, { path: '/billing', source })
 server.conclave.schedule('report', '0 3 * * *', ({ plannedAt }) => {
   console.log('report', plannedAt.toISOString())
 })
-server.get('/members', () => server.conclave.members())
+server.get('/members', async () => ({ count: (await server.conclave.members()).length }))
 await server.listen({ port: Number(process.env['PORT'] ?? 3000) })

@@ -136,6 +136,30 @@ test("the dashboard lists the start of a map's keys, and looks up a whole one", 
   expect(await read('4815')).toContain('has no key')
 })
 
+test('a failing probe tells its reason only to this machine', async () => {
+  const { peer, app } = await service()
+  await app.close()
+  await peer.close()
+  const bodyOf = async (listener: RequestListener, headers = {}): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${await listen(listener)}/readyz`, { headers })
+    expect(response.status).toBe(503)
+    return response.text()
+  }
+  const handler = httpHandler(peer)
+  const fromAfar: RequestListener = (request, response) => {
+    Object.defineProperty(request.socket, 'remoteAddress', { value: '192.0.2.1' })
+    handler(request, response)
+  }
+  const proxied = { 'x-forwarded-for': '192.0.2.1' }
+  const hidden =
+    "not ready: for the reason, read this process's log, or ask at localhost on its machine\n"
+
+  expect(await bodyOf(handler)).toContain('closed')
+  expect(await bodyOf(handler, proxied)).toBe(hidden)
+  expect(await bodyOf(fromAfar)).toBe(hidden)
+  expect(await bodyOf(httpHandler(peer, { writable: true }), proxied)).toContain('closed')
+})
+
 test('the default routes are the probes and the metrics', async () => {
   const { peer, app } = await service()
   const paths = ['/livez', '/readyz', '/metrics', '/v1/status', '/v1/sessions', '/commands/dump']

@@ -65,7 +65,7 @@ export class PodWorker {
     path: string,
     timeoutMs = 5_000,
   ): Promise<{ ok: boolean; text: string }> {
-    const number = this.#container.ports?.find(({ name }) => name === port)?.containerPort ?? port
+    const number = this.#numberOf(port)
     try {
       const signal = AbortSignal.timeout(timeoutMs)
       const response = await fetch(`http://${this.sandbox.address}:${number}${path}`, { signal })
@@ -73,6 +73,17 @@ export class PodWorker {
     } catch (error) {
       return { ok: false, text: String(error) }
     }
+  }
+
+  /** Asks from within the pod, because only there a probe tells its reason. */
+  getInside(port: string | number, path: string): Promise<string> {
+    const url = `http://127.0.0.1:${this.#numberOf(port)}${path}`
+    const script = `fetch("${url}").then((response) => response.text()).then(console.log)`
+    return this.sandbox.exec(['node', '-e', `'${script}'`]).catch(String)
+  }
+
+  #numberOf(port: string | number): string | number {
+    return this.#container.ports?.find(({ name }) => name === port)?.containerPort ?? port
   }
 
   get #container(): IContainer {

@@ -54,9 +54,10 @@ export class Workload {
 
   /** Waits until `/readyz` of some pod gives this reason. */
   says(reason: RegExp): Promise<void> {
-    return eventually(`a pod says ${reason.source}`, async () =>
-      (await this.#texts('/readyz')).some((text) => reason.test(text)),
-    )
+    return eventually(`a pod says ${reason.source}`, async () => {
+      const texts = await Promise.all(this.pods.map((one) => one.getInside(this.#port, '/readyz')))
+      return texts.some((text) => reason.test(text))
+    })
   }
 
   conclave(...words: string[]): Promise<string> {

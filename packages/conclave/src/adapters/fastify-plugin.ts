@@ -1,10 +1,12 @@
 /** The Fastify plugin, which provides the `App` as `fastify.conclave`. hosted-app.ts opens and closes the app. */
+import { env } from 'node:process'
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import { machineClock, warn } from '@conclave/runtime'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
+import { hideErrorMessages } from './fastify-errors.ts'
 import {
   hostedAppKeys,
   startApp,
@@ -42,6 +44,7 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
     const message = `fastify.${name} exists already: set the option name to another value`
     throw new CoordinationError('BAD_OPTION', message)
   }
+  if (env['NODE_ENV'] === 'production') hideErrorMessages(fastify)
   // Fastify adds options of its own, such as `prefix`.
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()

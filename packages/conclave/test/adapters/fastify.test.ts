@@ -7,7 +7,7 @@ import { conclave } from 'conclave/fastify'
 import type { App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { fastify, type FastifyInstance } from 'fastify'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { waitWarnings } from '../wait-warnings.ts'
 import { signal } from './signal.ts'
 import { freePorts, openPeer, temporaryFolder, thread, timing } from '../workspace.ts'
@@ -37,6 +37,28 @@ describe('the plugin for Fastify', () => {
     expect(await (await response).text()).toBe('locked')
     await closing
     expect(server.conclave.health().state).toBe('closed')
+  })
+
+  test.each([
+    ['production', 'The request has failed'],
+    ['development', expect.stringContaining('lock')],
+  ])("in %s, a visitor's error page has a fitting message", async (stage, message: unknown) => {
+    vi.stubEnv('NODE_ENV', stage)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    await using group = await ensemble({ peers: 1, realTime: true })
+    const logged: string[] = []
+    const server = fastify({ logger: { stream: { write: (line) => logged.push(line) } } })
+    await server.register(conclave, { path: '/billing', source: group.peer(1) })
+    const signal = AbortSignal.abort()
+    server.get('/invoice', () => server.conclave.lock('invoice/ada', () => 'locked', { signal }))
+    server.get('/own', () => Promise.reject(new Error('an error of the application')))
+    const [failed, own] = [await server.inject('/invoice'), await server.inject('/own')]
+    await server.close()
+
+    expect(failed.json()).toMatchObject({ statusCode: 500, code: 'ABORTED', message })
+    expect(failed.headers['content-length']).toBe(String(failed.rawPayload.length))
+    expect(logged.join()).toContain('invoice/ada')
+    expect(own.json()).toMatchObject({ message: 'an error of the application' })
   })
 
   test('exposes the peer that it opens for the options of share(), and closes it', async () => {

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { env } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
 import { badOption, warn } from '@conclave/runtime'
-import { isLoopback } from '../../options/network-options.ts'
+import { isFromThisMachine } from '../http/local-request.ts'
 
 type Incoming = IncomingMessage | Request
 
@@ -12,8 +12,6 @@ export type Gate = (request: Incoming) => Promise<string | undefined>
 
 const remedy =
   'To admit others, pass authorize to dashboard(): a function that gets the request, and returns true for an administrator.'
-
-const proxyHeader = /^(via|forwarded|x-forwarded-.+|x-original-.+|.+-(real|client|connecting)-ip)$/
 
 /** Returns the gate for the option `authorize`. Throws `BAD_OPTION`. */
 export function gateOption(authorize: unknown): Gate {
@@ -42,14 +40,4 @@ function refusalByDefault(request: Incoming): string | undefined {
     return `A Request does not say where it comes from, so this page answers nobody. ${remedy}`
   if (isFromThisMachine(request)) return undefined
   return `This page answers only a browser on this machine, at localhost and without a proxy. ${remedy}`
-}
-
-function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
-  // By default, nginx adds no header and replaces `Host`. But it speaks HTTP/1.0, which no browser does.
-  const isProxied =
-    httpVersion === '1.0' || Object.keys(headers).some((one) => proxyHeader.test(one))
-  // Another name may be that of a site which has pointed its DNS at this machine.
-  const host = String(headers.host ?? headers[':authority']).replace(/:\d+$|[[\]]/g, '')
-  const address = socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''
-  return !isProxied && isLoopback(address) && isLoopback(host)
 }

@@ -23,6 +23,7 @@ import {
   type RouteRequest,
 } from './exchange.ts'
 import { foreignChange } from './foreign-change.ts'
+import { isFromThisMachine } from './local-request.ts'
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts'
 import {
   answerSharer,
@@ -66,13 +67,15 @@ interface Route {
   readonly method: 'GET' | 'POST'
   /** True if only a writable handler has the route. */
   readonly isPrivileged?: boolean
+  /** What a probe tells other machines in place of the reason of a failure, which names addresses and the storage. */
+  readonly publicFailure?: string
   /** Returns `undefined` if it has sent the answer itself. */
   answer(asked: RouteRequest): Promise<Answer | undefined> | Answer
 }
 
 const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
-  ['/livez', { method: 'GET', answer: live }],
-  ['/readyz', { method: 'GET', answer: ready }],
+  ['/livez', { method: 'GET', publicFailure: 'not live', answer: live }],
+  ['/readyz', { method: 'GET', publicFailure: 'not ready', answer: ready }],
   ['/metrics', { method: 'GET', answer: showMetrics }],
   ['/commands', { method: 'GET', answer: listCommands }],
   ['/v1/status', { method: 'GET', answer: showStatus }],
@@ -149,12 +152,25 @@ function handlerOf(
     }
     const refusal = refusalOf(route, request, isWritable)
     if (refusal !== undefined) return send(request, response, refusal)
-    answerTo(name, route, { isWritable, request, response, path })
+    const asked = { isWritable, request, response, path }
+    answerTo(name, route, asked)
       .catch(errorAnswer)
-      .then((answer) => answer && send(request, response, answer))
+      .then((answer) => answer && send(request, response, shownPartOf(answer, route, asked)))
       // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
+}
+
+/** Probes are often on a public port, so only this machine and the callers of a writable handler learn why one fails. */
+function shownPartOf(
+  answer: Answer,
+  { publicFailure }: Route,
+  { isWritable, request }: Omit<RouteRequest, 'peer'>,
+): Answer {
+  if (publicFailure === undefined || answer.status === 200) return answer
+  if (isWritable || isFromThisMachine(request)) return answer
+  const remedy = "for the reason, read this process's log, or ask at localhost on its machine"
+  return text(answer.status, `${publicFailure}: ${remedy}`)
 }
 
 function routesOption(given: unknown, isWritable: boolean): readonly string[] {

@@ -1,0 +1,22 @@
+/**
+ * Keeps the messages of Conclave's errors from visitors: they name the shared storage, keys and the holders of locks.
+ * Unlike Express and NestJS, Fastify sends the message of an unhandled error in production too.
+ */
+import { CoordinationError } from '@conclave/core'
+import type { FastifyInstance } from 'fastify'
+
+const publicMessage = 'The request has failed'
+
+/** Changes only the response, so error handlers and the logger get the whole error. */
+export function hideErrorMessages(fastify: FastifyInstance): void {
+  const messages = new WeakMap<object, string>()
+  fastify.addHook('onError', (request, _reply, error, done) => {
+    if (error instanceof CoordinationError) messages.set(request, error.message)
+    done()
+  })
+  fastify.addHook('onSend', (request, { statusCode }, payload, done) => {
+    const message = statusCode >= 500 ? messages.get(request) : undefined
+    if (message === undefined || typeof payload !== 'string') return done(null, payload)
+    done(null, payload.replace(JSON.stringify(message), JSON.stringify(publicMessage)))
+  })
+}
