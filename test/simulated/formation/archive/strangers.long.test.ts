@@ -77,7 +77,9 @@ test('B10: a new secret after a full stop waits, and names the step that adopts 
   const pod = await service.add({ secret: [next], bootstrap: 1 })
   await service.world.advance(40_000)
 
-  expect(waitOf(pod)).toMatch(/another secret.*add adopt=\w{8} to the URL/)
+  expect(waitOf(pod)).toMatch(
+    /another secret.*Only if no other service needs.*add adopt=\w{8} to the URL/,
+  )
 })
 
 describe('B11: data that an operator has put in place', () => {

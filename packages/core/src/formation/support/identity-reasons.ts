@@ -12,7 +12,7 @@ export function describeDifference(
   ]
   const same = hasOtherSecret ? `its SECRET${schemas ? ' and schema' : ''}` : 'its schema'
   const prefix = isDatabase(label) ? 'conclave.prefix' : 'path'
-  return `${label} belongs to a service with ${differences.join(', and ')}. If this is that service, use ${same}. If it is another one, give it its own ${prefix} in the URL. To take the data over, as from a copy for staging or after a lost secret, add ${adoptSetting(label, adoption)} to the URL`
+  return `${label} belongs to a service with ${differences.join(', and ')}. If this is that service, use ${same}. If it is another one, give it its own ${prefix} in the URL. Only if no other service needs the data there, as in a copy for staging or after a lost secret, take it over: add ${adoptSetting(label, adoption)} to the URL`
 }
 
 /** For a storage that names members which serve, but do not write to it. */

@@ -46,7 +46,7 @@ export function describeBlocker(blocker: ArchiveBlocker, label: string): string 
     case 'failing':
       return `cannot use ${label}: ${blocker.failure}`
     case 'stopped':
-      return `accepts no writes, and answers only local reads, because it cannot write to ${label}. It resumes when the shared storage is back. The request has failed: ${blocker.failure}`
+      return `accepts no writes, and answers only local reads, because it cannot write to ${label}. It resumes when the shared storage is back. The cause: ${blocker.failure}`
     case 'leader-stopped':
       return `accepts no writes, and answers only local reads, until the leader can write to ${label}; the leader's status has the failure`
     case 'unreached':
