@@ -78,7 +78,7 @@ const slow = [
   'packages/storage/test/codec/page-codec',
   'packages/storage/test/wal/{crash,recovery}',
   'packages/zookeeper/test/records',
-  'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-requests}',
+  'test/package/adapters/{crowded-sessions,fresh-sessions,keyv-calls,session-redirects,socket-io-failures,socket-io-requests}',
   'test/package/async-context',
   'test/package/examples/{hocuspocus,libraries}',
   'test/package/lazy-engine',
@@ -93,24 +93,19 @@ const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
 /**
- * Fails where a publisher outruns its receivers (decision 0072). It has a project of its own, so that it hides no other failure.
- */
-const flood = ['test/system/direct-flood.long.test.ts']
-
-/**
  * The long tests that CI leaves to the groups `all-tests` and `all-scenarios`, to stay within its budget. Every folder keeps
  * at least one file for each commit, and a new file runs for each commit until it is listed here.
  */
 const deferred = [
   'packages/cli/test/{backup-commands,directory-commands,doctor-command,http-port,jobs-command,program-processes}',
   'packages/cli/test/{protected-port,restore-map,restore-service,serve-discovery,serve-life,serve-tls,service-status}',
-  'packages/cli/test/timeouts',
+  'packages/cli/test/{mistaken-urls,timeouts}',
   'packages/conclave/test/{aborted-signals,busy-directory,fake-timers,weighted-ensemble}',
   'packages/conclave/test/archive/clouds/{azure-directories,credentials}',
   'packages/conclave/test/backup/{corrupt-snapshot,dead-address,directory,dump,exit,folder,lost-writes,moved-recipes}',
-  'packages/conclave/test/backup/{partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
-  'packages/conclave/test/client/{failures,monitoring,recipes,replacements}',
-  'packages/conclave/test/dashboard/{dashboard,discovery,pair,tree-reader,whole-ensemble}',
+  'packages/conclave/test/backup/{interruptions,move,partly-restored,remedies,rising-tokens,round-trips,topic-readers}',
+  'packages/conclave/test/client/{failures,latest-reads,monitoring,recipes,replacements}',
+  'packages/conclave/test/dashboard/{dashboard,discovery,pair,search-and-labels,tree-reader,whole-ensemble}',
   'packages/conclave/test/discovery/{adapters,ensemble,pause-warnings,recover-running,recover,standalone-in-production}',
   'packages/conclave/test/durable/{durable-jobs,sessions}',
   'packages/conclave/test/http/{backup-route,commands,foreign-change,metrics,tool-routes}',
@@ -144,7 +139,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,identity,log,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{discovery-commands,salvage-command,text}',
+  'test/system/{direct-flood,discovery-commands,salvage-command,text,too-old}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
@@ -190,10 +185,9 @@ export default defineConfig({
             },
             {
               extends: true,
-              test: { name: 'long', include: long, exclude: [...simulated, ...flood, ...leftOut] },
+              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
             },
             { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
-            { extends: true, test: { name: 'flood', include: flood } },
             { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,

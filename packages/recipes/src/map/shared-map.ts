@@ -99,7 +99,7 @@ export class SharedMap<T = unknown> {
   /** @internal Call `app.map`. */
   constructor(tables: Tables, name: string, path: string, options: MapOptions = {}) {
     this.#name = `map ${name}`
-    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict'], this.#name)
+    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'direct'], this.#name)
     this.#tables = tables
     this.#path = path
     this.#capacity = { ...capacityOf(options), evicts: flagOption(options.evict, 'evict') }
