@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import cookie from '@fastify/cookie'
 import rateLimit from '@fastify/rate-limit'
 import session from '@fastify/session'
+import type { SharedPeer } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
 import { join, type App } from 'conclave/recipes'
 import { fastifyRateLimitStore, fastifySessionStore } from 'conclave/stores'
@@ -17,7 +18,7 @@ import { temporaryFolder } from '../../../packages/conclave/test/workspace.ts'
 const secret = 'c3'.repeat(32)
 
 /** Returns the address below which the proxy passes requests on. */
-async function serve(app: App): Promise<string> {
+async function serve(app: App<SharedPeer>): Promise<string> {
   const server = fastify()
   await server.register(cookie)
   await server.register(session, {

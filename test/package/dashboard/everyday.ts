@@ -21,7 +21,7 @@ export async function checkEveryday(
   const year = new Date().getFullYear() + 2
   await app.schedule(longName, `${year}-06-15T12:00:00Z`, ignore).resume()
   await app.map(longName).set(longName, 1)
-  app.partitions(longName, { count: 2 }, async ({ signal }) => void (await once(signal, 'abort')))
+  app.partitions(longName, { count: 2 }, ({ signal }) => once(signal, 'abort').then(ignore))
   const { page } = await openPage(browser, `${address}?find=office`)
   await checkTyping(page, app)
   say('the search keeps its text and its focus through a refresh')

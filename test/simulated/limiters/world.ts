@@ -107,6 +107,7 @@ export class Process {
         readUpTo: () => 0,
         onDelta: (delta, sentMs) => tallies.merge(delta, sentMs, world.nowMs),
         onArrived: () => undefined,
+        hasReadTopic: () => true,
         countOthers: (onAnswer) => {
           const count = world.processes.length - 1
           world.after(1, () => this.run(() => onAnswer(count)))

@@ -24,12 +24,12 @@ import {
   type Usage,
   type WindowCount,
 } from './counting/counts.ts'
+import { EarlyRefunds } from './early-refunds.ts'
 import { Exchange, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
 import { Turns } from './log/turns.ts'
 import { bytesOf, type Delta } from './counting/messages.ts'
 import type { Agreement } from './relay/agreement.ts'
 import { Carrier, type CarrierHost } from './relay/carrier.ts'
-import { silentTicks, tickMs } from './relay/contacts.ts'
 import { Tallies } from './counting/tallies.ts'
 import type { Tally } from './counting/tally.ts'
 
@@ -41,6 +41,8 @@ import type { Tally } from './counting/tally.ts'
 const publishParts = { unpublished: 1 / 20, busy: 1 / 2 }
 /** A refused caller is told to come back up to this much later, so that no process always asks first for free quota. */
 const spread = { part: 1 / 100, maxMs: 20 }
+/** A relay waits 3 s for a replica that it cannot reach, and `ready` gives up after 4 s. */
+const joinMs = 3_500
 /** Bounds what a process tells a newcomer, far below the limit of a direct message. */
 const maxUnloggedBytes = 8 * 1024 * 1024
 /** The maximum number of keys plus takes in one message, which comes to at most 130 KB. */
@@ -54,7 +56,9 @@ export class LocalCounts implements Counts {
   readonly #exchange: Exchange
   readonly #turns: Turns
   readonly #agreement: Agreement | undefined
-  readonly #loaded: Promise<void>
+  readonly #loaded: Promise<unknown>
+  /** `undefined` once this process has read the topic. */
+  #early: EarlyRefunds | undefined = new EarlyRefunds()
 
   /** `router` is `undefined` for an app without a relay. */
   constructor(
@@ -84,12 +88,13 @@ export class LocalCounts implements Counts {
       nowMs: () => exchange.nowMs,
       readUpTo: (id) => exchange.readUpTo(id),
       unlogged: () => ({ logged: exchange.logged, deltas: this.#unpublished() }),
-      onDelta: (delta, sentMs) => this.#merge(delta, sentMs),
+      onDelta: (delta, sentMs) => this.#merge(this.#early?.defer(delta, sentMs) ?? delta, sentMs),
+      hasReadTopic: () => this.#early === undefined,
     }
     const carrier = router && new Carrier(sessions, router, location.name, host, this.#tallies)
     this.#agreement = carrier?.agreement
-    // The topic comes first, because a refund must follow the take that it returns.
-    this.#loaded = exchange.caughtUp.then(() => carrier && this.#join(carrier))
+    const read = exchange.caughtUp.then(() => this.#onTopicRead())
+    this.#loaded = Promise.all([read, carrier && this.#join(carrier)])
   }
 
   /** Stores digests instead of keys from now on. */
@@ -140,11 +145,17 @@ export class LocalCounts implements Counts {
     return this.#exchange.ready(this.#loaded, call)
   }
 
-  /** Resolves when this process has the takes of the others. A relay that is slow delays that no longer than a silent process. */
+  /** Resolves when this process has the takes of the others, or has given up on them. */
   async #join(carrier: Carrier): Promise<void> {
-    carrier.join().catch(() => this.#sessions.closing.aborted || this.#exchange.onNoRelay())
-    const limits = { timeoutMs: 2 * silentTicks * tickMs }
-    await new Deadline(limits, this.#sessions.clock, 'ready').awaitAtMost(carrier.arrived)
+    const { clock, closing } = this.#sessions
+    const arrived = carrier.join().catch(() => void (closing.aborted || this.#exchange.onNoRelay()))
+    await new Deadline({ timeoutMs: joinMs }, clock, 'ready').awaitAtMost(arrived)
+  }
+
+  #onTopicRead(): void {
+    for (const [delta, sentMs] of this.#early?.deferred ?? []) this.#merge(delta, sentMs)
+    this.#early = undefined
+    this.#agreement?.onProgress()
   }
 
   #tallyOf({ key, rate, call }: LimiterRequest, nowMs: number): Tally {
@@ -248,7 +259,7 @@ export class LocalCounts implements Counts {
     const { nowMs, id, isCarrier } = this.#exchange
     const isNews = sender !== id && this.#agreement?.contacts.covers(sender, number) !== true
     for (const delta of isNews || isCarrier ? all : []) {
-      if (isNews) this.#merge(delta, sentMs)
+      if (isNews && this.#early?.isOutdated(delta) !== true) this.#merge(delta, sentMs)
       if (!isCarrier || sentMs + delta[2] <= nowMs) continue
       const tally = this.#tallies.use(delta[0], { limit: delta[1], perMs: delta[2] }, nowMs)
       this.#turns.onDelta(tally, delta, sender, sentMs)

@@ -235,6 +235,27 @@ describe('over the relay', () => {
     expect(usages.map(({ remaining }) => remaining)).toEqual([648, 648])
   })
 
+  test('a new process agrees with the others while no write is possible, and then applies their refunds', async () => {
+    await using group = await ensemble({ peers: 4 })
+    const one = await limiterOf(await appOf(group, 1), 5, { perMs: 600_000 })
+    const app = await appOf(group, 2)
+    await Promise.all([allowedOf(one, 3, 'refunded'), allowedOf(one, 3, 'reset')])
+    await group.advance(100)
+    group.crash(3)
+    group.crash(4)
+    await Promise.all([one.giveBack('refunded'), one.reset('reset')])
+    await allowedOf(one, 1, 'reset')
+    const other = app.limiter('l', { limit: 5, perMs: 600_000, exact: false })
+    await group.advance(500)
+    expect(await sum([one, other].map((limiter) => allowedOf(limiter, 10)))).toBe(5)
+
+    await group.restart(3)
+    await other.ready({ timeoutMs: 60_000 })
+    await group.advance(20_000)
+    const usages = await Promise.all(['refunded', 'reset', 'k'].map((key) => other.peek(key)))
+    expect(usages.map(({ remaining }) => remaining)).toEqual([3, 4, 0])
+  })
+
   test('the refunds of one process do not keep the takes of another out of the log', async () => {
     await using group = await ensemble({ peers: 1 })
     const apps = [await appOf(group), await appOf(group)]

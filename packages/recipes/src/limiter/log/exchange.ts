@@ -177,9 +177,9 @@ export class Exchange {
     this.send()
   }
 
-  /** Waits for a promise that follows `caughtUp`. */
+  /** Waits for a promise that includes `caughtUp`. */
   async ready(
-    loaded: Promise<void>,
+    loaded: Promise<unknown>,
     { signal, timeoutMs = limits.readyMs }: Call = {},
   ): Promise<void> {
     const { clock } = this.#sessions

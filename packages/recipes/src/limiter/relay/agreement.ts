@@ -74,6 +74,7 @@ export class Agreement {
   /** Says goodbye. From now on, this process decides alone. */
   leave(): void {
     this.contacts.leave()
+    this.arrival.holdsCallers = false
     this.arrival.end()
   }
 

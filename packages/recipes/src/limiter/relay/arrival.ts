@@ -7,12 +7,14 @@ import { silentTicks, type Contacts } from './contacts.ts'
 export interface ArrivalHost {
   /** Calls back with the number of other processes that listen now. */
   countOthers(onAnswer: (count: number) => void): void
+  /** True once this process has the takes that are in the topic. */
+  hasReadTopic(): boolean
   /** Called once this process has the takes of all others, or has given up on them. */
   onArrived(): void
 }
 
 export class Arrival {
-  /** Callers wait for the arrival, but not beyond the first `silentTicks`. */
+  /** Callers wait for the arrival and for the topic, but not beyond the first `silentTicks`. */
   holdsCallers = true
   readonly #host: ArrivalHost
   readonly #contacts: Contacts
@@ -20,6 +22,7 @@ export class Arrival {
   #otherCount: number | undefined
   /** The tick at which it gives up on them; `undefined` before `begin`, and after the arrival. */
   #untilTick: number | undefined
+  #hasArrived = false
 
   constructor(host: ArrivalHost, contacts: Contacts) {
     this.#host = host
@@ -38,14 +41,15 @@ export class Arrival {
   check(): void {
     if (!this.holdsCallers && this.#untilTick === undefined) return
     const contacts = this.#contacts
-    if (contacts.tick >= silentTicks) this.holdsCallers = false
+    if (contacts.tick >= silentTicks || (this.#hasArrived && this.#host.hasReadTopic()))
+      this.holdsCallers = false
     if (contacts.tick >= (this.#untilTick ?? Infinity)) return this.end()
     if (contacts.knownCount >= (this.#otherCount ?? Infinity)) this.#count()
     contacts.requestTick()
   }
 
   end(): void {
-    this.holdsCallers = false
+    this.#hasArrived = true
     this.#untilTick = undefined
     this.#otherCount = undefined
     this.#host.onArrived()

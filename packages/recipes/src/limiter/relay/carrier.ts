@@ -6,7 +6,6 @@ import { startTimer } from '../../support/clock.ts'
 import type { TableSessions } from '../../table/table-context.ts'
 import type { Tallies } from '../counting/tallies.ts'
 import { Agreement, type AgreementHost } from './agreement.ts'
-import type { ArrivalHost } from './arrival.ts'
 import { tickMs } from './contacts.ts'
 import { isMessage, type Message } from './messages.ts'
 
@@ -14,12 +13,14 @@ import { isMessage, type Message } from './messages.ts'
 const channel = '1'
 
 /** The part of the agreement's host that concerns the counts and the topic. */
-export type CarrierHost = Omit<AgreementHost, 'publish' | 'startTick' | 'soon' | keyof ArrivalHost>
+export type CarrierHost = Omit<
+  AgreementHost,
+  'publish' | 'startTick' | 'soon' | 'countOthers' | 'onArrived'
+>
 
 export class Carrier {
   readonly agreement: Agreement
-  /** Resolves when this process has the takes of the others, or has given up on them. */
-  readonly arrived: Promise<void>
+  readonly #arrived: Promise<void>
   readonly #channels: DirectChannels
   #onArrived = (): void => undefined
 
@@ -31,7 +32,7 @@ export class Carrier {
     tallies: Tallies,
   ) {
     this.#channels = new DirectChannels(router, name)
-    this.arrived = new Promise((resolve) => (this.#onArrived = resolve))
+    this.#arrived = new Promise((resolve) => (this.#onArrived = resolve))
     let cancelTick: (() => void) | undefined
     const onTick = (): void => this.agreement.contacts.onTick()
     // The others learn of a message that is lost or left out from the next one, or from a gap.
@@ -62,7 +63,7 @@ export class Carrier {
     else listen(closing, leave)
   }
 
-  /** Joins the other processes. Rejects if no relay serves this app. */
+  /** Resolves when this process has the takes of the others, or has given up on them. Rejects if no relay serves this app. */
   async join(): Promise<void> {
     const { contacts } = this.agreement
     const onMessage = (message: unknown): void => {
@@ -70,5 +71,6 @@ export class Carrier {
     }
     await this.#channels.subscribe(channel, onMessage, { onGap: () => contacts.onGap() })
     this.agreement.arrival.begin()
+    await this.#arrived
   }
 }
