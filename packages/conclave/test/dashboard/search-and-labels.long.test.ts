@@ -39,6 +39,19 @@ test('the search finds a whole key of a map, and a part of the key of a stored s
   )
 })
 
+test('the search finds a key of a direct map, and says when it leaves keys out', async () => {
+  await using group = await ensemble({ peers: 1, realTime: true })
+  const { app, textOf } = await shopOf(group)
+  const reports = app.schedules('reports', ignore)
+  await app.map('pages', { direct: true }).set('/a/😀', 'text')
+  await Promise.all(Array.from({ length: 26 }, (_, at) => reports.set(`tenant/${at}`, '@yearly')))
+
+  expect(await textOf({ find: '/a/😀' })).toContain('/a/😀 /shop · map pages')
+  expect(await textOf({ find: 'tenant/' })).toContain('More keys match')
+  await reports.delete('tenant/0')
+  expect(await textOf({ find: 'tenant/' })).not.toContain('More keys match')
+})
+
 test('names are shown as they were given, and the buckets of schedules are not', async () => {
   await using group = await ensemble({ peers: 1, realTime: true })
   const { app, htmlOf, textOf } = await shopOf(group)
@@ -57,6 +70,16 @@ test('names are shown as they were given, and the buckets of schedules are not',
   expect(links.length).toBeGreaterThan(4)
   for (const query of [{}, ...links, { ...plans, key: name }, { znode: '/shop/locks' }])
     expect(await textOf(query), JSON.stringify(query)).not.toMatch(/%2F|%25|%F0|buckets/)
+})
+
+test('the tree does not decode a name that no recipe has encoded', async () => {
+  await using group = await ensemble({ peers: 1, realTime: true })
+  const { textOf } = await shopOf(group)
+  await using session = await group.peer(1).session()
+  await session.create('/a%20b', new Uint8Array())
+
+  expect(await textOf({ znode: '/' })).toContain(' a%20b ')
+  expect(await textOf({ znode: '/a%20b' })).toContain('root a%20b ')
 })
 
 test('a map names expired keys and the end of its pages, and hides only what looks like a session', async () => {

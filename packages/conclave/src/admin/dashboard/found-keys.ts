@@ -16,12 +16,16 @@ export async function findKeys(
   text: string,
   nowMs: number,
 ): Promise<Markup[]> {
-  const ofSchedules = schedules.map(async ({ path, name, group }) =>
-    (await findPlanKeys(session, path, text, maxKeys, call)).map(
-      (key) => html`${scheduleLink(path, key)} <small>${group} · stored schedules ${name}</small>`,
-    ),
-  )
-  const maps = stores.filter(({ kind }) => kind === 'map')
+  const ofSchedules = schedules.map(async ({ path, name, group }) => {
+    const keys = await findPlanKeys(session, path, text, maxKeys + 1, call)
+    const place = html`<small>${group} · stored schedules ${name}</small>`
+    return keys.map((key, at) =>
+      at < maxKeys
+        ? html`${scheduleLink(path, key)} ${place}`
+        : html`More keys match. Type more of the key. ${place}`,
+    )
+  })
+  const maps = stores.filter(({ kind }) => kind === 'map' || kind === 'direct-map')
   const ofMaps = maps.map(async ({ path, name, group }) => {
     const { expiresMs = 0 } = (await readMapEntry(session, path, text, call)) ?? {}
     const link = html`<a href="${znodeHref(path, { key: text })}">${text}</a>`

@@ -2,7 +2,7 @@
  * Builds links between dashboard pages. They consist of only a query string, so they work below any path at which a
  * framework mounts the dashboard, with or without a trailing slash.
  */
-import { decodeName } from '@conclave/recipes'
+import { decodeName, encodeName } from '@conclave/recipes'
 import { html, type Markup } from './markup.ts'
 
 /** Returns the address of a znode's page. */
@@ -27,5 +27,8 @@ export function schedulesHref(path: string, more: Readonly<Record<string, string
 
 /** Returns the last name of a path as the application has given it: `invoice/7`, not `invoice%2F7`. */
 export function shownName(path: string): string {
-  return decodeName(path.slice(path.lastIndexOf('/') + 1))
+  const segment = path.slice(path.lastIndexOf('/') + 1)
+  const name = decodeName(segment)
+  // No recipe writes `a%20b`, so that is the name itself, and must not look like its sibling `a b`.
+  return name === segment || encodeName(name, 'a znode') === segment ? name : segment
 }

@@ -181,7 +181,7 @@ function keySection(keys: readonly Markup[]): Markup {
   const list = html`<ul class="card">
     ${keys.map((key) => html`<li>${key}</li>`)}
   </ul>`
-  return section('Keys', keys.length, keys.length === 0 ? none : list)
+  return section('Keys', undefined, keys.length === 0 ? none : list)
 }
 
 function isPartial({ isComplete, unreadable }: Overview): boolean {

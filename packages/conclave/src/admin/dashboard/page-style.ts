@@ -72,6 +72,7 @@ time, .number { font-variant-numeric: tabular-nums; }
 h1 time { white-space: nowrap; }
 .finder { display: flex; gap: 1rem; align-items: center; margin-top: 1.75rem; }
 .finder + section { margin-top: 1.25rem; }
+h2 + .finder, .finder + [role='status'] { margin: 0 0 .75rem; }
 input, textarea, button { padding: .45rem .7rem; border: 1px solid var(--line); border-radius: 6px; background: var(--card); color: inherit; font: inherit; }
 .finder input { flex: 0 1 22rem; min-width: 0; }
 .partitions, .events { padding: .75rem 1rem; font-size: .9rem; }
