@@ -6,6 +6,23 @@ import { memberOf } from './members-of.ts'
 const path = '/shop/barriers/start'
 
 describe('a barrier', () => {
+  test('takes a burst one group at a time, and a call that waits for that can be cancelled', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const stopping = new AbortController()
+    const burst = Promise.all(Array.from({ length: 40 }, () => app.barrier('start', 2)))
+    const cancelled = app
+      .barrier('start', 2, { signal: stopping.signal })
+      .catch((error: unknown) => error)
+    const session = await app.session()
+    await group.advance(10)
+    expect((await session.children(path).catch(() => [])).length).toBeLessThanOrEqual(2)
+    stopping.abort()
+
+    expect(await cancelled).toMatchObject({ code: 'ABORTED', outcome: 'not-applied' })
+    await burst
+  })
+
   test('lets whole groups pass in the order of arrival, and leaves nothing', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

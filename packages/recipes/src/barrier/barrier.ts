@@ -8,6 +8,7 @@ import { Deadline } from '../support/calls/deadline.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/calls/sessions.ts'
+import { inTurn } from './turns.ts'
 import { Waiter } from './waiter.ts'
 
 /** One transaction releases all waiters, and must stay below Apache ZooKeeper's limit of 1 MiB. */
@@ -70,10 +71,13 @@ export class Barrier {
     const waiter = new Waiter(this.#path, this.#size, this.#context, this.#id)
     await this.#sessions.during(name, call, async (signal) => {
       try {
-        await inSession(this.#sessions, signal, async (session) => {
-          await waiter.wait(session, signal)
-          await caughtUp(session, signal, session.certain())
-        })
+        const barrier = { sessions: this.#sessions, path: this.#path, size: this.#size }
+        await inTurn(barrier, signal, () =>
+          inSession(this.#sessions, signal, async (session) => {
+            await waiter.wait(session, signal)
+            await caughtUp(session, signal, session.certain())
+          }),
+        )
       } catch (error) {
         const hasPassed = await this.#withdraw(waiter)
         if (hasPassed === true) return

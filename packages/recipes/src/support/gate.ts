@@ -7,7 +7,7 @@
 export class Gate {
   readonly #capacity: number
   #used = 0
-  /** Needs no limit: each topic, table and subscriber has at most one waiter. */
+  /** Needs no limit: each topic, table, subscriber and call of a barrier has at most one waiter. */
   readonly #waiting = new Set<{ readonly weight: number; readonly enter: () => void }>()
 
   constructor(capacity: number) {
