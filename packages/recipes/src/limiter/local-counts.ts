@@ -148,7 +148,9 @@ export class LocalCounts implements Counts {
   /** Resolves when this process has the takes of the others, or has given up on them. */
   async #join(carrier: Carrier): Promise<void> {
     const { clock, closing } = this.#sessions
-    const arrived = carrier.join().catch(() => void (closing.aborted || this.#exchange.onNoRelay()))
+    const arrived = carrier.join().catch(() => {
+      if (!closing.aborted) this.#exchange.onNoRelay()
+    })
     await new Deadline({ timeoutMs: joinMs }, clock, 'ready').awaitAtMost(arrived)
   }
 
