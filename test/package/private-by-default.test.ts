@@ -130,7 +130,7 @@ test("the dashboard lists the start of a map's keys, and looks up a whole one", 
     return (await pages.fetch(new Request(`http://localhost/?${query.toString()}`))).text()
   }
 
-  expect((await read()).match(/(?<=<td>)[^<]+/g)?.sort()).toEqual(['481…', 'reset/012345…'])
+  expect((await read()).match(/(?<=<td>\s*)[^<\s]+/g)?.sort()).toEqual(['481…', 'reset/012345…'])
   expect(await read(token)).toContain(`has the key <code>${token}</code>. Expires: never`)
   expect(await read(token)).not.toContain('a-secret')
   expect(await read('4815')).toContain('has no key')
