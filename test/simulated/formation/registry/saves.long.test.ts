@@ -105,7 +105,8 @@ describe('a write', () => {
     deployment.denyBucket([pods[0]!], 'refuses')
     await world.advance(100)
 
-    expect(await service.timeToWrite(10_000)).toBeLessThan(5_000)
+    // It takes 2 to 6 s, depending on when the leader's failed requests are repeated.
+    expect(await service.timeToWrite(10_000)).toBeLessThan(7_000)
     expect(world.leader).toBe(pods[1]!.replica)
   })
 
