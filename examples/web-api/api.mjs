@@ -1,10 +1,8 @@
 // One replica of the API. docs/start/web-api.md explains it.
-import { createServer } from 'node:http'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { CoordinationError } from 'conclave'
+import { CoordinationError, isWaitTimeout, join } from 'conclave'
 import { httpHandler } from 'conclave/http'
-import { isWaitTimeout, join } from 'conclave/recipes'
 import { expressRateLimitStore, expressSessionStore } from 'conclave/stores'
 import express from 'express'
 import { rateLimit } from 'express-rate-limit'
@@ -15,21 +13,22 @@ const { COOKIE_SECRET, PORT = 3000 } = process.env
 // Otherwise this replica would be ready, and fail every login.
 if (!COOKIE_SECRET) throw new Error('COOKIE_SECRET is not set: create it with openssl rand -hex 32')
 const web = express().set('trust proxy', 1)
-const server = createServer(web)
-const app = await join(options, '/shop', {
-  waitForSession: false, // so that /livez answers while this replica looks for the others
-})
+// Until the replica has started, only /livez succeeds, so that the platform does not restart it.
+let isStarted = false
+web.use((request, response, next) =>
+  isStarted ? next() : response.sendStatus(request.path === '/livez' ? 200 : 503),
+)
+web.listen(PORT)
+
+const app = await join(options, '/shop')
 const users = app.channels('users', { direct: true })
-let isMigrated = false
+const cache = app.map('reports', { direct: true, ttlMs: 60_000 })
 
-web.use(httpHandler(app.peer, { routes: ['/livez'] }))
-web.use((request, response, next) => (isMigrated ? next() : response.sendStatus(503)))
-web.use(httpHandler(app.peer, { routes: ['/readyz'] }))
-
+web.get(['/livez', '/readyz'], httpHandler(app.peer))
 web.use(rateLimit({ limit: 600, windowMs: 60_000, store: expressRateLimitStore(app, 'api') }))
 web.use(
   session({
-    store: expressSessionStore(session, app, 'sessions', { hashKeys: true }),
+    store: expressSessionStore(session, app, 'sessions'),
     secret: COOKIE_SECRET,
     resave: false,
     saveUninitialized: false,
@@ -37,8 +36,14 @@ web.use(
   }),
 )
 
-// Check a password here.
-web.post('/login/:user', async (request, response) => {
+const loginLimit = rateLimit({
+  limit: 10,
+  windowMs: 60_000,
+  keyGenerator: (request) => request.params.user,
+  store: expressRateLimitStore(app, 'logins'),
+})
+web.post('/login/:user', loginLimit, async (request, response) => {
+  // Check a password here.
   await promisify(request.session.regenerate).call(request.session)
   request.session.user = request.params.user
   await promisify(request.session.save).call(request.session)
@@ -50,6 +55,15 @@ web.post('/logout', async (request, response) => {
 })
 web.use((request, response, next) => (request.session.user ? next() : response.sendStatus(401)))
 web.get('/me', (request, response) => response.json({ user: request.session.user }))
+
+web.get('/report', async (request, response) => {
+  let report = await cache.get('orders')
+  if (report === undefined) {
+    report = (await database.query('SELECT count(*)::int AS orders FROM orders')).rows[0]
+    await cache.set('orders', report)
+  }
+  response.json(report)
+})
 
 web.post('/checkout', async (request, response) => {
   const { user } = request.session
@@ -85,14 +99,13 @@ web.use((error, request, response, next) => {
   response.set('retry-after', '5').sendStatus(503)
 })
 
-server.listen(PORT)
 // Call your migration tool here. It runs in one replica at a time, also on the first deploy.
 const migrate = () =>
   database.query('CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, buyer text NOT NULL)')
-while (!isMigrated && !app.shutdownSignal.aborted) {
+while (!isStarted && !app.shutdownSignal.aborted) {
   try {
     await app.lock('migrations', migrate)
-    isMigrated = true
+    isStarted = true
   } catch (error) {
     // PostgreSQL may be restarting.
     console.error(`the migration has failed: ${error.message}`)

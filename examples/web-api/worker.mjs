@@ -1,5 +1,5 @@
-// A worker. It holds no data and has no vote, so it can stop at any time.
-import { join } from 'conclave/recipes'
+// A worker. It holds no data, so it can stop at any time.
+import { join } from 'conclave'
 import { database, options } from './service.mjs'
 
 const app = await join({ ...options, replica: false }, '/shop')
@@ -10,6 +10,4 @@ async function sendStatements() {
   for (const { buyer, count } of rows) await users.publish(buyer, { orders: count })
 }
 
-app.schedule('statements', '0 3 * * *', sendStatements, {
-  retry: { attempts: 3 },
-})
+app.schedule('statements', '0 3 * * *', sendStatements)

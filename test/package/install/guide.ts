@@ -37,7 +37,7 @@ async function readGuide(tarball: string): Promise<Guide> {
     `cat > shop.mjs <<'END'`,
     replaced(program, {
       'listen(PORT)': "listen(PORT, '127.0.0.1')",
-      'secret: SECRET': `secret: SECRET, ${listen}`,
+      'process.env.SECRET': `process.env.SECRET, ${listen}`,
     }),
     'END',
     commands.replace(port, (one) => String(free[named.indexOf(one)])),

@@ -119,9 +119,9 @@ async function checkScreen(browser: Browser, screen: keyof typeof screens): Prom
   await page.waitForFunction("'__vue_app__' in document.querySelector('#app')")
   await checkLayout(page, `${screen} contents`)
   if (screen === 'narrow') await page.getByRole('button', { name: 'Menu' }).click()
-  await page.locator('.VPSidebar').getByRole('link', { name: 'Concepts' }).click()
-  await page.getByRole('heading', { level: 1, name: 'Concepts' }).waitFor()
-  await checkLayout(page, `${screen} concepts`)
+  await page.locator('.VPSidebar').getByRole('link', { name: 'Local development' }).click()
+  await page.getByRole('heading', { level: 1, name: 'Local development' }).waitFor()
+  await checkLayout(page, `${screen} local development`)
   await checkSearch(page, screen)
   for (const name of widePages) {
     await page.goto(`${origin}/${name}.html`)
