@@ -154,7 +154,8 @@ try {
   assert.deepEqual(await Promise.all(refused), [503, 503])
   const restarted = await launch(second.port, second.peerPort)
   await postgres.start()
-  await answers(restarted, 'POST /checkout', ada)
+  // Each replica answers 503 until it has heard of the new leader itself.
+  for (const one of [restarted, third]) await answers(one, 'POST /checkout', ada)
   console.log('ok: in an outage requests get 503, and afterwards users are still logged in')
 
   assert.equal(await statusOf(third, 'POST /logout', ada), 204)
