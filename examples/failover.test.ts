@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import { ensemble } from 'conclave/testing'
 
 test('when the leader crashes, another process leads', async (t) => {

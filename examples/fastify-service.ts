@@ -6,11 +6,11 @@ import session from '@fastify/session'
 import type { SharedPeer } from 'conclave'
 import { conclave } from 'conclave/fastify'
 import { httpHandler } from 'conclave/http'
-import { isWaitTimeout } from 'conclave/recipes'
+import { isWaitTimeout } from 'conclave'
 import { fastifyRateLimitStore, fastifySessionStore } from 'conclave/stores'
 import { fastify } from 'fastify'
 
-const { DIR = '.conclave', ENSEMBLE = 'standalone', SECRET, COOKIE_SECRET = '' } = process.env
+const { DIR, ENSEMBLE, SECRET, COOKIE_SECRET = '' } = process.env
 const { HOST = '127.0.0.1', PORT = '3000', PROBE_PORT = '8080' } = process.env
 
 const server = fastify()

@@ -1,4 +1,4 @@
-import type { App } from 'conclave/recipes'
+import type { App } from 'conclave'
 import type { Pool } from 'pg'
 
 /** Replaces the balance of an account by what `change` returns. One owner at a time may do that. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import { ensemble } from 'conclave/testing'
 
 test('one of two replicas continues alone', async (t) => {

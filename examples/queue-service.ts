@@ -8,7 +8,7 @@ import rateLimit from '@fastify/rate-limit'
 import session from '@fastify/session'
 import { createPostgresBackend, runMigrations, withBackend } from 'bullmq'
 import { conclave } from 'conclave/fastify'
-import { isWaitTimeout } from 'conclave/recipes'
+import { isWaitTimeout } from 'conclave'
 import { fastifyRateLimitStore, fastifySessionStore } from 'conclave/stores'
 import { fastify } from 'fastify'
 import { Client } from 'pg'
@@ -18,7 +18,7 @@ interface Order {
   readonly item: string
 }
 
-const { DIR = '.conclave', ENSEMBLE = 'standalone', SECRET, COOKIE_SECRET = '' } = process.env
+const { DIR, ENSEMBLE, SECRET, COOKIE_SECRET = '' } = process.env
 const { HOST = '127.0.0.1', PORT = '3000', DATABASE_URL: connection = '' } = process.env
 const followUpMs = Number(process.env['FOLLOW_UP_MS'] ?? 7 * 86_400_000)
 

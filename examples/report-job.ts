@@ -1,8 +1,6 @@
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 
-const { ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
-const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
-const app = await join(options, '/shop')
+const app = await join({ ensemble: process.env.ENSEMBLE, secret: process.env.SECRET }, '/shop')
 
 app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
   console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)

@@ -10,7 +10,7 @@
 //   events.onmessage = ({ data }) => show(JSON.parse(data))
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
-import type { App } from 'conclave/recipes'
+import type { App } from 'conclave'
 
 /** Take `user` from the login, never from the URL. */
 export async function streamEvents(

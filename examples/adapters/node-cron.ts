@@ -1,5 +1,5 @@
 import { runCoordinator } from 'conclave/node-cron'
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import cron from 'node-cron'
 import { source } from './peer.ts'
 

@@ -1,7 +1,7 @@
 /** One replica of a chat. All replicas run this file, with the same ENSEMBLE and SECRET. Without them, it runs alone. */
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import { createAdapter } from 'conclave/socket.io'
 import { Server } from 'socket.io'
 
@@ -13,13 +13,7 @@ interface ToClient {
   present(names: readonly string[]): void
 }
 
-const {
-  ENSEMBLE = 'standalone',
-  SECRET,
-  DIR = '.conclave',
-  HOST = '127.0.0.1',
-  PORT = '3000',
-} = process.env
+const { ENSEMBLE, SECRET, DIR, HOST = '127.0.0.1', PORT = '3000' } = process.env
 const options = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
 const app = await join(options, '/chat')
 const limiter = app.limiter('messages', { limit: 5, perMs: 10_000 })

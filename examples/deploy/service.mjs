@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
 import { httpHandler } from 'conclave/http'
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 
 const { ENSEMBLE, SECRET, BACKUP, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
 // ENSEMBLE is the URL of shared storage: postgres:// or s3://. Only its other forms, such as dns://, need BACKUP to name it.

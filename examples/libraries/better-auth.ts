@@ -1,6 +1,6 @@
 // The secondary storage of better-auth: betterAuth({ secondaryStorage: authStorage(app), … }).
 // A login takes two keys, and a map holds 100,000 by default. A full one refuses new logins: pass `maxKeys` and `maxBytes`.
-import type { App, MapOptions } from 'conclave/recipes'
+import type { App, MapOptions } from 'conclave'
 
 export function authStorage(app: App, name = 'auth', options?: MapOptions) {
   const entries = app.map<string>(name, options)

@@ -3,7 +3,7 @@
 // What one process lacks of a document must fit into one message of 16 MiB.
 import { randomUUID } from 'node:crypto'
 import type { Document, Extension, onLoadDocumentPayload } from '@hocuspocus/server'
-import type { App } from 'conclave/recipes'
+import type { App } from 'conclave'
 import { applyAwarenessUpdate, encodeAwarenessUpdate } from 'y-protocols/awareness'
 import { applyUpdate, encodeStateAsUpdate, encodeStateVector } from 'yjs'
 

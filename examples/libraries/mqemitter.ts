@@ -1,6 +1,6 @@
 // An mqemitter whose messages reach all processes. The emitter itself matches the wildcards.
 import { randomUUID } from 'node:crypto'
-import type { App } from 'conclave/recipes'
+import type { App } from 'conclave'
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 
 export function sharedEmitter(app: App, options?: Parameters<typeof mqemitter>[0]): MQEmitter {

@@ -2,7 +2,7 @@
 // new RateLimiterConclave({ storeClient: app.map('limits', { evict: true }), points: 5, duration: 60 }).
 import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
-import type { SharedMap } from 'conclave/recipes'
+import type { SharedMap } from 'conclave'
 import {
   RateLimiterRes,
   type IRateLimiterStoreOptions,

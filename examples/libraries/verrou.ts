@@ -1,7 +1,7 @@
 // A store for the locks of Verrou: new LockFactory(verrouStore(app)). Each lock is a key whose value is its owner.
 import { E_LOCK_NOT_OWNED } from '@verrou/core'
 import type { LockStore } from '@verrou/core/types'
-import type { App } from 'conclave/recipes'
+import type { App } from 'conclave'
 
 export function verrouStore(app: App, name = 'verrou'): LockStore {
   const locks = app.map<string>(name)

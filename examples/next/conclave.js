@@ -1,9 +1,7 @@
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 
 async function start() {
-  const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET, BACKUP } = process.env
-  const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
-  const app = await join(options, '/shop')
+  const app = await join({ ensemble: process.env.ENSEMBLE, secret: process.env.SECRET }, '/shop')
   return { app }
 }
 

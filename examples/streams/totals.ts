@@ -7,7 +7,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Session } from 'conclave'
-import type { PartitionOwner } from 'conclave/recipes'
+import type { PartitionOwner } from 'conclave'
 
 export const streamCount = 12
 /** The time between two events of a stream. */

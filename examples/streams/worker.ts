@@ -2,7 +2,7 @@
  * One of three processes that share the streams. It embeds a peer. Its launcher ends it by closing the channel between
  * them, and can make it stall.
  */
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import { addUp, streamCount, type Settings, type Total } from './totals.ts'
 
 export interface WorkerOptions {

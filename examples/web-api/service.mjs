@@ -1,7 +1,7 @@
 // What the API and the worker share.
 import pg from 'pg'
 
-const { DATABASE_URL, ENSEMBLE = DATABASE_URL, SECRET, DATA_DIR = '.conclave' } = process.env
+const { DATABASE_URL, ENSEMBLE = DATABASE_URL, SECRET, DATA_DIR } = process.env
 
 export const options = { dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET }
 export const database = new pg.Pool({ connectionString: DATABASE_URL })

@@ -1,5 +1,5 @@
 // A worker. It holds no data and has no vote, so it can stop at any time.
-import { join } from 'conclave/recipes'
+import { join } from 'conclave'
 import { database, options } from './service.mjs'
 
 const app = await join({ ...options, replica: false }, '/shop')

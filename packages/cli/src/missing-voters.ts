@@ -2,11 +2,11 @@
  * Produces log lines about unreachable voters: one when the connection is lost and one when it is restored, regardless
  * of the number of reconnect attempts.
  */
-import type { Member, Status } from 'conclave'
+import type { PeerMember, Status } from 'conclave'
 import type { Severity } from './log.ts'
 
 interface LinkStatus extends Pick<Status, 'silentVoters' | 'refusals' | 'refusedPeers'> {
-  readonly members: readonly Pick<Member, 'id' | 'host' | 'port'>[]
+  readonly members: readonly Pick<PeerMember, 'id' | 'host' | 'port'>[]
 }
 
 const unreachable =

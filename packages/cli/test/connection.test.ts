@@ -1,5 +1,8 @@
 /** The servers that `--to` names. */
-import { expect, test } from 'vitest'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Connection } from '../src/frame/connection.ts'
 
 function connectionTo(to: string): Connection {
@@ -41,4 +44,18 @@ test.each([
   ['unix:2181/app', 'zk://unix:2181/app'],
 ])('%s means %s', (to, servers) => {
   expect(serversOf(to)).toBe(servers)
+})
+
+test('without a target, a command uses the peer in .conclave if there is one', () => {
+  const project = mkdtempSync(join(tmpdir(), 'conclave-project-'))
+  const cwd = vi.spyOn(process, 'cwd').mockReturnValue(project)
+  onTestFinished(() => {
+    cwd.mockRestore()
+    rmSync(project, { recursive: true })
+  })
+
+  expect(serversOf('')).toBe('zk://127.0.0.1:2181')
+  mkdirSync(join(project, '.conclave'))
+  expect(serversOf('')).toBe(`unix:${join(project, '.conclave')}`)
+  expect(serversOf('a:2181')).toBe('zk://a:2181')
 })

@@ -60,7 +60,7 @@ const chapters: Record<string, Record<string, string>> = {
     QuotaAmount: 'A soft or hard quota.',
   },
   Recipes: {
-    JoinOptions: 'For `join()` of `conclave/recipes`.',
+    JoinOptions: 'The third argument of `join()`.',
     CloseOnSignalsOptions: 'The option `closeOnSignals`.',
     AppOptions: 'The other options of `join()`.',
     JobOptions: 'For `app.schedule()`.',

@@ -1,9 +1,112 @@
 /**
- * Coordination for Node.js services: `open` starts a peer in this process, `connect` joins an ensemble
- * that runs elsewhere. Both give a `Session`, which reads, writes and watches znodes.
+ * Coordination for Node.js services. `join` returns an `App`, which has locks, jobs, leaders and shared data.
+ *
+ * Below it, `open` starts a peer in this process, and `connect` reaches an ensemble that runs elsewhere. Both give a
+ * `Session`, which reads, writes and watches znodes.
  *
  * @module conclave
  */
+export { join, type JoinOptions, type JoinSource } from './join/join.ts'
+export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
+export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
+export { isWaitTimeout } from '@conclave/recipes'
+export type {
+  AcquireCall,
+  App,
+  AppHealth,
+  AppOptions,
+  Cache,
+  CacheChange,
+  CacheOptions,
+  ChannelGapReason,
+  Channels,
+  ChannelSubscription,
+  Clock,
+  CloseOptions,
+  Contender,
+  Counter,
+  DirectChannels,
+  DirectChannelsOptions,
+  DirectGapReason,
+  DirectMap,
+  DirectMapOptions,
+  Discovery,
+  DiscoveryOptions,
+  Entropy,
+  FailedPlan,
+  GapReason,
+  HeldLock,
+  HeldLocks,
+  HoldCall,
+  Job,
+  JobFigures,
+  JobFunction,
+  JobOptions,
+  JobRecord,
+  JobRun,
+  JobStats,
+  Leader,
+  Leadership,
+  Limiter,
+  LimiterOptions,
+  ListenerOptions,
+  LockCall,
+  LockRunCall,
+  MapOptions,
+  MapWriteOptions,
+  Member,
+  MemberChange,
+  MemberDetails,
+  Missed,
+  OnceCall,
+  OnceRecord,
+  OpeningOptions,
+  Owner,
+  OwnershipProof,
+  PartitionOptions,
+  PartitionOwner,
+  PartitionWork,
+  PlanFunction,
+  PlanListOptions,
+  PlanOptions,
+  PlanPage,
+  PlanRun,
+  PrefixOptions,
+  Ran,
+  ReachableMember,
+  RecordedError,
+  RetryOptions,
+  RunOptions,
+  RunRecord,
+  RunState,
+  Schedules,
+  SchedulesOptions,
+  SessionHost,
+  SessionSource,
+  SessionWork,
+  SharedMap,
+  SizeLimits,
+  StoredPlan,
+  StoreState,
+  SubscribeOptions,
+  Subscription,
+  Take,
+  TakeOptions,
+  TimeLimits,
+  Topic,
+  TopicEvent,
+  TopicOptions,
+  Usage,
+  Value,
+  ValueFormat,
+  ValueOptions,
+  WaitTimeout,
+  When,
+  Work,
+  WorkHealth,
+  WorkOptions,
+  WorkProblem,
+} from '@conclave/recipes'
 export { connect } from './session/remote/connect.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
 export { share } from './share/share.ts'
@@ -30,8 +133,8 @@ export type { SaslCredentials, SaslUserList } from './options/sasl-options.ts'
 export type { HandOverOptions } from './peer/api/hand-over.ts'
 export type {
   LostSession,
-  Member,
-  Membership,
+  PeerMember,
+  PeerMembership,
   MembershipChange,
   OtherEnsemble,
   Peer,
@@ -45,7 +148,11 @@ export type {
 } from './peer/api/peer.ts'
 export type { SessionOptions } from './options/session-options.ts'
 export type { WaitOptions } from './options/wait-options.ts'
-export type { MemberChange, Reconfigured, ReconfigureOptions } from './peer/api/reconfiguration.ts'
+export type {
+  PeerMemberChange,
+  Reconfigured,
+  ReconfigureOptions,
+} from './peer/api/reconfiguration.ts'
 export type { Limits, Timing } from '@conclave/core/internal'
 export {
   CoordinationError,

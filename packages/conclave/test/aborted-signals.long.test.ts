@@ -36,6 +36,8 @@ const ofModule: Table<typeof conclave> = {
     const dir = await temporaryFolder()
     return share({ id: 1, dir, ensemble: 'standalone', ...call })
   },
+  join: 'other',
+  isWaitTimeout: 'none',
   formatZxid: 'none',
   withDefaultAcl: 'none',
 }

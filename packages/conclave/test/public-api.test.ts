@@ -9,6 +9,8 @@ test('conclave exports only these values', () => {
     'connect',
     'errorCodes',
     'formatZxid',
+    'isWaitTimeout',
+    'join',
     'open',
     'share',
     'withDefaultAcl',

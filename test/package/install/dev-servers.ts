@@ -7,7 +7,7 @@ import { freePorts } from '../../support/processes/free-ports.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { readText, root } from '../../support/source-files.ts'
-import { clean, run, type Project } from './project.ts'
+import { replaced, clean, run, type Project } from './project.ts'
 
 export const nextPackages = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']
 export const quietNext = { NEXT_TELEMETRY_DISABLED: '1' }
@@ -47,7 +47,9 @@ export async function checkNodemon(project: Project): Promise<void> {
   await project.install(['nodemon@3.1.10'])
   project.write(
     'job.mjs',
-    readText('examples/report-job.ts').replace('*/5', '*').replace("'.conclave'", "'data'"),
+    readText('examples/report-job.ts')
+      .replace('*/5', '*')
+      .replace('{ ensemble', "{ dir: 'data', ensemble"),
   )
   const command = ['node', 'node_modules/nodemon/bin/nodemon.js', 'job.mjs']
   await during({ command, cwd: project.folder }, async (service) => {
@@ -60,10 +62,21 @@ export async function checkNodemon(project: Project): Promise<void> {
   })
 }
 
+/** Copies examples/next, and lets it also take the variables `DATA` and `BACKUP`. */
+export function copyNextExample(project: Project): void {
+  cpSync(join(root, 'examples/next'), project.folder, { recursive: true })
+  const ensemble = 'ensemble: process.env.ENSEMBLE'
+  const more = `dir: process.env.DATA, backup: process.env.BACKUP, ${ensemble} ?? 'standalone'`
+  project.write(
+    'conclave.js',
+    replaced(readText('examples/next/conclave.js'), { [ensemble]: more }),
+  )
+}
+
 export async function checkNext(project: Project): Promise<void> {
   await project.install(nextPackages)
   const cwd = project.folder
-  cpSync(join(root, 'examples/next'), cwd, { recursive: true })
+  copyNextExample(project)
   const [port = 0] = await freePorts(1)
   const next = 'node_modules/next/dist/bin/next'
   const command = ['node', next, 'dev', '--hostname', '127.0.0.1', '--port', String(port)]

@@ -3,15 +3,7 @@
  * starts on an empty directory, and must find what the one before it has left in MinIO, which must be on the PATH.
  */
 import assert from 'node:assert/strict'
-import {
-  copyFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import sdk from '@aws-sdk/client-s3/package.json' with { type: 'json' }
@@ -21,7 +13,7 @@ import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { root } from '../../support/source-files.ts'
 import { Server } from '../../system/acceptance/bucket/server.ts'
-import { nextPackages, quietNext } from './dev-servers.ts'
+import { copyNextExample, nextPackages, quietNext } from './dev-servers.ts'
 import { clean, Project, run } from './project.ts'
 
 const program = `
@@ -86,7 +78,7 @@ async function checkNext(packages: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, 'next'))
   const [cwd, alone] = [project.folder, join(scratch, 'standalone')]
   await project.install([...packages, ...nextPackages])
-  cpSync(join(root, 'examples/next'), cwd, { recursive: true })
+  copyNextExample(project)
   mkdirSync(join(cwd, 'app/starts'))
   project.write('app/starts/route.js', route)
   await run('node', ['node_modules/next/dist/bin/next', 'build'], { cwd, env: quietNext })

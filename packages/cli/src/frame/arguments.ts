@@ -8,7 +8,7 @@ export const commonFlags = {
   to: {
     value: 'HOST:PORT,…/PATH',
     about:
-      'the servers, and the path that becomes /, or a service’s ENSEMBLE; default: CONCLAVE_TO, or 127.0.0.1:2181',
+      'the servers, and the path that becomes /, or a service’s ENSEMBLE; default: CONCLAVE_TO, the peer in ./.conclave, or 127.0.0.1:2181',
   },
   dir: {
     value: 'DIRECTORY',

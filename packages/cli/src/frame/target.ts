@@ -1,4 +1,7 @@
 /** Interprets `--to`, `CONCLAVE_TO` and `--dir`. connection.ts opens the sessions. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { defaultDir } from 'conclave/internal-text'
 import { isDatabaseUrl, isPlaceUrl } from '../configuration/place-url.ts'
 import { UsageError } from '../configuration/usage.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
@@ -38,6 +41,7 @@ export function targetOf(flags: {
     if (flags.to !== undefined) throw new UsageError('pass --to or --dir, not both')
     return localTarget(dir)
   }
+  if (to === '' && existsSync(resolve(defaultDir))) return localTarget(defaultDir)
   if (to === '') return { type: 'servers', servers: defaultServers, advice: serviceAdvice }
   // In `unix:2181`, unix is a host.
   const [, place, chroot] = /^unix:(?!\d+(?:[,/]|$))(.+?)(:\/.*)?$/.exec(to) ?? []

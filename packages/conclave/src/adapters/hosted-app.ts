@@ -2,7 +2,9 @@
 import { CoordinationError } from '@conclave/core'
 import type { App, CloseOptions } from '@conclave/recipes'
 import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import type { ServiceOptions } from '../client/client-options.ts'
+import type { OpenOptions } from '../options/options.ts'
+import { withDefaults } from '../options/service-defaults.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { closeLimitsOf } from '../join/close-on-signals.ts'
@@ -15,10 +17,10 @@ export interface AdapterOptions {
   /** The path that all processes of the service join, such as `/billing`. */
   readonly path: string
   /**
-   * The options of `open()`, or a peer of `open()` or `share()`. It closes with the application. Default: none;
+   * The options of `open()`, with the defaults of `join`, or a peer of `open()` or `share()`. It closes with the application. Default: none;
    * `source` is then required.
    */
-  readonly peer?: OpenOptions | ReplicaOptions | Peer | SharedPeer | undefined
+  readonly peer?: OpenOptions | ServiceOptions | Peer | SharedPeer | undefined
   /**
    * Where sessions come from, as for `join`: the options of `share()`, a peer, the address of servers, or a function. A
    * peer that is opened from options closes with the application; a peer that is passed in stays open. Default: none;
@@ -105,7 +107,7 @@ export async function startApp(
   if ((given === undefined) === (source === undefined)) {
     throw new CoordinationError('BAD_OPTION', 'pass either the option peer or the option source')
   }
-  const peer = given === undefined || 'session' in given ? given : await open(given)
+  const peer = given === undefined || 'session' in given ? given : await open(withDefaults(given))
   try {
     checkCall(joining)
     const own = joining?.signal

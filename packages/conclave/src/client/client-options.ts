@@ -1,14 +1,21 @@
-/** The options of a *client*: a process that uses the replicas of a service, and is none itself. */
+/** The options of a service, and of its *clients*: processes that use its replicas, and are none themselves. */
 import { badSecretOption, flagOption } from '@conclave/runtime'
-import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import type { ReplicaOptions } from '../options/options.ts'
+import type { SourceOptions } from '../options/service-defaults.ts'
 import type { Service } from './service.ts'
 
 /**
- * The options of a service's replicas, for a process that only connects to them. It uses `ensemble`, `secret`, `tls`,
- * `databasePassword`, `limits.maxDataBytes`, `onWait`, `signal` and `timeoutMs`, and ignores the others.
+ * The options that all processes of a service share. A client uses `ensemble`, `secret`, `tls`, `databasePassword`,
+ * `limits.maxDataBytes`, `onWait`, `signal` and `timeoutMs`, and ignores the others.
  */
-export interface ServiceOptions extends Omit<ReplicaOptions, 'dir'> {
-  /** Only needed with `'standalone'`, where `join` shares the peer in this directory. Default: none. */
+export interface ServiceOptions extends Omit<ReplicaOptions, 'dir' | 'ensemble'> {
+  /**
+   * The URL of the shared storage, such as `'postgres://user:password@host/shop'` or `'s3://bucket/shop'`, or another value
+   * that `ReplicaOptions` allows. For `join`, `undefined` means `'standalone'`: the processes with one `dir` share a peer. That is
+   * refused under `NODE_ENV=production`, beside a `secret`, `backup` or `id`, and for a client whose `dir` does not exist.
+   */
+  readonly ensemble: ReplicaOptions['ensemble'] | undefined
+  /** The directory for this replica's data. A client uses it only with `'standalone'`. Default: `.conclave`. */
   readonly dir?: string | undefined
 }
 
@@ -22,10 +29,8 @@ export interface ClientOptions extends ServiceOptions {
 }
 
 /** Returns true if these options of `join` open no peer. Throws `BAD_OPTION`. */
-export function isClient(
-  source: OpenOptions | ReplicaOptions | ClientOptions,
-): source is ClientOptions {
-  const { replica = true, ensemble, backup } = source as Partial<ClientOptions>
+export function isClient(source: SourceOptions): source is ClientOptions {
+  const { replica = true, ensemble = 'standalone', backup } = source as Partial<ClientOptions>
   if (flagOption(replica, 'replica')) return false
   if (ensemble !== 'standalone') return true
   if (backup === undefined || /^\s*$/.test(backup)) return false

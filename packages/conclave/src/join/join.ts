@@ -23,9 +23,15 @@ import {
   machineClock,
   warnInTest,
 } from '@conclave/runtime'
-import { isClient, loadService, type ClientOptions } from '../client/client-options.ts'
+import {
+  isClient,
+  loadService,
+  type ClientOptions,
+  type ServiceOptions,
+} from '../client/client-options.ts'
 import type { Service } from '../client/service.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import { withDefaults } from '../options/service-defaults.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
@@ -43,6 +49,7 @@ import {
   type SignalHost,
 } from './close-on-signals.ts'
 import { relayOf } from './direct-channels.ts'
+import { refuseAppOptions, refuseBareEnsemble } from './misplaced-arguments.ts'
 import { isPeerOptions, sharePeer } from './owned-peer.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
@@ -67,18 +74,19 @@ export interface JoinOptions extends AppOptions {
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }
 
-/** The options of `share()` or of a client, a peer, the address of servers, or a function that opens a session. */
-// Programs narrow this type and pass the options to `share()`, so all options in it have a `dir`.
+/** The options of a service or of a client, a peer, the address of servers, or a function that opens a session. */
 export type JoinSource =
-  | OpenOptions
-  | ReplicaOptions
-  | (ReplicaOptions & ClientOptions)
+  | ServiceOptions
+  | ClientOptions
+  | (Omit<OpenOptions, 'dir'> & Pick<ServiceOptions, 'dir'>)
   | SessionSource
   | string
 
 type Opener = (options: OpeningOptions) => Promise<Session>
 type Host = NonNullable<Parameters<typeof joinSource>[3]>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
+
+const appKeys = [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals']
 
 /** How long a shutdown waits for a peer that is still opening, so that the peer can leave its ensemble cleanly. */
 const openingMs = 5_000
@@ -103,7 +111,7 @@ export function join(
  * that peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.
  */
 export function join(
-  source: OpenOptions | ReplicaOptions,
+  source: ServiceOptions | (Omit<OpenOptions, 'dir'> & Pick<ServiceOptions, 'dir'>),
   path: string,
   options?: JoinOptions,
 ): Promise<App<SharedPeer>>
@@ -116,23 +124,22 @@ export function join(
 // The order of the overloads decides which one `any` gets.
 // oxlint-disable-next-line typescript/unified-signatures
 export function join(source: JoinSource, path: string, options?: JoinOptions): Promise<App>
-export function join(
-  source: JoinSource | ClientOptions,
-  path: string,
-  options: JoinOptions = {},
-): Promise<App> {
+export function join(source: JoinSource, path: string, options: JoinOptions = {}): Promise<App> {
   return joinBy(source, path, options)
 }
 
 /** Like `join`, for a framework. It stops waiting for the start of its own peer when `due` resolves. */
 export async function joinBy(
-  source: JoinSource | ClientOptions,
+  first: JoinSource,
   path: string,
   options: JoinOptions,
   due?: Promise<void>,
   host?: SignalHost,
 ): Promise<App> {
-  checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals'], 'join()')
+  checkOptions(options, appKeys, 'join()')
+  refuseBareEnsemble(first)
+  if (isPeerOptions(first)) refuseAppOptions(first, appKeys)
+  const source = isPeerOptions(first) ? withDefaults(first) : first
   const { closeOnSignals, clock } = options
   const given = closeOnSignalsOption(closeOnSignals)
   // Whoever has opened the peer or the sessions must close them, and so decides what a signal does.
@@ -152,7 +159,7 @@ export async function joinBy(
 
 /** Opens a peer if `source` is peer options, and joins. Aborting `stopping` cancels the start cleanly. */
 async function start(
-  source: JoinSource | ClientOptions,
+  source: OpenOptions | ReplicaOptions | SessionSource | string,
   path: string,
   options: JoinOptions,
   due: Promise<void> | undefined,

@@ -1,8 +1,8 @@
 /** Peers that an app owns and closes at its shutdown: those that `join` opens, or that a framework adapter is given. */
 import type { OwnedPeer } from '@conclave/recipes'
 import { isRecord, planPeerClose, machineClock, voterWorkMs } from '@conclave/runtime'
-import type { ClientOptions } from '../client/client-options.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import type { SourceOptions } from '../options/service-defaults.ts'
 import type { ApplicationPeer } from '../peer/application-peer.ts'
 import { localReplicaOf } from '../peer/local-replica.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
@@ -10,9 +10,7 @@ import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 
 /** Returns true if the source of `join` is the options of `share()`, or of a client. */
-export function isPeerOptions(
-  source: unknown,
-): source is OpenOptions | ReplicaOptions | ClientOptions {
+export function isPeerOptions(source: unknown): source is SourceOptions {
   return isRecord(source) && !('session' in source) && ('dir' in source || 'ensemble' in source)
 }
 

@@ -16,7 +16,7 @@ import {
 } from '@conclave/core/internal'
 import type { PeerAddress, Transport } from '@conclave/net'
 import type { PeerOptions } from '../options/options.ts'
-import type { Member as ShownMember } from './api/peer.ts'
+import type { PeerMember } from './api/peer.ts'
 
 /** The configurations and the role of a peer, as far as they decide which peers it connects to. */
 interface KnownMembership {
@@ -53,7 +53,7 @@ export class MemberAddresses {
   }
 
   /** Returns the members as `status()` shows them, with the addresses that this peer uses first. */
-  shown(members: readonly Member[]): readonly ShownMember[] {
+  shown(members: readonly Member[]): readonly PeerMember[] {
     return members.map((member) => shownMember(member, this.#addressesOf(member)[0]))
   }
 
@@ -105,7 +105,7 @@ export class MemberAddresses {
 }
 
 /** Returns a member as `status()` shows it. */
-export function shownMember(member: Member, address = member.address): ShownMember {
+export function shownMember(member: Member, address = member.address): PeerMember {
   const { id, role, weight = 1, group, clientAddress, directoryId, zone } = member
   const counts = { weight: role === 'voter' ? weight : undefined, group }
   const place = { host: address?.host, port: address?.port, clientAddress }

@@ -2,7 +2,7 @@
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { OtherPeers } from '../../src/peer/monitoring/other-peers.ts'
-import type { Member, PeerReport } from '../../src/peer/api/peer.ts'
+import type { PeerMember, PeerReport } from '../../src/peer/api/peer.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 /** Returns what each peer says of the peer with this id. */
@@ -57,7 +57,7 @@ describe('the reports of peers', () => {
     const clock = new ManualClock()
     const others = new OtherPeers(clock)
     const own = { id: 1, linked: true, role: 'leader', behind: 0, loopDelayMs: 0 } as const
-    const known = (): PeerReport | undefined => others.reports([{ id: 2 } as Member], own)[1]
+    const known = (): PeerReport | undefined => others.reports([{ id: 2 } as PeerMember], own)[1]
     const nothing = { role: undefined, behind: undefined, loopDelayMs: undefined }
     others.onLink(2, true)
     expect(known()).toEqual({ id: 2, linked: true, ...nothing })

@@ -1,15 +1,15 @@
 /** Types of `join` and of the adapters that typed programs rely on. The type checker does the work. */
-import type { OpenOptions, Peer, ReplicaOptions, SharedPeer } from 'conclave'
-import { dashboard } from 'conclave/dashboard'
-import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
-import { httpHandler } from 'conclave/http'
 import {
   join,
   type App,
   type JoinSource,
   type OpeningOptions,
-  type SessionSource,
-} from 'conclave/recipes'
+  type Peer,
+  type SharedPeer,
+} from 'conclave'
+import { dashboard } from 'conclave/dashboard'
+import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
+import { httpHandler } from 'conclave/http'
 import type { NestThrottlerStorage, nestThrottlerStorage } from 'conclave/stores'
 import type { FastifyInstance } from 'fastify'
 import { expect, expectTypeOf, test } from 'vitest'
@@ -23,10 +23,18 @@ test('join knows the type of the peer only if it knows that of its source', () =
   expectTypeOf<Promise<App<unknown>>>().toExtend<ReturnType<typeof untyped>>()
 })
 
-test('the options among the sources of join can be passed to share, and can name a client', () => {
-  type Options = Exclude<JoinSource, SessionSource | string>
-  expectTypeOf<Options>().toExtend<OpenOptions | ReplicaOptions>()
-  expectTypeOf({ ...peer, replica: false } satisfies JoinSource).toExtend<Options>()
+test('join and the adapters take variables that may be unset, and need no directory', () => {
+  const source = { ensemble: process.env.ENSEMBLE, secret: process.env.SECRET }
+  const client = { ...source, replica: false }
+  const alone = { ensemble: 'standalone', id: 1 } as const
+
+  expectTypeOf(() => join(source, '/shop')).returns.resolves.toEqualTypeOf<App<SharedPeer>>()
+  expectTypeOf(() => join(alone, '/shop')).returns.resolves.toEqualTypeOf<App<SharedPeer>>()
+  expectTypeOf(() => join(client, '/shop')).returns.resolves.toEqualTypeOf<
+    App<SharedPeer | undefined>
+  >()
+  expectTypeOf({ path: '/shop', source: client }).toExtend<HostedAppOptions>()
+  expectTypeOf({ path: '/shop', peer: source }).toExtend<HostedAppOptions>()
 })
 
 test('the source of an adapter takes the options of a peer', () => {

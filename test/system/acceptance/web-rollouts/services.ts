@@ -3,12 +3,12 @@
  * then takes a lock, and returns a `Payment`.
  */
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { transform } from 'esbuild'
 import { run, type Project } from '../../../package/install/project.ts'
-import { nextPackages, quietNext } from '../../../package/install/dev-servers.ts'
-import { readCode, readText, root, type Manifest } from '../../../support/source-files.ts'
+import { copyNextExample, nextPackages, quietNext } from '../../../package/install/dev-servers.ts'
+import { readCode, readText, type Manifest } from '../../../support/source-files.ts'
 import { graphqlClient, http2Client, type Client } from './clients.ts'
 import { withEventStream, withSocketIo, withWebSockets, type OpenStreams } from './streams.ts'
 
@@ -176,7 +176,7 @@ function socketIo(project: Project): Promise<string> {
 async function next(project: Project): Promise<string> {
   const cwd = project.folder
   await project.install(nextPackages)
-  cpSync(join(root, 'examples/next'), cwd, { recursive: true })
+  copyNextExample(project)
   const route = `
     import { conclave } from '../../conclave.js'
     export async function GET({ url }) {

@@ -1,5 +1,5 @@
 /** `conclave members`: lists the members of the ensemble, or adds, changes and removes them. */
-import type { MemberChange } from 'conclave'
+import type { PeerMemberChange } from 'conclave'
 import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
@@ -94,7 +94,7 @@ async function change({ values: [verb, ...given], ensemble, limits }: Invocation
 async function namedMembers(
   verb: 'add' | 'change',
   given: readonly string[],
-): Promise<readonly MemberChange[]> {
+): Promise<readonly PeerMemberChange[]> {
   const { membersIn } = await import('../../configuration/serve-flags.ts')
   const texts = given.join(',').split(',')
   return membersIn(texts.join(','), `members ${verb}`).map((member, index) => {

@@ -2,7 +2,7 @@
  * Reads ensemble membership and status from the local peer in `--dir`. A running peer answers even without a quorum,
  * and reports why it is not ready. For a stopped peer, only the member list is available, from disk.
  */
-import type { LostSession, Member, Status } from 'conclave'
+import type { LostSession, PeerMember, Status } from 'conclave'
 import { reasonOf } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { Limits } from '../../frame/command.ts'
@@ -92,7 +92,7 @@ export function membersOf(facts: EnsembleFacts): KnownMembers {
 }
 
 /** Returns the members that have an address. A standalone peer has none. */
-export function listedMembers(members: readonly Member[]): readonly ListedMember[] {
+export function listedMembers(members: readonly PeerMember[]): readonly ListedMember[] {
   return members.flatMap(({ id, role, host, port, clientAddress, zone, hasLeft }) =>
     host === undefined || port === undefined
       ? []
@@ -113,7 +113,7 @@ export function listedMembers(members: readonly Member[]): readonly ListedMember
  * Describes a member from the local peer's `status`. Another member is `unreachable` if the local peer has no link to
  * it, and otherwise has the role that it reported. The local peer itself is `looking` until it is ready.
  */
-function reportOf(member: Member, status: StatusJson, dir: string): PeerReport {
+function reportOf(member: PeerMember, status: StatusJson, dir: string): PeerReport {
   const { id } = member
   const [listed] = listedMembers([member])
   const known = { ...nothingKnown, id, address: listed?.address ?? dir }

@@ -3,7 +3,7 @@ import type { Call, Zxid } from '@conclave/core'
 import { BackupReader } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
 import { shownMember } from '../../peer/addresses.ts'
-import type { Member } from '../../peer/api/peer.ts'
+import type { PeerMember } from '../../peer/api/peer.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
 
 /** What a backup contains. */
@@ -11,7 +11,7 @@ export interface BackupInfo {
   /** The id of the ensemble that the data is from. */
   readonly ensembleId: number
   /** The members of the ensemble at that time. */
-  readonly members: readonly Member[]
+  readonly members: readonly PeerMember[]
   /** The id of the peer that made the backup. */
   readonly peerId: number
   /** When the backup was begun. */

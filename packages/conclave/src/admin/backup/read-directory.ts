@@ -16,7 +16,7 @@ import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { dirOption } from '../../options/options.ts'
 import { corruptionError } from '../../peer/opening/recovery.ts'
-import type { Member } from '../../peer/api/peer.ts'
+import type { PeerMember } from '../../peer/api/peer.ts'
 import { shownMember } from '../../peer/addresses.ts'
 
 /** A znode in the directory of a stopped peer. */
@@ -34,7 +34,7 @@ export interface DirectoryInfo {
   /** The id of its ensemble; 0 if it never joined one. */
   readonly ensembleId: number
   /** The members of the ensemble, as this peer knew them. */
-  readonly members: readonly Member[]
+  readonly members: readonly PeerMember[]
   /** The version of that list. It grows with each change; 0 if the peer has none. */
   readonly configurationVersion: number
   /** The write that changed it last, as in `status()`. */

@@ -1,5 +1,5 @@
 /** Renders the dashboard's card for each peer: its role, its host, its lag behind the leader, and its event loop delay. */
-import type { Member, PeerReport, Status } from '../../peer/api/peer.ts'
+import type { PeerMember, PeerReport, Status } from '../../peer/api/peer.ts'
 import { html, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
 
@@ -20,7 +20,7 @@ export function peerCards(status: Status): Markup {
   </section>`
 }
 
-function peerCard(member: Member, { id: ownId, peers, leader, backup }: Status): Markup {
+function peerCard(member: PeerMember, { id: ownId, peers, leader, backup }: Status): Markup {
   const { id, host, port, hasLeft } = member
   const report = peers.find((one) => one.id === id)
   const isLeader = id === leader
@@ -39,7 +39,7 @@ function peerCard(member: Member, { id: ownId, peers, leader, backup }: Status):
 }
 
 /** Returns a member's configured role and zone. Shown only with discovery, where votes move between replicas. */
-function placeOf({ directoryId, role, zone }: Member): string {
+function placeOf({ directoryId, role, zone }: PeerMember): string {
   if (directoryId === undefined) return ''
   return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
 }

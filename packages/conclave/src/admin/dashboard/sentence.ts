@@ -1,6 +1,6 @@
 /** Builds the dashboard's headline: the state of the ensemble in one sentence, as this peer sees it. */
 import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
-import type { Member, Status } from '../../peer/api/peer.ts'
+import type { PeerMember, Status } from '../../peer/api/peer.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
 const lossShownMs = 3_600_000
@@ -140,7 +140,7 @@ function* subsets(items: readonly number[], count: number, from = 0): Generator<
   }
 }
 
-function quorumFor(voters: readonly Member[]): Quorum {
+function quorumFor(voters: readonly PeerMember[]): Quorum {
   return quorumOf(
     voters.map(({ id, weight, group }) => ({
       id: id,

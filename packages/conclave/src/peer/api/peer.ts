@@ -20,7 +20,7 @@ import type { ZooKeeperPorts } from '../../options/zookeeper-options.ts'
 export type Role = 'looking' | 'leader' | 'follower' | 'observer'
 
 /** A member of the ensemble. A standalone peer has no address. */
-export interface Member {
+export interface PeerMember {
   /** The id of the peer. */
   readonly id: number
   /** Whether the peer votes. */
@@ -102,7 +102,7 @@ export interface OtherEnsemble {
  * Whether a peer belongs to the ensemble. `none`: it is not a member. It still receives all data and serves
  * sessions.
  */
-export type Membership = 'voter' | 'observer' | 'none'
+export type PeerMembership = 'voter' | 'observer' | 'none'
 
 /** The status report that each peer sends about once a second. */
 export interface PeerReport {
@@ -221,13 +221,13 @@ export interface Status {
    */
   readonly diskFailure?: string | undefined
   /** The members of the ensemble, as in this peer's log. */
-  readonly members: readonly Member[]
+  readonly members: readonly PeerMember[]
   /** The version of `members`. It grows with each reconfiguration; 0 before the first leader. */
   readonly configurationVersion: number
   /** The zxid with which these members were committed. ZooKeeper's tools call it the version, and write it in hex. */
   readonly configurationZxid: Zxid
   /** Whether this peer is one of `members`. */
-  readonly membership: Membership
+  readonly membership: PeerMembership
   /** The paths whose soft quota is exceeded. */
   readonly exceededQuotas: readonly string[]
   /** The ids of the voters that this peer has no link to. */
@@ -275,7 +275,7 @@ export interface PeerEvents {
    * The peer was added to the ensemble, removed from it, or became a voter or an observer. A removed peer
    * still receives all data and serves its sessions until it is closed.
    */
-  membership: [membership: Membership, configurationVersion: number]
+  membership: [membership: PeerMembership, configurationVersion: number]
   /** The peer has stopped itself. Add `flightRecord`, its last steps, to a bug report; it holds no data. */
   failed: [error: CoordinationError, flightRecord: readonly string[]]
 }

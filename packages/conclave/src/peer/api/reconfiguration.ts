@@ -18,20 +18,20 @@ import type { LocalSession } from '../../session/local/local-session.ts'
 import { memberOption, type EnsembleMember } from '../../options/member-options.ts'
 import { refuseExposure } from '../../options/network-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
-import type { Member } from './peer.ts'
+import type { PeerMember } from './peer.ts'
 
 /**
  * A change of a member. What is left out stays the same, but a voter that becomes an observer loses its
  * weight and group.
  */
-export type MemberChange = Pick<EnsembleMember, 'id'> & Partial<EnsembleMember>
+export type PeerMemberChange = Pick<EnsembleMember, 'id'> & Partial<EnsembleMember>
 
 /** Options of `peer.reconfigure`: `add`, `change` and `remove`, or `members`. */
 export interface ReconfigureOptions extends Call {
   /** New members. Start each peer first, and wait until it is `ready()`. Default: none. */
   readonly add?: readonly EnsembleMember[] | undefined
   /** Changes of existing members. Default: none. */
-  readonly change?: readonly MemberChange[] | undefined
+  readonly change?: readonly PeerMemberChange[] | undefined
   /** The ids of members to remove. Default: none. */
   readonly remove?: readonly number[] | undefined
   /** The complete new list, instead of changes to the current one. Default: none. */
@@ -48,7 +48,7 @@ export interface Reconfigured {
   /** The version of the new list. */
   readonly version: number
   /** The members that the ensemble has now. */
-  readonly members: readonly Member[]
+  readonly members: readonly PeerMember[]
 }
 
 const keys = ['add', 'change', 'remove', 'members', 'version', 'signal', 'timeoutMs']
@@ -147,7 +147,7 @@ function membersAfter(
 }
 
 /** Leaves out keys that are `undefined`. */
-function given(change: MemberChange): object {
+function given(change: PeerMemberChange): object {
   return Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined))
 }
 

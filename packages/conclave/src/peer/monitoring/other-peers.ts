@@ -6,7 +6,7 @@ import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Clock } from '@conclave/runtime'
 import { publicSessionId } from '../../session/local/session-results.ts'
-import type { LostSession, Member, PeerReport, Restart } from '../api/peer.ts'
+import type { LostSession, PeerMember, PeerReport, Restart } from '../api/peer.ts'
 
 type ReportMessage = Message & { readonly type: 'report' }
 
@@ -103,7 +103,7 @@ export class OtherPeers {
   }
 
   /** Returns the latest report of each member, including this peer's own, sorted by id. */
-  reports(members: readonly Member[], own: PeerReport): readonly PeerReport[] {
+  reports(members: readonly PeerMember[], own: PeerReport): readonly PeerReport[] {
     const others = members.filter(({ id }) => id !== own.id)
     return [own, ...others.map(({ id }) => this.#reportOf(id))].sort((a, b) => a.id - b.id)
   }

@@ -1,0 +1,37 @@
+/** What `join` and the adapters assume for `dir` and `ensemble`, so that a program runs in development without variables. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { env } from 'node:process'
+import { badOption } from '@conclave/runtime'
+import type { ClientOptions, ServiceOptions } from '../client/client-options.ts'
+import { defaultDir } from './default-dir.ts'
+import type { OpenOptions, ReplicaOptions } from './options.ts'
+
+/** The options of `share()` or of a client, as `join` takes them. */
+export type SourceOptions =
+  | ServiceOptions
+  | ClientOptions
+  | (Omit<OpenOptions, 'dir'> & Pick<ServiceOptions, 'dir'>)
+
+/** Fills in `dir` and `ensemble`. Throws `BAD_OPTION` if the ensemble is missing, and this does not look like development. */
+export function withDefaults(given: SourceOptions): OpenOptions | ReplicaOptions {
+  const { dir = defaultDir, ensemble = 'standalone' } = given
+  const advice = given.ensemble === undefined ? whyEnsembleIsNeeded(given, dir) : undefined
+  if (advice !== undefined) throw badOption('ensemble', undefined, advice)
+  return { ...given, dir, ensemble } as OpenOptions | ReplicaOptions
+}
+
+function whyEnsembleIsNeeded(given: SourceOptions, dir: string): string | undefined {
+  const remedy = 'Give ENSEMBLE the URL of your database or bucket'
+  if (env['NODE_ENV'] === 'production') {
+    return `NODE_ENV is production, where each machine would have its own locks, and run every job. ${remedy}, or pass ensemble: 'standalone' and id: 1 if there is only this machine`
+  }
+  const key = (['secret', 'backup', 'id'] as const).find((one) => (given[one] ?? '') !== '')
+  if (key !== undefined) {
+    return `the option ${key} is set, so the ensemble seems not to have reached this process. ${remedy}, or the value 'standalone' to run alone`
+  }
+  if ('replica' in given && !given.replica && !existsSync(resolve(dir))) {
+    return `this client has no service to reach, because none has run in ${dir}. ${remedy}, or first start the service from this directory`
+  }
+  return undefined
+}

@@ -1,0 +1,78 @@
+/** `join` with unset variables, and with its arguments in the wrong place. */
+import { existsSync } from 'node:fs'
+import { join as joinPath } from 'node:path'
+import { join, type JoinSource } from 'conclave'
+import { conclave } from 'conclave/fastify'
+import fastify from 'fastify'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { temporaryFolder } from '../workspace.ts'
+
+const unset = { ensemble: undefined, secret: undefined, thread: 'inline' } as const
+let dir: string
+
+beforeEach(async () => {
+  const project = await temporaryFolder()
+  vi.spyOn(process, 'cwd').mockReturnValue(project)
+  dir = joinPath(project, '.conclave')
+})
+
+afterEach(() => {
+  vi.restoreAllMocks()
+  vi.unstubAllEnvs()
+})
+
+async function expectRefusal(source: unknown, message: RegExp): Promise<void> {
+  await expect(join(source as JoinSource, '/shop')).rejects.toMatchObject({
+    code: 'BAD_OPTION',
+    message: expect.stringMatching(message) as unknown,
+  })
+  expect(existsSync(dir)).toBe(false)
+}
+
+test('without variables, a service and its client share a peer in .conclave', async () => {
+  await using app = await join(unset, '/shop')
+  await app.counter('orders').add(2)
+  await using client = await join({ ...unset, replica: false }, '/client')
+  const session = await client.session()
+
+  expect(existsSync(dir)).toBe(true)
+  expect(await session.children('/')).toContain('shop')
+})
+
+test.each(['source', 'peer'])('the option %s of an adapter has the same defaults', async (key) => {
+  const server = fastify()
+  await server.register(conclave, { path: '/shop', [key]: unset })
+  await server.conclave.ready()
+  await server.close()
+
+  expect(existsSync(dir)).toBe(true)
+})
+
+test.each([{}, { id: 1 }, { backup: 'file:///backups/shop' }, { replica: false }])(
+  'a missing ensemble is refused in production, beside %o',
+  async (more) => {
+    vi.stubEnv('NODE_ENV', 'production')
+    await expectRefusal({ ...unset, ...more }, /ensemble is undefined.*every job.*ENSEMBLE/)
+  },
+)
+
+test.each([
+  [{ secret: 'only for this test' }, /option secret is set.*ENSEMBLE/],
+  [{ backup: 'file:///backups/shop' }, /option backup is set.*ENSEMBLE/],
+  [{ id: 2 }, /option id is set.*ENSEMBLE/],
+  [{ replica: false }, /no service to reach.*ENSEMBLE/],
+  [{ ensemble: '' }, /option ensemble is ""/],
+])('a missing ensemble is always refused beside %o', async (more, message) => {
+  await expectRefusal({ ...unset, ...more }, message)
+})
+
+test('an option of the app among those of the peer is told its place', async () => {
+  await expectRefusal({ ...unset, closeOnSignals: true }, /path, \{ closeOnSignals \}\)/)
+})
+
+test.each(['postgres://ada:hidden@127.0.0.1/shop', 's3://bucket/shop', 'standalone', undefined])(
+  'the source %s is told the right form, without its password',
+  async (source) => {
+    await expectRefusal(source, /^(?!.*hidden).*join\(\{ ensemble: url, secret \}, path\)/)
+  },
+)
