@@ -28,7 +28,7 @@ test('a job runs at its scheduled time', async () => {
   const times: Date[] = []
   const report = (at: Date): void => void times.push(at)
 
-  app.schedule('report', '* * * * *', ({ plannedAt }) => report(plannedAt), { timeZone: 'UTC' })
+  app.schedule('report', '* * * * *', ({ plannedAt }) => report(plannedAt))
   await group.until(() => times.length === 1)
 
   expect(times[0]?.getUTCSeconds()).toBe(0)

@@ -21,7 +21,7 @@ const { screenshots, links: checksOnlyLinks } = parseArgs({
 const screens = { wide: { width: 1_440, height: 900 }, narrow: { width: 375, height: 800 } }
 const firstResults = {
   'job ran twice': '/production/troubleshooting.html',
-  'rotate secret': '/production/security.html',
+  'rotate secret': '/security.html',
   migration: '/start/scripts-and-workers.html',
 }
 /** Pages with wide tables, long names, pictures and source code. */

@@ -10,7 +10,7 @@ import type { Fleet } from './fleet.ts'
 type Procedure = (fleet: Fleet) => Promise<void>
 
 const restoring = 'docs/production/restoring.md'
-const security = 'docs/production/security.md'
+const security = 'docs/security.md'
 const withoutSecret = { SECRET: undefined }
 
 /** Returns the page's only block of code with these words. */
