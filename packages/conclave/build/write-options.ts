@@ -1,7 +1,7 @@
 /**
- * Writes `docs/options.md` from the doc comments of the public option types. With `--check` the page is
+ * Writes the pages of options from the doc comments of the public option types. With `--check` they are
  * compared, not written. Fails for an option without a meaning, for an optional one without a sentence
- * "Default: ….", and for an exported `…Options` type that `chapters` lacks.
+ * "Default: ….", and for an exported `…Options` type that `pages` lacks.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,141 +9,173 @@ import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
-const page = 'docs/options.md'
 
-const preface = `# Options
-
-<!-- Generated from doc comments by \`npm run docs:options\`. Edit the comments, not this page. -->
-
-Every option, with its type, default and meaning. \`Bytes\` is \`Uint8Array | string\`. The flags of the command
-\`conclave\` are in [its own page](command-line.md).`
-
-/** The chapters of the page: for each exported type, where an application passes it. */
-const chapters: Record<string, Record<string, string>> = {
-  Calls: {
-    Call: 'Taken by the calls of peers, sessions and recipes that can wait.',
-    WaitOptions: 'For `peer.ready()` and other calls that may wait for a quorum.',
-  },
-  Peers: {
-    OpenOptions: 'For `open()` and `share()`, with an id.',
-    ReplicaOptions:
-      'For `open()` and `share()` of [identical replicas](discovery.md). Includes all other options of [`OpenOptions`](#openoptions).',
-    ClientOptions: 'For `join()` of a [script or worker](start/scripts-and-workers.md).',
-    ServiceOptions: 'For `connectToService()`: the options of the replicas.',
-    EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
-    EnsembleMember: 'An element of `ensemble`.',
-    LinkTlsOptions: 'The option `tls` of `open()`.',
-    TlsCredentials: 'A certificate and its key, as PEM.',
-    ZooKeeperOptions: 'The option `zookeeper` of `open()`: the client port.',
-    SecurePortOptions: 'The option `zookeeper.secure`: the client port with TLS.',
-    SaslUserList: 'The option `zookeeper.sasl`: the [users](zookeeper/sasl-and-acls.md) of a peer.',
-    JaasFile: 'The option `sasl` of a peer or of a client, as a file.',
-    Timing: 'The option `timing` of `open()`. Give every peer the same values.',
-    Limits: 'The option `limits` of `open()`.',
-    ReconfigureOptions: 'For `peer.reconfigure()`.',
-    HandOverOptions: 'For `peer.handOver()`.',
-  },
-  Sessions: {
-    SessionOptions: 'For `peer.session()`.',
-    SharedSessionOptions: 'For `session()` of a peer from `share()`.',
-    ConnectOptions: 'For `connect()`.',
-    SaslCredentials: 'The option `sasl` of `connect()` and `join()`.',
-    CreateOptions: 'For `session.create()`.',
-    ReadOptions: 'For `session.get()` and all other reads.',
-    SetOptions: 'For `session.set()`.',
-    DeleteOptions: 'For `session.delete()`.',
-    SetAclOptions: 'For `session.setAcl()`.',
-    WatchOptions: 'For `session.watch()`.',
-    SavedOptions: 'For `session.saved()`.',
-    ScanOptions: 'For `session.scan()`.',
-    QuotaLimits: 'For `session.setQuota()`.',
-    QuotaAmount: 'A soft or hard quota.',
-  },
-  Recipes: {
-    JoinOptions: 'The third argument of `join()`.',
-    CloseOnSignalsOptions: 'The option `closeOnSignals`.',
-    AppOptions: 'The other options of `join()`.',
-    JobOptions: 'For `app.schedule()`.',
-    RunOptions: 'The runs of a job, and of stored schedules.',
-    RetryOptions: 'The option `retry`.',
-    JobControlOptions: 'For `new JobControl()`.',
-    CloseOptions: 'For `app.close()`.',
-    SchedulesOptions: 'For `app.schedules()`.',
-    PlanOptions: 'For `set()` of stored schedules.',
-    PlanListOptions: 'For `list()` of stored schedules, and for `listPlans()`.',
-    LockCall: 'For `app.lock()`.',
-    LockRunCall: 'For the other calls of an app that run a function with a lock or a permit.',
-    AcquireCall: 'For `app.acquire()` and `app.tryAcquire()`.',
-    HoldCall: 'For `acquire()`, `tryAcquire()`, and the classes of locks and semaphores.',
-    TimeLimits: 'For locks, `once`, jobs and stored schedules.',
-    OnceCall: 'For `app.once()`.',
-    PartitionOptions: 'For `app.partitions()`.',
-    DiscoveryOptions: 'For `app.discover()`.',
-    ValueOptions: 'For `app.value()`.',
-    ValueFormat: 'How a value is stored as text.',
-    TopicOptions: 'For `app.topic()` and `app.channels()`.',
-    SubscribeOptions: 'For `subscribe()` of a topic.',
-    DirectChannelsOptions: 'For direct channels of `app.channels()`.',
-    ListenerOptions: 'For `subscribe()` of channels.',
-    CacheOptions: 'For `app.cache()`.',
-    MapOptions: 'For `app.map()`.',
-    DirectMapOptions: 'For a direct map of `app.map()`.',
-    MapWriteOptions: 'For `set()`, `add()` and `update()` of a map.',
-    PrefixOptions: 'For `keys()`, `entries()` and `clear()` of a map.',
-    LimiterOptions: 'For `app.limiter()`.',
-    TakeOptions: 'For `take()`, `wait()`, `peek()` and `giveBack()` of a limiter.',
-    SizeLimits: 'For maps and limiters.',
-    WorkOptions: 'For `app.eachSession()`.',
-    OpeningOptions: 'What `join()` passes to a function that opens its sessions.',
-    OverviewOptions: 'For `overview()`.',
-  },
-  'Recipes on a single session': {
-    QueueOptions: 'For the classes of locks, semaphores and elections.',
-    HolderOptions: 'For the classes of locks and semaphores.',
-    LockOptions: 'For `new Lock()`.',
-    ElectionOptions: 'For `new Election()`.',
-    ScheduleOptions: 'For `new Schedule()`.',
-    OnceOptions: 'For `new Once()`.',
-    PartitionerOptions: 'For `new Partitioner()`.',
-    GroupOptions: 'For `new Group()`.',
-    BarrierOptions: 'For `new Barrier()`.',
-    CounterOptions: 'For `new Counter()`.',
-  },
-  Adapters: {
-    AdapterOptions:
-      'For `ConclaveModule.forRoot()` of `conclave/nest`. Also named `HostedAppOptions`.',
-    ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
-    FastifyAdapterOptions:
-      'For the plugin of `conclave/fastify`. Also named `ConclavePluginOptions`.',
-    KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
-    SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
-    DestroySessionsOptions: 'For `destroySessions()` of `conclave/stores`.',
-    SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
-    RateLimitStoreOptions: 'For the [rate limiters](frameworks/stores.md) of `conclave/stores`.',
-    RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
-  },
-  Monitoring: {
-    HttpHandlerOptions: 'For `httpHandler()` of `conclave/http`.',
-    DashboardOptions: 'For `dashboard()` of `conclave/dashboard`.',
-    InstrumentOptions: 'For `instrument()` of `conclave/metrics`.',
-  },
-  Backups: {
-    RestoreOptions: 'For `restore()` of `conclave/backup`.',
-    ImportOptions: 'For `importZooKeeper()` of `conclave/backup`.',
-    RecoverOptions: 'For `recover()`. `orderRecovery()` takes `dir`, `minToken` and `force`.',
-    RewindOptions: 'For `rewindBackup()` and `resetBackup()`.',
-    RestoreServiceOptions: 'For `restoreService()`.',
-    RestoreMapOptions: 'For `restoreMap()`.',
-    DumpOptions: 'For `dump()`.',
-    LoadOptions: 'For `load()`.',
-  },
-  Testing: {
-    EnsembleOptions: 'For `ensemble()` of `conclave/testing`.',
-    CheckOptions: 'For `checkHistory()`.',
-  },
+interface Page {
+  /** The name in `docs`. */
+  readonly file: string
+  readonly title: string
+  readonly preface: string
+  /** For each exported type of a chapter, where an application passes it. */
+  readonly chapters: Readonly<Record<string, Readonly<Record<string, string>>>>
 }
 
-const listed = new Set(Object.values(chapters).flatMap((types) => Object.keys(types)))
+const pages: readonly Page[] = [
+  {
+    file: 'options.md',
+    title: 'Options',
+    preface: `What a service can set. \`join({ ensemble, secret }, path)\` needs nothing else. [Advanced options](advanced-options.md) has
+limits, timing, ZooKeeper's port, sessions and backups, and the flags of the command \`conclave\` are in [its own page](command-line.md).`,
+    chapters: {
+      'Joining and closing': {
+        ServiceOptions:
+          'The first argument of `join()`, and of `connectToService()`. Most services set only `ensemble` and `secret`. Includes the other options of [`OpenOptions`](#openoptions), except `id`.',
+        ClientOptions: 'For `join()` of a [script or worker](start/scripts-and-workers.md).',
+        JoinOptions: 'The third argument of `join()`.',
+        AppOptions: 'The other options of `join()`.',
+        CloseOnSignalsOptions: 'The option `closeOnSignals`.',
+        CloseOptions: 'For `app.close()`.',
+        Call: 'Taken by the calls of peers, sessions and recipes that can wait.',
+      },
+      Recipes: {
+        JobOptions: 'For `app.schedule()`.',
+        RunOptions: 'The runs of a job, and of stored schedules.',
+        RetryOptions: 'The option `retry`.',
+        SchedulesOptions: 'For `app.schedules()`.',
+        PlanOptions: 'For `set()` of stored schedules.',
+        PlanListOptions: 'For `list()` of stored schedules, and for `listPlans()`.',
+        LockCall: 'For `app.lock()`.',
+        LockRunCall: 'For the other calls of an app that run a function with a lock or a permit.',
+        AcquireCall: 'For `app.acquire()` and `app.tryAcquire()`.',
+        HoldCall: 'For `acquire()`, `tryAcquire()`, and the classes of locks and semaphores.',
+        TimeLimits: 'For locks, `once`, jobs and stored schedules.',
+        OnceCall: 'For `app.once()`.',
+        PartitionOptions: 'For `app.partitions()`.',
+        DiscoveryOptions: 'For `app.discover()`.',
+        ValueOptions: 'For `app.value()`.',
+        ValueFormat: 'How a value is stored as text.',
+        TopicOptions: 'For `app.topic()` and `app.channels()`.',
+        SubscribeOptions: 'For `subscribe()` of a topic.',
+        DirectChannelsOptions: 'For direct channels of `app.channels()`.',
+        ListenerOptions: 'For `subscribe()` of channels.',
+        CacheOptions: 'For `app.cache()`.',
+        MapOptions: 'For `app.map()`.',
+        DirectMapOptions: 'For a direct map of `app.map()`.',
+        MapWriteOptions: 'For `set()`, `add()` and `update()` of a map.',
+        PrefixOptions: 'For `keys()`, `entries()` and `clear()` of a map.',
+        LimiterOptions: 'For `app.limiter()`.',
+        TakeOptions: 'For `take()`, `wait()`, `peek()` and `giveBack()` of a limiter.',
+        SizeLimits: 'For maps and limiters.',
+        WorkOptions: 'For `app.eachSession()`.',
+        ReadOptions: 'For `session.get()` and all other reads.',
+        OverviewOptions: 'For `overview()`.',
+      },
+      Adapters: {
+        AdapterOptions:
+          'For `ConclaveModule.forRoot()` of `conclave/nest`. Also named `HostedAppOptions`.',
+        ConclaveModuleAsyncOptions:
+          "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
+        FastifyAdapterOptions:
+          'For the plugin of `conclave/fastify`. Also named `ConclavePluginOptions`.',
+        KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
+        SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
+        DestroySessionsOptions: 'For `destroySessions()` of `conclave/stores`.',
+        SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
+        RateLimitStoreOptions:
+          'For the [rate limiters](frameworks/stores.md) of `conclave/stores`.',
+        RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
+      },
+      Monitoring: {
+        HttpHandlerOptions: 'For `httpHandler()` of `conclave/http`.',
+        DashboardOptions: 'For `dashboard()` of `conclave/dashboard`.',
+        InstrumentOptions: 'For `instrument()` of `conclave/metrics`.',
+      },
+      Testing: {
+        EnsembleOptions: 'For `ensemble()` of `conclave/testing`.',
+        CheckOptions: 'For `checkHistory()`.',
+      },
+      Peers: {
+        OpenOptions: 'For `join()`, `open()` and `share()` of a peer with an id.',
+        ReplicaOptions:
+          'For `open()` and `share()` of [identical replicas](discovery.md). Includes the other options of [`OpenOptions`](#openoptions).',
+        EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
+        LinkTlsOptions: 'The option `tls` of a peer.',
+        TlsCredentials: 'A certificate and its key, as PEM.',
+      },
+    },
+  },
+  {
+    file: 'advanced-options.md',
+    title: 'Advanced options',
+    preface: `What few services need. [Options](options.md) has the others.`,
+    chapters: {
+      'Limits and timing': {
+        Limits: 'The option `limits` of a peer.',
+        Timing: 'The option `timing` of a peer. Give every peer the same values.',
+      },
+      'Listed members': {
+        EnsembleMember: 'An element of `ensemble`.',
+        ReconfigureOptions: 'For `peer.reconfigure()`.',
+        HandOverOptions: 'For `peer.handOver()`.',
+      },
+      'The port for ZooKeeper clients': {
+        ZooKeeperOptions: 'The option `zookeeper` of a peer: the client port.',
+        SecurePortOptions: 'The option `zookeeper.secure`: the client port with TLS.',
+        SaslUserList:
+          'The option `zookeeper.sasl`: the [users](zookeeper/sasl-and-acls.md) of a peer.',
+        JaasFile: 'The option `sasl` of a peer or of a client, as a file.',
+      },
+      Sessions: {
+        WaitOptions: 'For `peer.ready()` and other calls that may wait for a quorum.',
+        SessionOptions: 'For `peer.session()`.',
+        SharedSessionOptions: 'For `session()` of a peer from `share()`.',
+        ConnectOptions: 'For `connect()`.',
+        SaslCredentials: 'The option `sasl` of `connect()` and `join()`.',
+        CreateOptions: 'For `session.create()`.',
+        SetOptions: 'For `session.set()`.',
+        DeleteOptions: 'For `session.delete()`.',
+        SetAclOptions: 'For `session.setAcl()`.',
+        WatchOptions: 'For `session.watch()`.',
+        SavedOptions: 'For `session.saved()`.',
+        ScanOptions: 'For `session.scan()`.',
+        QuotaLimits: 'For `session.setQuota()`.',
+        QuotaAmount: 'A soft or hard quota.',
+        OpeningOptions: 'What `join()` passes to a function that opens its sessions.',
+      },
+      'Recipes on a single session': {
+        QueueOptions: 'For the classes of locks, semaphores and elections.',
+        HolderOptions: 'For the classes of locks and semaphores.',
+        LockOptions: 'For `new Lock()`.',
+        ElectionOptions: 'For `new Election()`.',
+        ScheduleOptions: 'For `new Schedule()`.',
+        OnceOptions: 'For `new Once()`.',
+        PartitionerOptions: 'For `new Partitioner()`.',
+        GroupOptions: 'For `new Group()`.',
+        BarrierOptions: 'For `new Barrier()`.',
+        CounterOptions: 'For `new Counter()`.',
+        JobControlOptions: 'For `new JobControl()`.',
+      },
+      Backups: {
+        RestoreOptions: 'For `restore()` of `conclave/backup`.',
+        ImportOptions: 'For `importZooKeeper()` of `conclave/backup`.',
+        RecoverOptions: 'For `recover()`. `orderRecovery()` takes `dir`, `minToken` and `force`.',
+        RewindOptions: 'For `rewindBackup()` and `resetBackup()`.',
+        RestoreServiceOptions: 'For `restoreService()`.',
+        RestoreMapOptions: 'For `restoreMap()`.',
+        DumpOptions: 'For `dump()`.',
+        LoadOptions: 'For `load()`.',
+      },
+    },
+  },
+]
+
+/** The page of each type. */
+const listed = new Map(
+  pages.flatMap(({ file, chapters }) =>
+    Object.values(chapters).flatMap((types) =>
+      Object.keys(types).map((name) => [name, file] as const),
+    ),
+  ),
+)
 /** Types that applications pass as `Partial<…>`. */
 const partial = new Set(['Limits', 'Timing'])
 const problems: string[] = []
@@ -211,7 +243,8 @@ function exportedInterfaces(): Map<string, ts.InterfaceDeclaration> {
   return found
 }
 
-const linkTo = (name: string): string => `[\`${name}\`](#${name.toLowerCase()})`
+const linkTo = (name: string, text = name): string =>
+  `[\`${text}\`](${listed.get(name) ?? ''}#${name.toLowerCase()})`
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim()
 
 function commentOf(node: ts.Node): string {
@@ -252,8 +285,11 @@ function nestedIn(node: ts.Node): readonly ts.TypeElement[] {
   return node.getChildren().flatMap(nestedIn)
 }
 
-/** Returns the row of an option, and those of its fields. */
-function rowsOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
+/** The type under which each text of an option first appears. */
+const firstOwners = new Map<string, string>()
+
+/** Returns the line of an option, and those of its fields. A repeated option is a link to the first. */
+function linesOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
   if (!ts.isPropertySignature(member) || member.type === undefined) return []
   if (ts.getJSDocTags(member).some((tag) => tag.tagName.text === 'internal')) return []
   const name = prefix + member.name.getText()
@@ -267,15 +303,14 @@ function rowsOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
   }
   const type = textOf(member.type)
   const target = type.match(/\w+/g)?.find((word) => listed.has(word))
-  const cells = [
-    `\`${name}\``,
-    target === undefined ? `\`${type}\`` : `[\`${type}\`](#${target.toLowerCase()})`,
-    isOptional ? (value ?? '') : 'required',
-    meaning,
-  ]
-  const row = `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
+  const shownType = target === undefined ? `\`${type}\`` : linkTo(target, type)
+  const absence = isOptional ? sentence.trim().replace('Default: none.', '') : '**Required.**'
+  const line = `- **\`${name}\`**: ${shownType}. ${meaning} ${absence}`.trim()
+  const first = firstOwners.get(line)
+  if (first !== undefined) return [`- **\`${name}\`**: as in ${linkTo(first)}.`]
+  firstOwners.set(line, owner)
   const fieldPrefix = `${name}${type.endsWith('[]') ? '[]' : ''}.`
-  return [row, ...nestedIn(member.type).flatMap((field) => rowsOf(owner, field, fieldPrefix))]
+  return [line, ...nestedIn(member.type).flatMap((field) => linesOf(owner, field, fieldPrefix))]
 }
 
 /** These mean the same in every recipe, so only `AppOptions` describes them. */
@@ -287,41 +322,53 @@ function sectionOf(name: string, use: string, node: ts.InterfaceDeclaration): st
   const bases = (node.heritageClauses ?? [])
     .flatMap((clause) => clause.types.map((base) => base.expression.getText()))
     .filter((base) => listed.has(base))
-  const inherited = bases.map((base) => ` Includes ${linkTo(base)}.`).join('')
+  const links = bases.map((base) => linkTo(base)).join(' and ')
+  const inherited = links === '' ? '' : ` Includes ${links}.`
   const repeated = name === 'AppOptions' ? [] : node.members.filter(isForTests)
   const names = repeated.map((member) => `\`${member.name?.getText()}\``).join(' and ')
-  const also = names === '' ? '' : ` Also takes [${names}](#appoptions).`
-  const rows = node.members.flatMap((member) =>
-    repeated.includes(member) ? [] : rowsOf(name, member),
+  const also = names === '' ? '' : ` Also takes [${names}](options.md#appoptions).`
+  const lines = node.members.flatMap((member) =>
+    repeated.includes(member) ? [] : linesOf(name, member),
   )
-  const table = ['', '', '| option | type | default | meaning |', '|---|---|---|---|', ...rows]
-  return `### ${name}\n\n${use}${inherited}${also}${rows.length === 0 ? '' : table.join('\n')}`
+  return `### ${name}\n\n${use}${inherited}${also}\n\n${lines.join('\n')}`.trim()
 }
 
-function render(): string {
-  const interfaces = exportedInterfaces()
-  for (const [name, { members }] of interfaces) {
-    // An interface without members is another name for the one that it extends.
-    if (!listed.has(name) && members.length > 0) problems.push(`${name}: add it to chapters`)
-  }
-  const contents: string[] = []
-  const parts: string[] = []
-  for (const [title, types] of Object.entries(chapters)) {
-    contents.push(`- ${title}: ${Object.keys(types).map(linkTo).join(', ')}`)
-    parts.push(`## ${title}`)
+const interfaces = exportedInterfaces()
+for (const [name, { members }] of interfaces) {
+  // An interface without members is another name for the one that it extends.
+  if (!listed.has(name) && members.length > 0) problems.push(`${name}: add it to pages`)
+}
+
+function render({ file, title, preface, chapters }: Page): string {
+  const anchorOf = (chapter: string): string => chapter.toLowerCase().replaceAll(' ', '-')
+  const parts = [
+    `# ${title}`,
+    '<!-- Generated from doc comments by `npm run docs:options`. Edit the comments, not this page. -->',
+    preface,
+    'An option that names no default has none. `Bytes` is `Uint8Array | string`.',
+    Object.keys(chapters)
+      .map((chapter) => `- [${chapter}](#${anchorOf(chapter)})`)
+      .join('\n'),
+  ]
+  for (const [chapter, types] of Object.entries(chapters)) {
+    parts.push(`## ${chapter}`)
     for (const [name, use] of Object.entries(types)) {
       const node = interfaces.get(name)
       if (node === undefined) problems.push(`${name}: no entry point exports this interface`)
       else parts.push(sectionOf(name, use, node))
     }
   }
-  return `${[preface, contents.join('\n'), ...parts].join('\n\n')}\n`
+  return `${parts.join('\n\n').replaceAll(`](${file}#`, '](#')}\n`
 }
 
-const text = render()
-if (!process.argv.includes('--check')) writeFileSync(join(root, page), text)
-else if (readFileSync(join(root, page), 'utf8') !== text) {
-  problems.push(`${page} is out of date: run \`npm run docs:options\` and commit the result`)
+for (const page of pages) {
+  const [path, text] = [join(root, 'docs', page.file), render(page)]
+  if (!process.argv.includes('--check')) writeFileSync(path, text)
+  else if (readFileSync(path, 'utf8') !== text) {
+    problems.push(
+      `docs/${page.file} is out of date: run \`npm run docs:options\` and commit the result`,
+    )
+  }
 }
 for (const problem of problems) process.stderr.write(`${problem}\n`)
 if (problems.length > 0) process.exitCode = 1

@@ -118,7 +118,7 @@ async function stopWithSlowFunction(): Promise<void> {
     const peer = `ensemble: { discover: () => listed, volumes: false }, listen: { host: '127.0.0.1', port: ${port} }`
     const program = [
       `let listed = ${JSON.stringify(addresses.slice(1))}`,
-      readme.replace('ensemble: ENSEMBLE', peer),
+      readme.replace('ensemble: process.env.ENSEMBLE', peer),
       `listed = ${JSON.stringify(addresses)}`,
       slowFunction,
     ]
@@ -166,11 +166,13 @@ async function stopIdle(checkout: string, replicaCount: number): Promise<number>
   const ensemble = pathToFileURL(mkdtempSync(join(folder, 'storage-'))).href
   const replicas: ServiceProcess[] = []
   for (const port of await freePorts(replicaCount)) {
-    const listen = `secret: SECRET, listen: { host: '127.0.0.1', port: ${port} }`
+    const more = `dir: '.conclave', listen: { host: '127.0.0.1', port: ${port} }, secret:`
     const program = readme
       .slice(0, readme.indexOf('app.schedule'))
       .replace("'/shop')", option)
-      .replace('secret: SECRET', listen)
+      .replace('secret:', more)
+      // The baseline may be a version whose root lacks `join`.
+      .replace("'conclave'", "'conclave/recipes'")
     const replica = start(program + server, ensemble, [], checkout)
     replicas.push(replica)
     await until('it serves', () => replica.text.includes('serves'))

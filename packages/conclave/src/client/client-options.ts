@@ -1,5 +1,7 @@
 /** The options of a service, and of its *clients*: processes that use its replicas, and are none themselves. */
+import type { Bytes } from '@conclave/core'
 import { badSecretOption, flagOption } from '@conclave/runtime'
+import type { EnsembleDiscovery } from '../options/discovery-options.ts'
 import type { ReplicaOptions } from '../options/options.ts'
 import type { SourceOptions } from '../options/service-defaults.ts'
 import type { Service } from './service.ts'
@@ -14,7 +16,9 @@ export interface ServiceOptions extends Omit<ReplicaOptions, 'dir' | 'ensemble'>
    * that `ReplicaOptions` allows. For `join`, `undefined` means `'standalone'`: the processes with one `dir` share a peer. That is
    * refused under `NODE_ENV=production`, beside a `secret`, `backup` or `id`, and for a client whose `dir` does not exist.
    */
-  readonly ensemble: ReplicaOptions['ensemble'] | undefined
+  readonly ensemble: string | readonly string[] | EnsembleDiscovery | undefined
+  /** The same 16 or more random bytes in every process, as from `openssl rand -hex 32`. A list rotates it. Default: none. */
+  readonly secret?: Bytes | readonly Bytes[] | undefined
   /** The directory for this replica's data. A client uses it only with `'standalone'`. Default: `.conclave`. */
   readonly dir?: string | undefined
 }

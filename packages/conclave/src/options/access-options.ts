@@ -4,10 +4,11 @@ import { badOption, badSecretOption, type Bag } from '@conclave/runtime'
 import type { ClientAccess, ListenPlace } from '@conclave/zookeeper'
 import { isLoopback } from './network-options.ts'
 import { saslUsersOption } from './sasl-options.ts'
-import { checkSuperDigest } from './weak-credentials.ts'
+import { refuseWeakSuperDigest } from './weak-credentials.ts'
 
 export const accessKeys = ['requireAuth', 'sasl', 'superUsers', 'superDigest']
 
+type Places = Readonly<Record<'plain' | 'secure', ListenPlace | null>>
 type Scheme = ClientAccess['required'][number]
 
 /** The configuration that each scheme requires, for error messages. */
@@ -17,32 +18,35 @@ const needs = {
 } as const
 
 /** Returns the checked authentication settings. Throws `BAD_OPTION`. */
-export function accessOption(bag: Bag, secure: ListenPlace | null): ClientAccess {
+export function accessOption(bag: Bag, places: Places): ClientAccess {
+  const openHosts = openHostsOf(places)
   const superUsers = superUsersOption(bag['superUsers'])
-  const users = saslUsersOption(bag['sasl'], superUsers)
+  const users = saslUsersOption(bag['sasl'], superUsers, openHosts)
   const possible: Scheme[] = []
   if (users !== null) possible.push('sasl')
-  if ((secure?.tls?.clientAuth ?? 'none') !== 'none') possible.push('x509')
+  if ((places.secure?.tls?.clientAuth ?? 'none') !== 'none') possible.push('x509')
   return {
     users,
     required: requiredOption(bag['requireAuth'], possible),
-    superDigest: superDigestOption(bag['superDigest']),
+    superDigest: superDigestOption(bag['superDigest'], openHosts),
     superUsers,
   }
 }
 
 /** Returns a warning text if other machines can use these ports without authentication. */
-export function exposureOf(
-  places: readonly (ListenPlace | null)[],
-  { required }: ClientAccess,
-): string | undefined {
-  const open = places.filter(
+export function exposureOf(places: Places, { required }: ClientAccess): string | undefined {
+  const hosts = openHostsOf(places)
+  if (required.length > 0 || hosts === undefined) return undefined
+  return `the port for clients on ${hosts} admits anybody who reaches it, without credentials`
+}
+
+/** Names the hosts at which other machines reach a port without a certificate, if there are any. */
+function openHostsOf({ plain, secure }: Places): string | undefined {
+  const open = [plain, secure].filter(
     (place): place is ListenPlace =>
       place !== null && !isLoopback(place.host) && place.tls?.clientAuth !== 'need',
   )
-  if (required.length > 0 || open.length === 0) return undefined
-  const hosts = [...new Set(open.map(({ host }) => host))].join(' and ')
-  return `the port for clients on ${hosts} admits anybody who reaches it, without credentials`
+  return open.length === 0 ? undefined : [...new Set(open.map(({ host }) => host))].join(' and ')
 }
 
 function requiredOption(value: unknown, possible: readonly Scheme[]): readonly Scheme[] {
@@ -70,10 +74,10 @@ function superUsersOption(value: unknown): readonly string[] {
   throw badSecretOption('zookeeper.superUsers', value, advice)
 }
 
-function superDigestOption(value: unknown): string | null {
+function superDigestOption(value: unknown, openHosts: string | undefined): string | null {
   if (value === undefined) return null
   if (typeof value === 'string' && /^[^:]+:[A-Za-z0-9+/]{27}=$/.test(value)) {
-    checkSuperDigest(value)
+    if (openHosts !== undefined) refuseWeakSuperDigest(value, openHosts)
     return value
   }
   // Do not show the value: it may be a plain password.

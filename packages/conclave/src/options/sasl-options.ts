@@ -4,7 +4,7 @@ import { badSecretOption, refuseUnknownKeys, requireBag, type Bag } from '@concl
 import { SaslLogin, SaslUsers } from '@conclave/zookeeper'
 import { warnOnce } from '../platform/warning.ts'
 import { readJaasSection } from './jaas-file.ts'
-import { checkPassword } from './weak-credentials.ts'
+import { refuseWeakUser } from './weak-credentials.ts'
 
 /** The users that a peer knows. */
 export interface SaslUserList {
@@ -24,15 +24,18 @@ export interface SaslCredentials {
 const maxNameLength = 256
 const userPrefix = 'user_'
 
-/** Checks the option `zookeeper.sasl`. Throws `BAD_OPTION`. */
-export function saslUsersOption(given: unknown, superUsers: readonly string[]): SaslUsers | null {
+/** Checks the option `zookeeper.sasl`. `openHosts` is where other machines reach the port. Throws `BAD_OPTION`. */
+export function saslUsersOption(
+  given: unknown,
+  superUsers: readonly string[],
+  openHosts: string | undefined,
+): SaslUsers | null {
   if (given === undefined) return null
   const key = 'zookeeper.sasl'
   const bag = saslBag(given, key, ['users'])
   const users = bag['jaasFile'] === undefined ? listedUsers(bag['users']) : usersInFile(bag, key)
-  for (const [name, passwords] of users) {
-    for (const password of passwords)
-      checkPassword(password, `the password of the SASL user ${name}`)
+  if (openHosts !== undefined) {
+    for (const [name, passwords] of users) refuseWeakUser(name, passwords, openHosts)
   }
   if (users.some(([name]) => name === 'super') && !superUsers.includes('sasl:super')) {
     warnOnce(
@@ -77,19 +80,14 @@ export function saslLoginOption(given: unknown): SaslLogin | undefined {
   if (!isName(username)) {
     throw badSecretOption('sasl.username', username, `expected a name of ${nameLengths}`)
   }
-  if (isPassword(password)) return loginOf(username, password)
+  if (isPassword(password)) return new SaslLogin(username, password)
   throw badSecretOption('sasl.password', password, 'expected a password that is not empty')
-}
-
-function loginOf(username: string, password: string): SaslLogin {
-  checkPassword(password, `the password of the SASL user ${username}`)
-  return new SaslLogin(username, password)
 }
 
 function loginInFile(file: unknown, section: unknown): SaslLogin {
   const { options, wrong } = readJaasSection(file, section, 'sasl')
   const [username, password] = [options.get('username'), options.get('password')]
-  if (isName(username) && isPassword(password)) return loginOf(username, password)
+  if (isName(username) && isPassword(password)) return new SaslLogin(username, password)
   throw wrong('needs username="…" and password="…"')
 }
 

@@ -1,7 +1,4 @@
-/**
- * Refuses a guessable secret, and warns of a guessable password, which may belong to a server that the user cannot change.
- * No message shows a value.
- */
+/** Refuses secrets and passwords that anybody can guess. No message shows a value. */
 import { hash } from 'node:crypto'
 import { CoordinationError } from '@conclave/core/internal'
 import { warnOnce } from '../platform/warning.ts'
@@ -74,27 +71,33 @@ export function checkWhitespace(secret: Uint8Array): void {
   )
 }
 
-/** Warns of a password that is a placeholder. `what` names it. */
-export function checkPassword(password: string, what: string): void {
-  if (!isPlaceholder(password)) return
-  warnOnce(
-    'CONCLAVE_WEAK_PASSWORD',
-    `${what} ${placeholder}, which anybody can guess: set a long random password`,
-    password,
-  )
+function weakPassword(what: string, danger: string, remedy: string): CoordinationError {
+  const message = `the password of ${what} ${placeholder}, ${danger}: use the output of \`openssl rand -hex 32\`${remedy}`
+  return new CoordinationError('BAD_OPTION', message)
 }
 
-/** Warns of a placeholder password in `digest` credentials, which are `user:password`. */
-export function checkDigestProof(proof: Uint8Array): void {
-  const text = savedText(proof)
-  checkPassword(text.slice(text.indexOf(':') + 1), 'the password of a digest identity')
+/** Throws `BAD_OPTION` if all passwords of a SASL user are placeholders. `hosts` is where other machines reach the port. */
+export function refuseWeakUser(name: string, passwords: readonly string[], hosts: string): void {
+  if (!passwords.every(isPlaceholder)) return
+  const remedy = '. If clients already use it, list [old, next], and then only the next one'
+  throw weakPassword(`the SASL user ${name}`, `but other machines can reach ${hosts}`, remedy)
 }
 
-/** Warns if `name:hash` is the digest of a well-known placeholder password. */
-export function checkSuperDigest(digest: string): void {
+/** Throws `BAD_OPTION` if `name:hash` is the digest of a well-known placeholder. `hosts` is as for `refuseWeakUser`. */
+export function refuseWeakSuperDigest(digest: string, hosts: string): void {
   const [name = ''] = digest.split(':')
-  const guessed = ['', 'changeme', ...missingValues].find(
+  const isGuessed = ['', 'changeme', ...missingValues].some(
     (password) => digest === `${name}:${hash('sha1', `${name}:${password}`, 'base64')}`,
   )
-  if (guessed !== undefined) checkPassword(guessed, 'the password of zookeeper.superDigest')
+  if (!isGuessed) return
+  throw weakPassword('zookeeper.superDigest', `but other machines can reach ${hosts}`, '')
+}
+
+/** Throws `BAD_OPTION` if a session has `digest` credentials, which are `user:password`, and all have placeholders. */
+export function refuseWeakDigests(proofs: readonly Uint8Array[]): void {
+  const passwords = proofs.map((proof) => savedText(proof).replace(/^[^:]*:/, ''))
+  if (passwords.length === 0 || !passwords.every(isPlaceholder)) return
+  const remedy =
+    '. If ACLs already name it, pass both identities in auth until you have changed those'
+  throw weakPassword('a digest identity', 'so its ACLs keep nobody out', remedy)
 }

@@ -147,8 +147,8 @@ function checkedPort(given: unknown, timing: Timing): ZooKeeperPort {
     plain: isPlain ? { host, port: portOption(port, 'zookeeper.port', 0), tls: null } : null,
     secure: secure === undefined ? null : secureOption(secure, host),
   }
-  const access = accessOption(bag, places.secure)
-  const exposure = exposureOf([places.plain, places.secure], access)
+  const access = accessOption(bag, places)
+  const exposure = exposureOf(places, access)
   if (exposure !== undefined && bag['requireAuth'] === undefined) {
     throw new CoordinationError(
       'BAD_OPTION',

@@ -3,15 +3,12 @@ import { createHash, randomBytes } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
 import { resolveOptions as resolve } from '../../src/options/options.ts'
 import { clientTlsOption, credentialsOption } from '../../src/options/tls-options.ts'
+import { authOption } from '../../src/session/remote/connect-options.ts'
 import { authority, certificate } from '../certificates.ts'
 
 async function freshChecks() {
   vi.resetModules()
-  return {
-    ...(await import('../../src/options/options.ts')),
-    ...(await import('../../src/options/sasl-options.ts')),
-    ...(await import('../../src/session/remote/connect-options.ts')),
-  }
+  return import('../../src/options/options.ts')
 }
 
 type Checks = Awaited<ReturnType<typeof freshChecks>>
@@ -21,7 +18,7 @@ async function warningsOf(check: (checks: Checks) => unknown): Promise<string[]>
   const checks = await freshChecks()
   const warnings: string[] = []
   const note = ({ code, message }: NodeJS.ErrnoException): void => {
-    if (/^CONCLAVE_(WEAK_PASSWORD|SUPER_USER|BAD_OPTION)$/.test(code ?? '')) warnings.push(message)
+    if (/^CONCLAVE_(SUPER_USER|BAD_OPTION)$/.test(code ?? '')) warnings.push(message)
   }
   process.on('warning', note)
   try {
@@ -105,23 +102,38 @@ test.each<[string, object]>([
   expect(await warningsOf((checks) => checks.resolveOptions(given))).toEqual([])
 })
 
-test('each kind of password gets a warning if it is a placeholder', async () => {
-  const superDigest = `root:${createHash('sha1').update('root:undefined').digest('base64')}`
+const superDigest = `root:${createHash('sha1').update('root:undefined').digest('base64')}`
+const withPort = (zookeeper: object) =>
+  resolving({ ensemble: 'standalone', zookeeper: { requireAuth: false, ...zookeeper } })
 
-  expect(
-    await ofPort({ sasl: { users: { ann: ['hers', '${NEXT}'], bob: 'his' } }, superDigest }),
-  ).toEqual([
-    expect.stringContaining('the password of the SASL user ann'),
-    expect.stringContaining('the password of zookeeper.superDigest'),
-  ])
-  expect(
-    await warningsOf(({ saslLoginOption }) => saslLoginOption({ username: 'ann', password: ' ' })),
-  ).toHaveLength(1)
-  expect(
-    await warningsOf(({ authOption }) =>
-      authOption([{ scheme: 'digest', proof: 'ann:undefined' }]),
-    ),
-  ).toHaveLength(1)
+test.each([
+  ['the SASL user ann', { sasl: { users: { bob: 'his', ann: ['changeme', '${NEXT}'] } } }],
+  ['zookeeper.superDigest', { superDigest }],
+])('a placeholder for %s is refused where other machines need no certificate', (what, access) => {
+  const secure = { port: 0, host: '0.0.0.0', ...certificate('server'), ca: authority }
+  const refused = withPort({ port: 0, host: '0.0.0.0', ...access })
+
+  expect(refused).toThrow(new RegExp(`^the password of ${what} is .*reach 0.0.0.0.*openssl rand`))
+  expect(refused).not.toThrow('changeme')
+  expect(withPort({ secure: { ...secure, clientAuth: 'want' }, ...access })).toThrow(what)
+  expect(withPort({ secure, ...access })).not.toThrow()
+  expect(withPort({ port: 0, ...access })).not.toThrow()
+})
+
+test('a placeholder may stand beside another password of the user, so that it can be rotated out', () => {
+  const sasl = { users: { ann: ['changeme', 'her next one'] } }
+
+  expect(withPort({ port: 0, host: '0.0.0.0', sasl })).not.toThrow()
+})
+
+test('a digest identity with a placeholder is refused, unless it stands beside a better one', () => {
+  const [old, next] = ['ann:undefined', 'ann:her next one'].map((proof) => ({
+    scheme: 'digest',
+    proof,
+  }))
+
+  expect(() => authOption([old])).toThrow(/^the password of a digest identity is .*both identities/)
+  expect(authOption([old, next])).toHaveLength(2)
 })
 
 test('the user super gets a warning, until its advice is followed', async () => {

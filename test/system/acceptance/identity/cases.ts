@@ -120,7 +120,10 @@ async function copyOf(fleet: Fleet): Promise<string> {
 function startJob(fleet: Fleet, env: NodeJS.ProcessEnv, file = 'job.mjs'): ServiceProcess {
   const job = block('README.md', 'app.schedule(', 'ts')
   writeFileSync(join(fleet.folder, 'job.mjs'), job)
-  writeFileSync(join(fleet.folder, 'client.mjs'), job.replace('dir:', 'replica: false, dir:'))
+  writeFileSync(
+    join(fleet.folder, 'client.mjs'),
+    job.replace('ensemble:', 'replica: false, ensemble:'),
+  )
   return fleet.shell(`cd "$(mktemp -d -p .)"; node ../${file}`, env)
 }
 

@@ -15,7 +15,7 @@ import {
 import type { JaasFile } from '../../options/jaas-file.ts'
 import { saslLoginOption, type SaslCredentials } from '../../options/sasl-options.ts'
 import { clientTlsOption } from '../../options/tls-options.ts'
-import { checkDigestProof } from '../../options/weak-credentials.ts'
+import { refuseWeakDigests } from '../../options/weak-credentials.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import { warnOfWait, type WaitHandler } from '../../platform/wait-reports.ts'
 import { digestOf, credentialBytes } from '../session-credentials.ts'
@@ -143,7 +143,7 @@ export function authOption(value: unknown): readonly Credentials[] {
   if (value === undefined) return []
   if (!Array.isArray(value))
     throw badSecretOption('auth', value, 'expected an array of { scheme, proof }')
-  return value.map((one: unknown) => {
+  const credentials = value.map((one: unknown) => {
     const bag = requireBag(one, 'an item of option auth')
     refuseUnknownKeys(bag, ['scheme', 'proof'], 'auth.')
     const { scheme, proof } = bag
@@ -151,12 +151,13 @@ export function authOption(value: unknown): readonly Credentials[] {
       throw badOption('auth.scheme', scheme, "expected a scheme, like 'digest'")
     }
     const bytes = credentialBytes(proof, defaultLimits.maxProofBytes)
-    if (scheme === 'digest') {
-      digestOf(bytes)
-      checkDigestProof(bytes)
-    }
+    if (scheme === 'digest') digestOf(bytes)
     return { scheme, proof: bytes }
   })
+  refuseWeakDigests(
+    credentials.flatMap(({ scheme, proof }) => (scheme === 'digest' ? [proof] : [])),
+  )
+  return credentials
 }
 
 function tlsOption(value: unknown): ConnectionOptions | undefined {
