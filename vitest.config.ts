@@ -92,9 +92,6 @@ const long = ['{packages/*/test,test}/**/*.long.test.ts', ...slow]
 /** Long tests that use no real clock. CI runs them beside its other steps. */
 const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
-/** Can exceed its bound (decision 0083). It has a project of its own, so that it hides no other failure. */
-const flood = ['test/system/direct-flood.long.test.ts']
-
 /**
  * The long tests that CI leaves to the groups `all-tests` and `all-scenarios`, to stay within its budget. Every folder keeps
  * at least one file for each commit, and a new file runs for each commit until it is listed here.
@@ -142,7 +139,7 @@ const deferred = [
   'test/simulated/formation/registry/{cautions,discovery,identity,log,waits}',
   'test/simulated/recipes/{contract,time-limits}',
   'test/simulated/simulation/command',
-  'test/system/{discovery-commands,salvage-command,text,too-old}',
+  'test/system/{direct-flood,discovery-commands,salvage-command,text,too-old}',
 ].map((name) => `${name}.long.test.ts`)
 /** CI sets this variable for each commit. */
 const leftOut = process.env['CONCLAVE_TEST_SAMPLE'] === 'true' ? deferred : []
@@ -188,10 +185,9 @@ export default defineConfig({
             },
             {
               extends: true,
-              test: { name: 'long', include: long, exclude: [...simulated, ...flood, ...leftOut] },
+              test: { name: 'long', include: long, exclude: [...simulated, ...leftOut] },
             },
             { extends: true, test: { name: 'simulated', include: simulated, exclude: leftOut } },
-            { extends: true, test: { name: 'flood', include: flood } },
             { extends: true, test: { name: 'postgres', include: postgres } },
             {
               extends: true,

@@ -1,6 +1,6 @@
 /** A flood of direct messages beside frozen processes. Reads /proc, so it needs Linux. */
 import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { maxBacklogBytes } from '../../packages/net/src/relay/limits.ts'
 import { sleep, until } from '../support/processes/waiting.ts'
 import {
@@ -15,12 +15,16 @@ import {
 const mib = 1024 * 1024
 /** What a process adds outside the relay: V8 lets 32 MiB of a listener's dead messages collect, and the heaps grow. */
 const runtimeBytes = (32 + 16) * mib
+/** As in a small container. Otherwise V8 enlarges the young generation of any busy process, by about 20 MiB. */
+const smallHeap = '--max-semi-space-size=2'
 
 function residentBytesOf({ pid }: Process): number {
   return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024
 }
 
 test('a minute of flood beside a frozen replica and client takes the memory of one backlog, and costs no leader and no lock', async () => {
+  vi.stubEnv('NODE_OPTIONS', smallHeap)
+  onTestFinished(() => void vi.unstubAllEnvs())
   const { replicas, ensemble } = await startReplicas(3)
   await until('all vote', async () => (await statusOf(replicas[0]!)).failuresTolerated === 1)
   const roles = (await Promise.all(replicas.map(statusOf))).map(({ role }) => role)
