@@ -11,7 +11,7 @@ import type { BindingRequest } from './binding-replica.ts'
 import { byTurns, callFor } from './by-turns.ts'
 import type { Calls } from './compare/recipes/callers.ts'
 import { routeCallsAt } from './compare/recipes/route-calls.ts'
-import { benchDirectory, environment, median } from './harness.ts'
+import { benchDirectory, chosenParts, environment, median } from './harness.ts'
 
 type Replica = Member<BindingRequest>
 /** Prepares a replica, and returns a turn. That resolves with the number of its calls. */
@@ -81,9 +81,7 @@ function describe(pairs: readonly number[][], unit: string): string {
 try {
   console.log(Object.values(environment()).join('; '))
   const program = await programOf('bench/binding-replica.ts', 'current')
-  for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-    const lines = parts[name]
-    if (lines === undefined) throw new Error(`no part ${name}; there are locks and routes`)
+  for (const lines of chosenParts(parts, positionals)) {
     for (const [title, line] of Object.entries(lines)) {
       const pairs: Awaited<ReturnType<typeof measure>>[] = []
       while (pairs.length < Number(values.pairs)) pairs.push(await measure(program, line))

@@ -1,11 +1,10 @@
 /**
  * `npm run bench -- direct [flags] [parts]`: direct channels beside logged ones and Redis, by turns in the same processes.
- * README.md lists the parts and their flags. Needs `redis-server`, and PostgreSQL for the part `wal`.
+ * README.md lists the parts and their flags. Needs `redis-server` and PostgreSQL.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Redis } from 'ioredis'
 import { startPostgres } from '../test/support/postgres/postgres-server.ts'
@@ -14,7 +13,7 @@ import { bundled } from '../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../test/support/processes/service-process.ts'
 import { sleep } from '../test/support/processes/waiting.ts'
 import type { Request, Settings, Way } from './direct-process.ts'
-import { median } from './harness.ts'
+import { chosenParts, median } from './harness.ts'
 
 type Process = ServiceProcess<Request>
 
@@ -71,8 +70,9 @@ async function compare(replicaCount: number): Promise<void> {
   await redis.ping().catch((cause: unknown) => {
     throw new Error('Redis does not start: install redis-server', { cause })
   })
-  const bucket = pathToFileURL(mkdtempSync(join(folder, 'bucket-'))).href
-  const replicas = await startReplicas(replicaCount, bucket, port)
+  const postgres = await startPostgres({ isDurable: true })
+  running.push({ kill: () => postgres.close() })
+  const replicas = await startReplicas(replicaCount, postgres.address, port)
   const [sender, ...receivers] = replicas
   const browser = await start({ role: 'browser' })
   for (const way of ways.filter((one) => one.startsWith('io-'))) {
@@ -162,10 +162,7 @@ async function wal(): Promise<void> {
 }
 
 try {
-  for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-    const part = parts[name]
-    if (part === undefined)
-      throw new Error(`${name} is no part: expected ${Object.keys(parts).join(', ')}`)
+  for (const part of chosenParts(parts, positionals)) {
     await part().finally(async () => {
       for (const one of running.splice(0).reverse()) await one.kill()
     })

@@ -121,3 +121,12 @@ export function benchArguments(): BenchOptions & {
   }
   return { seconds, runs, names: positionals, json: values.json }
 }
+
+/** Returns the parts that the command line names, or all. Throws before any has run if a name is unknown. */
+export function chosenParts<Part>(parts: Record<string, Part>, names: readonly string[]): Part[] {
+  if (names.length === 0) return Object.values(parts)
+  return names.map((name) => {
+    if (Object.hasOwn(parts, name)) return parts[name] as Part
+    throw new Error(`no part ${name}; there are ${Object.keys(parts).join(', ')}`)
+  })
+}

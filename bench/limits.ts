@@ -11,7 +11,7 @@ import { startShop } from '../test/system/acceptance/stores/flows/shop.ts'
 import { programOf, type Version } from '../test/system/acceptance/stores/flows/trial.ts'
 import { byTurns } from './by-turns.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
-import { benchDirectory, environment } from './harness.ts'
+import { benchDirectory, chosenParts, environment } from './harness.ts'
 import type { LimitsRequest } from './limits-replica.ts'
 
 type Replica = Member<LimitsRequest>
@@ -127,12 +127,9 @@ const parts: Record<string, () => Promise<void>> = {
   frozen,
 }
 try {
-  const unknown = positionals.find((name) => !Object.hasOwn(parts, name))
-  if (unknown !== undefined)
-    throw new Error(`no part ${unknown}; there are ${Object.keys(parts).join(', ')}`)
   console.log(Object.values(environment()).join('; '))
-  for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-    await parts[name]?.()
+  for (const part of chosenParts(parts, positionals)) {
+    await part()
     await endAll()
   }
 } finally {

@@ -12,7 +12,7 @@ import { startShop } from '../test/system/acceptance/stores/flows/shop.ts'
 import { programOf, type Version } from '../test/system/acceptance/stores/flows/trial.ts'
 import { byTurns } from './by-turns.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
-import { benchDirectory, environment } from './harness.ts'
+import { benchDirectory, chosenParts, environment } from './harness.ts'
 import type { CallsRequest, Work } from './calls-replica.ts'
 
 type Replica = Member<CallsRequest>
@@ -182,13 +182,10 @@ async function pauses(): Promise<void> {
 }
 
 const parts: Record<string, () => Promise<void>> = { few, many, routes, writes, pauses }
-const unknown = positionals.find((name) => !Object.hasOwn(parts, name))
-if (unknown !== undefined)
-  throw new Error(`no part ${unknown}; there are ${Object.keys(parts).join(', ')}`)
 try {
   console.log(Object.values(environment()).join('; '))
-  for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
-    await parts[name]?.()
+  for (const part of chosenParts(parts, positionals)) {
+    await part()
     await endAll()
   }
 } finally {

@@ -12,7 +12,7 @@ import { startShop, type Shop } from '../test/system/acceptance/stores/flows/sho
 import { failuresAt, programOf, shopOf } from '../test/system/acceptance/stores/flows/trial.ts'
 import { byTurns } from './by-turns.ts'
 import { startDurableRedis } from './compare/systems/redis.ts'
-import { benchDirectory, environment } from './harness.ts'
+import { benchDirectory, chosenParts, environment } from './harness.ts'
 import type { TimedRequest } from './sessions-replica.ts'
 
 const { values, positionals } = parseArgs({
@@ -129,13 +129,9 @@ async function memory(): Promise<void> {
 }
 
 const parts: Record<string, () => Promise<void>> = { flows, reads, saves, memory }
-const unknown = positionals.find((name) => !Object.hasOwn(parts, name))
-if (unknown !== undefined)
-  throw new Error(`no part ${unknown}; there are ${Object.keys(parts).join(', ')}`)
 try {
   console.log(Object.values(environment()).join('; '))
-  for (const name of positionals.length > 0 ? positionals : Object.keys(parts))
-    await parts[name]?.()
+  for (const part of chosenParts(parts, positionals)) await part()
 } finally {
   rmSync(benchDirectory(), { recursive: true, force: true, maxRetries: 5 })
 }

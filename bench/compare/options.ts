@@ -13,7 +13,7 @@ export interface CompareOptions extends LineOptions {
   readonly without: readonly string[]
   /** Whether the last release is measured, too. */
   readonly released: boolean
-  /** The number of processes of `share()` and of Redis' callers. */
+  /** The number of processes with callers. Two replicas of Conclave run on PostgreSQL, and three are listed members. */
   readonly replicas: 2 | 3
   /** Whether round trips and durable writes take as long as between three zones. */
   readonly zones: boolean
@@ -26,9 +26,6 @@ export interface CompareOptions extends LineOptions {
   /** Whether the chart and the table in docs/ are replaced. */
   readonly docs: boolean
 }
-
-/** What `--two` leaves out. */
-const alwaysThree = ['open()', 'zk://', 'model', 'PostgreSQL', 'etcd', 'ZooKeeper']
 
 /** Throws if the command line is wrong. */
 export function compareOptions(): CompareOptions {
@@ -79,11 +76,7 @@ export function compareOptions(): CompareOptions {
     throw new Error('--zones needs lines of the recipes, such as lock-1')
   }
   // Programs in Go do not call libc, so nothing would delay etcd.
-  const without = [
-    ...values.without,
-    ...(zones ? ['etcd'] : []),
-    ...(values.two ? alwaysThree : []),
-  ]
+  const without = [...values.without, ...(zones ? ['etcd'] : [])]
   const replicas = values.two ? 2 : 3
   return {
     names,

@@ -1,17 +1,15 @@
-/** The systems of the line `backlog`. Each has three worker processes, and makes every write durable. */
-import { existsSync } from 'node:fs'
+/** The systems of the line `backlog`. Each makes every write durable. */
 import { createRequire } from 'node:module'
 import { runMigrations } from 'bullmq'
-import type { OpenOptions } from 'conclave'
+import type { OpenOptions, ReplicaOptions } from 'conclave'
 import { Client } from 'pg'
 import { Ensemble } from '../../../test/support/processes/ensemble.ts'
 import type { Launch } from '../../../test/support/processes/service-process.ts'
-import { startPostgres } from '../../../test/support/postgres/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import { releasedLaunch, releasedName } from '../systems/last-release.ts'
+import { startDurablePostgres, startPair } from '../systems/pair.ts'
 import { startDurableRedis } from '../systems/redis.ts'
-import { MissingProgram } from '../systems/system.ts'
 import type { BacklogRequest } from './backlog-worker.ts'
 import type { Connection } from './bullmq-worker.ts'
 
@@ -23,6 +21,7 @@ export interface BacklogSystem {
 }
 
 type Endings = (() => Promise<unknown>)[]
+type Options = OpenOptions | ReplicaOptions
 
 const script = 'compare/backlog/conclave-worker.ts'
 const { version } = createRequire(import.meta.url)('bullmq/package.json') as { version: string }
@@ -31,60 +30,68 @@ async function startConclave(
   about: string,
   launch: Launch,
   endings: Endings,
+  count: number,
 ): Promise<BacklogSystem> {
-  const ensemble = await Ensemble.start<BacklogRequest<OpenOptions>>({
+  const joining = (options: Options): BacklogRequest<Options> => ({
+    type: 'connect',
+    options,
+  })
+  if (count === 2) return { about, workers: await startPair(launch, joining, endings) }
+  const ensemble = await Ensemble.start<BacklogRequest<Options>>({
     parent: benchDirectory(),
     launch: () => launch,
-    started: (member) => member.ask({ type: 'connect', options: member.options }),
+    started: (member) => member.ask(joining(member.options)),
   })
   endings.push(() => ensemble.end())
   return { about, workers: ensemble.members }
 }
 
-function startBullMq(options: Connection, endings: Endings): Promise<BacklogSystem['workers']> {
+function startBullMq(
+  options: Connection,
+  endings: Endings,
+  count: number,
+): Promise<BacklogSystem['workers']> {
   const start = async (): Promise<BacklogSystem['workers'][number]> => {
     const worker = await startScript<BacklogRequest<Connection>>('compare/backlog/bullmq-worker.ts')
     endings.push(() => worker.kill())
     await worker.ask({ type: 'connect', options })
     return worker
   }
-  return Promise.all(Array.from({ length: 3 }, start))
+  return Promise.all(Array.from({ length: count }, start))
 }
 
-async function startOnRedis(endings: Endings): Promise<BacklogSystem> {
-  const workers = await startBullMq(await startDurableRedis(endings), endings)
+async function startOnRedis(endings: Endings, count: number): Promise<BacklogSystem> {
+  const workers = await startBullMq(await startDurableRedis(endings), endings, count)
   return { about: `BullMQ ${version} on one Redis with appendfsync always`, workers }
 }
 
-async function startOnPostgres(endings: Endings): Promise<BacklogSystem> {
-  if (!existsSync('/usr/lib/postgresql'))
-    throw new MissingProgram("install Debian's package postgresql")
-  const server = await startPostgres({ isDurable: true })
-  endings.push(() => server.close())
+async function startOnPostgres(endings: Endings, count: number): Promise<BacklogSystem> {
+  const server = await startDurablePostgres(endings)
   const client = new Client(server.address)
   await client.connect()
   endings.push(() => client.end())
   await runMigrations(client)
   return {
     about: `BullMQ ${version} on one PostgreSQL with fsync`,
-    workers: await startBullMq(server.address, endings),
+    workers: await startBullMq(server.address, endings, count),
     // Autovacuum has not seen the new rows yet, and the planner would take the tables for empty.
     prepare: () => client.query('VACUUM ANALYZE'),
   }
 }
 
-/** By the name of the column. Each adds what must be ended to `endings`, and can throw `MissingProgram`. */
+/** By the name of the column. Each starts `count` workers, adds what must be ended to `endings`, and can throw `MissingProgram`. */
 export const backlogSystems: Readonly<
-  Record<string, (endings: Endings) => Promise<BacklogSystem>>
+  Record<string, (endings: Endings, count: number) => Promise<BacklogSystem>>
 > = {
-  Conclave: async (endings) =>
+  Conclave: async (endings, count) =>
     startConclave(
       `Conclave on Node.js ${process.versions.node}`,
       await benchLaunch(script),
       endings,
+      count,
     ),
-  [releasedName]: async (endings) =>
-    startConclave(`Conclave ${releasedName}`, await releasedLaunch(script), endings),
+  [releasedName]: async (endings, count) =>
+    startConclave(`Conclave ${releasedName}`, await releasedLaunch(script), endings, count),
   'BullMQ, Redis': startOnRedis,
   'BullMQ, PG': startOnPostgres,
 }

@@ -1,4 +1,4 @@
-/** The lines `backlog` and `backlog-kept`: how fast three processes run empty jobs that are all due. */
+/** The lines `backlog` and `backlog-kept`: how fast some processes run empty jobs that are all due. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CompareOptions } from '../options.ts'
 import { describeMachine } from '../report/machine.ts'
@@ -7,13 +7,14 @@ import { headOf, textOf } from '../report/table.ts'
 import { releasedName } from '../systems/last-release.ts'
 import { MissingProgram } from '../systems/system.ts'
 import { backlogSystems, type BacklogSystem } from './backlog-systems.ts'
+import { concurrency } from './backlog-worker.ts'
 
 const jobCount = 5_000
 const pollMs = 50
 
 export const backlogLines = [
-  { name: 'backlog', title: '5,000 due jobs, deleted when done, 3 × 10', isRemoving: true },
-  { name: 'backlog-kept', title: '5,000 due jobs, kept when done, 3 × 10', isRemoving: false },
+  { name: 'backlog', title: '5,000 due jobs, deleted when done', isRemoving: true },
+  { name: 'backlog-kept', title: '5,000 due jobs, kept when done', isRemoving: false },
 ] as const
 
 /** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
@@ -27,7 +28,7 @@ export async function compareBacklogs(
     for (const [name, start] of Object.entries(backlogSystems)) {
       if (options.without.includes(name) || (name === releasedName && !options.released)) continue
       try {
-        started.set(name, await start(endings))
+        started.set(name, await start(endings, options.replicas))
       } catch (error) {
         if (!(error instanceof MissingProgram)) throw error
         console.log(`without ${name}: ${error.message}`)
@@ -48,7 +49,12 @@ export async function compareBacklogs(
           rounds[column] = [...(rounds[column] ?? []), rate]
         }
       }
-      const row: Row = { title, unit: '/s', kind: 'result', rounds }
+      const row: Row = {
+        title: `${title}, ${options.replicas} × ${concurrency}`,
+        unit: '/s',
+        kind: 'result',
+        rounds,
+      }
       console.log(textOf(row, systems))
       rows.push(row)
       onLine({ environment, systems, rows })

@@ -1,10 +1,10 @@
 /** A service with an embedded peer, whose jobs are stored schedules with a date. */
-import { open, type OpenOptions } from 'conclave'
+import type { ReplicaOptions } from 'conclave'
 import { join, type PlanRun } from 'conclave/recipes'
 import { concurrency, serveBacklog } from './backlog-worker.ts'
 
-serveBacklog(async (options: OpenOptions) => {
-  const app = await join(await open(options), '/bench')
+serveBacklog(async (options: ReplicaOptions) => {
+  const app = await join(options, '/bench')
   return (name, isRemoving) => {
     let plans = app.schedules(name)
     return {

@@ -2,7 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { Redis } from 'ioredis'
+import type { Member } from '../../../test/support/processes/ensemble.ts'
 import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
 import { until } from '../../../test/support/processes/waiting.ts'
@@ -13,6 +15,7 @@ import { describeMachine } from '../report/machine.ts'
 import type { Comparison, Row } from '../report/rows.ts'
 import { headOf, textOf } from '../report/table.ts'
 import { releasedLaunch, releasedName } from '../systems/last-release.ts'
+import { startPair } from '../systems/pair.ts'
 import { MissingProgram, requireProgram } from '../systems/system.ts'
 import type { MapRequest } from './map-service.ts'
 import { writeRounds, type Shape } from './writes.ts'
@@ -43,16 +46,38 @@ interface Server {
 /** Starts a server. Resolves when it has loaded the directory. */
 type Start = (dir: string, onStarted: (pid: number) => void) => Promise<Server>
 
-function conclaveOf(launch: Launch): Start {
+function serverOf(process: ServiceProcess<MapRequest>): Server {
+  return {
+    process,
+    write: (shape) => process.ask({ type: 'write', shape }),
+    save: () => process.ask({ type: 'backup' }),
+  }
+}
+
+function standaloneOf(launch: Launch): Start {
   return async (dir, onStarted) => {
     const process = new ServiceProcess<MapRequest>(launch)
     onStarted(process.pid)
-    await process.ask({ type: 'open', dir })
-    return {
-      process,
-      write: (shape) => process.ask({ type: 'write', shape }),
-      save: () => process.ask({ type: 'backup' }),
-    }
+    await process.ask({ type: 'open', options: { dir, ensemble: 'standalone' } })
+    return serverOf(process)
+  }
+}
+
+/** Each directory stands for a pair. Its first replica is measured, and the other keeps running. */
+function replicaOf(launch: Launch, endings: (() => Promise<unknown>)[]): Start {
+  const replicas = new Map<string, Member<MapRequest>>()
+  return async (dir, onStarted) => {
+    const [replica] = replicas.has(dir)
+      ? [replicas.get(dir)]
+      : await startPair<MapRequest>(launch, (options) => ({ type: 'open', options }), endings)
+    if (replica === undefined) throw new Error('a pair has no replica')
+    replicas.set(dir, replica)
+    const restart = replica.isUp ? undefined : replica.start()
+    // The process exists after that, and has not loaded anything.
+    await setImmediate()
+    onStarted(replica.process.pid)
+    await restart
+    return serverOf(replica.process)
   }
 }
 
@@ -108,6 +133,9 @@ export async function compareMemory(
   onLine: (results: Comparison) => void,
 ): Promise<void> {
   const script = 'compare/memory/map-service.ts'
+  const endings: (() => Promise<unknown>)[] = []
+  const conclaveOf = (launch: Launch): Start =>
+    options.replicas === 2 ? replicaOf(launch, endings) : standaloneOf(launch)
   const starts = new Map([['Conclave', conclaveOf(await benchLaunch(script))]])
   if (options.released) starts.set(releasedName, conclaveOf(await releasedLaunch(script)))
   try {
@@ -124,7 +152,13 @@ export async function compareMemory(
   const rows: Row[] = []
   for (const line of memoryLines.filter(({ name }) => options.names.includes(name))) {
     const results = new Map<string, number[]>()
-    for (const [name, start] of starts) results.set(name, await measure(start, line))
+    for (const [name, start] of starts) {
+      try {
+        results.set(name, await measure(start, line))
+      } finally {
+        for (const end of endings.splice(0).reverse()) await end()
+      }
+    }
     for (const [at, figure] of figures.entries()) {
       const rounds = Object.fromEntries(
         [...results].map(([name, all]) => [name, all.slice(at, at + 1)]),

@@ -1,13 +1,14 @@
-/** A service with a standalone peer and one map, whose memory compare-memory.ts measures. */
+/** A service with one map, whose memory compare-memory.ts measures. */
 import { randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
+import type { ReplicaOptions } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { writeRounds, type Shape } from './writes.ts'
 
 export type MapRequest =
-  | { readonly type: 'open'; readonly dir: string }
+  | { readonly type: 'open'; readonly options: ReplicaOptions }
   | { readonly type: 'write'; readonly shape: Shape }
   | { readonly type: 'backup' }
 
@@ -17,7 +18,7 @@ let backup: () => AsyncIterable<unknown>
 answerRequests(async (request: MapRequest): Promise<void> => {
   switch (request.type) {
     case 'open': {
-      const joined = await join({ dir: request.dir, ensemble: 'standalone' }, '/shop')
+      const joined = await join(request.options, '/shop')
       app = joined
       backup = () => joined.peer.backup()
       return

@@ -21,6 +21,8 @@ import type { Turn } from '../load/requests.ts'
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
  * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
+ * - `map-get-many`: reads a random one of 100,000 keys
+ * - `cache-get`: reads the caller's own cached page of 50 KB
  * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
  * - `limit-keys`: asks a limit in front of every request, with 10,000 keys in turn
  * - `route-limited`, `route-plain`: requests a route of Fastify with that limit, and without one
@@ -52,6 +54,8 @@ export type Call =
   | 'publish'
   | 'publish-time'
   | 'map-get'
+  | 'map-get-many'
+  | 'cache-get'
   | 'map-set'
   | 'keyv-set'
   | 'keyv-get'
@@ -97,6 +101,7 @@ const withOwnName: readonly Call[] = [
   'set',
   'map-get',
   'map-set',
+  'cache-get',
   'keyv-set',
   'keyv-get',
   'keyv-get-local',
@@ -104,6 +109,9 @@ const withOwnName: readonly Call[] = [
   'session-get',
   'session-get-local',
 ]
+
+/** The value of `cache-get`. */
+export const page = 'x'.repeat(50_000)
 
 let nameCount = 0
 let delays = new Latencies()

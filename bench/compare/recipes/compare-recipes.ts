@@ -7,11 +7,16 @@ import { MissingProgram } from '../systems/system.ts'
 import { coldLine, recipeGroups, type RecipeLine } from './recipe-lines.ts'
 import { allRivals, type Rival } from './rivals.ts'
 
+/** The columns that `--two` leaves out. */
+const alwaysThree = ['open()', 'zk://', 'model', 'etcd', 'ZooKeeper']
+
 /** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
 export async function compareRecipes(
-  options: CompareOptions,
+  given: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
+  const without = [...given.without, ...(given.replicas === 2 ? alwaysThree : [])]
+  const options = { ...given, without }
   const endings: (() => Promise<unknown>)[] = []
   try {
     const started = []

@@ -1,5 +1,5 @@
-/** A service that calls the recipes of Conclave: with `share()`, with `open()`, or over `zk://`. */
-import { connect, open, share, type OpenOptions } from 'conclave'
+/** A service that calls the recipes of Conclave: as a replica, with `share()`, with `open()`, or over `zk://`. */
+import { connect, open, share, type OpenOptions, type ReplicaOptions } from 'conclave'
 import { KeyvConclave } from 'conclave/keyv'
 import { join, type App, type SessionSource } from 'conclave/recipes'
 import { fastifyRateLimitStore, fastifySessionStore } from 'conclave/stores'
@@ -8,18 +8,21 @@ import {
   answerCallers,
   machineMs,
   onSeen,
+  page,
   work,
   type CallersRequest,
   type Calls,
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
 import { limitCallsOf, rate } from './limit-calls.ts'
+import { manyKeysCallsOf } from './many-keys.ts'
 import { routeCallsOf } from './route-calls.ts'
 import { sessionReaderOf } from './session-calls.ts'
 
 export type ConclaveRequest =
   | CallersRequest
   | { readonly type: 'open' | 'share'; readonly options: OpenOptions }
+  | { readonly type: 'join'; readonly options: ReplicaOptions }
   | { readonly type: 'connect'; readonly port: number }
 
 const value = new Uint8Array(100)
@@ -27,16 +30,24 @@ let calls: Calls = {}
 
 answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
   if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
+  const path = `/${request.type}`
+  calls = await callsOf(await joinAs(request, path), path)
+  return 'ready'
+})
+
+async function joinAs(
+  request: Exclude<ConclaveRequest, CallersRequest>,
+  path: string,
+): Promise<App> {
+  if (request.type === 'join') return join(request.options, path)
   const source: SessionSource =
     request.type === 'connect'
       ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
       : await (request.type === 'open' ? open : share)(request.options)
-  calls = await callsOf(source, `/${request.type}`)
-  return 'ready'
-})
+  return join(source, path)
+}
 
-async function callsOf(source: SessionSource, path: string): Promise<Calls> {
-  const app = await join(source, path)
+async function callsOf(app: App, path: string): Promise<Calls> {
   const session = await app.session()
   const announced = await app.value('announced', { initial: 0 })
   void (async () => {
@@ -104,6 +115,12 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
   const generous = app.limiter('generous', { limit: 1_000_000, perMs: 60_000 })
   const strict = app.limiter('strict', { limit: 1, perMs: 3_600_000 })
   return {
+    ...manyKeysCallsOf(app.map('many')),
+    async 'cache-get'(name) {
+      // Not before the call, because `zk://` and the last release refuse a direct map.
+      const pages = app.map<string>('pages', { direct: true })
+      return (await pages.get(name)) ?? pages.set(name, page)
+    },
     publish: () => topic.publish(message),
     'publish-time': () => topic.publish(machineMs()),
     'map-get': (name) => map.get(name),
@@ -115,12 +132,11 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
 
 function webCallsOf(app: App): Calls {
   const limiter = app.limiter('requests', { ...rate, exact: false })
-  const confirmed = fastifySessionStore(app, 'sessions')
-  const sessions = fastifySessionStore(app, 'sessions', { read: 'local' })
+  const sessions = fastifySessionStore(app, 'sessions')
   return {
     ...limitCallsOf(async (key) => (await limiter.take(key)).isAllowed),
     ...routeCallsOf(() => ({ limits: { store: fastifyRateLimitStore(app, 'routes') }, sessions })),
-    'session-get': sessionReaderOf(confirmed),
-    'session-get-local': sessionReaderOf(sessions),
+    'session-get': sessionReaderOf(sessions),
+    'session-get-local': sessionReaderOf(fastifySessionStore(app, 'sessions', { read: 'local' })),
   }
 }

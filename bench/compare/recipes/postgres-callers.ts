@@ -1,4 +1,4 @@
-/** A service that takes advisory locks of PostgreSQL. Each lock keeps a connection of the pool until its release. */
+/** A service that takes advisory locks of PostgreSQL, and writes a table. Each lock keeps a connection of the pool until its release. */
 import { Pool } from 'pg'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { answerCallers, work, type CallersRequest, type Calls } from './callers.ts'
@@ -9,6 +9,8 @@ export type PostgresRequest =
 
 /** Three such pools fit into the default `max_connections` of 100. */
 const poolSize = 32
+const upsert = 'INSERT INTO map VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2'
+const message = 'x'.repeat(100)
 let calls: Calls = {}
 
 answerRequests((request: PostgresRequest): unknown => {
@@ -35,6 +37,7 @@ answerRequests((request: PostgresRequest): unknown => {
     'lock-reused': lock,
     'lock-contended': lock,
     'try-lock': locking('pg_try_advisory_lock'),
+    'map-set': (key) => pool.query({ name: 'upsert', text: upsert, values: [key, message] }),
   }
   return 'ready'
 })

@@ -159,6 +159,9 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
       [p50, p99],
     ),
   ],
+  [line('cache-get', 'cache, get 50 KB', 'cache-get', many)],
+  // Last, because its keys stay in memory.
+  [line('map-get-many', 'map, get among 100,000 keys', 'map-get-many', many)],
 ]
 
 /** The first locks of processes that have just started: one round, without a warm-up. */

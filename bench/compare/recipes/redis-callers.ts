@@ -6,12 +6,14 @@ import {
   answerCallers,
   machineMs,
   onSeen,
+  page,
   work,
   type CallersRequest,
   type Calls,
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
 import { countScript, limitCallsOf, rate } from './limit-calls.ts'
+import { manyKeysCallsOf } from './many-keys.ts'
 import { routeCallsOf } from './route-calls.ts'
 import { redisSessionStore } from './redis-sessions.ts'
 import { sessionReaderOf } from './session-calls.ts'
@@ -54,6 +56,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
     ...limitCallsOf(async (key) => ((await take(key)) as [number])[0] <= rate.limit),
     ...webCallsOf(redis),
+    ...manyKeysCallsOf(redis),
     'lock-new': (name) => lock(name),
     'lock-paced': (name) => lock(name),
     'lock-early': (name) => lock(name),
@@ -86,6 +89,8 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     'publish-time': announce,
     'map-get': (name) => redis.get(`map/${name}`),
     'map-set': (name) => redis.set(`map/${name}`, message),
+    'cache-get': async (name) =>
+      (await redis.get(`pages/${name}`)) ?? redis.set(`pages/${name}`, page),
     'limit-allowed': take,
     'limit-refused': take,
   }

@@ -1,13 +1,12 @@
 /** The systems whose recipes are compared, each with its servers and the processes of its callers. */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { mkdirSync, readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { javaCommand } from '../../../test/compat/programs.ts'
 import { modeOf } from '../../../test/support/processes/apache-zookeeper.ts'
 import { Ensemble, type Member } from '../../../test/support/processes/ensemble.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
-import { startPostgres } from '../../../test/support/postgres/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import { portsOf } from '../lines/contenders.ts'
@@ -15,7 +14,8 @@ import type { Turn } from '../load/requests.ts'
 import type { CompareOptions } from '../options.ts'
 import { findEtcd } from '../systems/etcd.ts'
 import { releasedLaunch, releasedName } from '../systems/last-release.ts'
-import { MissingProgram, requireProgram, type System } from '../systems/system.ts'
+import { startDurablePostgres, startPair } from '../systems/pair.ts'
+import { requireProgram, type System } from '../systems/system.ts'
 import { findZooKeeper } from '../systems/zookeeper.ts'
 import type { Call } from './callers.ts'
 import type { ConclaveRequest } from './conclave-callers.ts'
@@ -64,6 +64,8 @@ const realTime: readonly Call[] = [
   'publish',
   'publish-time',
   'map-get',
+  'map-get-many',
+  'cache-get',
   'map-set',
   'keyv-set',
   'keyv-get',
@@ -79,7 +81,7 @@ const realTime: readonly Call[] = [
   'session-get-local',
 ]
 
-/** Returns a rival with three processes of Node. `ordered` returns them with the leader's first. */
+/** Returns a rival with processes of Node. `ordered` returns them with the leader's first. */
 function nodeRival(
   name: string,
   ordered: () => Promise<readonly Callers[]>,
@@ -102,15 +104,13 @@ function nodeRival(
 
 const script = 'compare/recipes/conclave-callers.ts'
 
-/** Starts services with a peer each. Returns their members, with the leader first. */
+/** Starts three services with a peer each. Returns their members, with the leader first. */
 async function startServices(
   type: 'open' | 'share',
   launch: Launch,
   endings: (() => Promise<unknown>)[],
-  count = 3,
 ): Promise<() => Promise<readonly Member<ConclaveRequest>[]>> {
   const ensemble = await Ensemble.start<ConclaveRequest>({
-    count,
     parent: benchDirectory(),
     launch: () => launch,
     started: (member) =>
@@ -144,12 +144,18 @@ async function startWithGuests(
 const startConclave: StartRivals = async (endings, { released, without, replicas }) => {
   const launch = await benchLaunch(script)
   const old = released ? await releasedLaunch(script) : undefined
-  const rivals = [nodeRival('share()', await startServices('share', launch, endings, replicas))]
-  if (old !== undefined) {
-    rivals.push(
-      nodeRival(`${releasedName} share()`, await startServices('share', old, endings, replicas)),
+  const start = async (prefix: string, program: Launch): Promise<Rival> => {
+    if (replicas === 3)
+      return nodeRival(`${prefix}share()`, await startServices('share', program, endings))
+    const pair = await startPair<ConclaveRequest>(
+      program,
+      (options) => ({ type: 'join', options }),
+      endings,
     )
+    return nodeRival(`${prefix}Conclave`, () => Promise.resolve(pair))
   }
+  const rivals = [await start('', launch)]
+  if (old !== undefined) rivals.push(await start(`${releasedName} `, old))
   if (!without.includes('open()') || !without.includes('zk://')) {
     const { hosts, guests } = await startWithGuests(launch, endings)
     rivals.push(nodeRival('open()', hosts), nodeRival('zk://', guests))
@@ -197,7 +203,9 @@ const startRedis: StartRivals = async (endings, { replicas }) => {
     }
     return started
   }
-  const durable = await start(3, ['--appendonly', 'yes', '--appendfsync', 'always'])
+  const syncing = ['--appendonly', 'yes', '--appendfsync', 'always']
+  const durable = await start(3, syncing)
+  const synced = await start(1, syncing)
   const inMemory = await start(1, [])
   const { stdout } = await promisify(execFile)('redis-server', ['--version'])
   const redlock: readonly Call[] = [
@@ -210,28 +218,28 @@ const startRedis: StartRivals = async (endings, { replicas }) => {
     'lock-work-signal',
     'try-refused',
   ]
+  const all = [...redlock, ...sharedData, ...realTime]
   return {
     about: `Redis ${/v=(\S+)/.exec(stdout)?.[1] ?? ''} with Redlock 5`,
     rivals: [
       nodeRival('Redlock', () => Promise.resolve(durable), redlock),
-      nodeRival('Redis', () => Promise.resolve(inMemory), [...redlock, ...sharedData, ...realTime]),
+      nodeRival('Redis, synced', () => Promise.resolve(synced), all),
+      nodeRival('Redis', () => Promise.resolve(inMemory), all),
     ],
   }
 }
 
-const startPostgreSql: StartRivals = async (endings) => {
-  if (!existsSync('/usr/lib/postgresql'))
-    throw new MissingProgram("install Debian's package postgresql")
-  const server = await startPostgres()
-  endings.push(() => server.close())
+const startPostgreSql: StartRivals = async (endings, { replicas }) => {
+  const server = await startDurablePostgres(endings)
+  await server.query('CREATE TABLE map (key text PRIMARY KEY, value text NOT NULL)')
   const started: Callers[] = []
-  while (started.length < 3) {
+  while (started.length < replicas) {
     const callers = await startScript<PostgresRequest>('compare/recipes/postgres-callers.ts')
     endings.push(() => callers.kill())
     await callers.ask({ type: 'connect', address: server.address })
     started.push(callers)
   }
-  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), locks)]
+  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), [...locks, 'map-set'])]
   return { about: `PostgreSQL ${readdirSync('/usr/lib/postgresql').at(-1) ?? ''}`, rivals }
 }
 
