@@ -91,4 +91,17 @@ describe('Z14', () => {
     expect(() => new IllegalMessage().onStep(hangUp('Z5: page 1:2 follows 1:0'))).toThrow(/^Z5:/)
     expect(() => new IllegalMessage().onStep(hangUp('silent for too long'))).not.toThrow()
   })
+
+  test('allows an illegal message only on a link that its sender has dropped', () => {
+    const invariant = new IllegalMessage()
+    const hangUp = (from: number, to: number, reason: string) => () =>
+      invariant.onStep(
+        step(peer(from), view(), view(), [], [{ type: 'disconnect', peer: to, reason }]),
+      )
+    hangUp(2, 1, 'the leader has handed over')()
+
+    expect(hangUp(1, 2, 'Z14: a leader never sends requests')).not.toThrow()
+    invariant.onStep(step(peer(1), view(), view(), [{ type: 'link-up', peer: 2 }]))
+    expect(hangUp(1, 2, 'Z14: a leader never sends requests')).toThrow(/^Z14:/)
+  })
 })
