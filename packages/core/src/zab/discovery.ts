@@ -57,6 +57,11 @@ export class Discovery {
     return this.#hasQuorum
   }
 
+  /** True while a founding waits for the promises of all voters. */
+  get needsAllVoters(): boolean {
+    return this.#foundingId !== null && !this.#hasQuorum
+  }
+
   /**
    * Returns why a learner can never follow in this epoch, or `null`. Such a learner needs a higher
    * epoch.
@@ -75,8 +80,7 @@ export class Discovery {
    * directories, where a new directory is a new member (F2).
    */
   counts({ counts, acceptedLeader }: Learner['info']): boolean {
-    const founds = this.#foundingId !== null && !this.#hasQuorum
-    return counts && (acceptedLeader !== 0 || founds || this.#state.isBound)
+    return counts && (acceptedLeader !== 0 || this.needsAllVoters || this.#state.isBound)
   }
 
   /** Chooses the epoch once a quorum has sent its promises; at a founding, all voters. */

@@ -92,13 +92,13 @@ export class Heartbeat {
     if (learner.counts) this.#rounds.onConfirmation(learner.peer, pong.round)
   }
 
-  /** Returns why the leader must step down, or `null`. */
-  checkQuorum(established: boolean): string | null {
+  /** Returns why the leader must step down, or `null`. With `needsAllVoters`, it does even if it is a quorum alone. */
+  checkQuorum(established: boolean, needsAllVoters: boolean): string | null {
     const { id, nowMs, silence, quorum, voters } = this.#state
     const silentPeerMs = silence.ms
     const alive = countedIn(this.#learners.values(), 'acked', 'synced')
+    const hasAllVoters = voters.every((voter) => voter === id || this.#learners.has(voter))
     if (!established) {
-      const hasAllVoters = voters.every((voter) => voter === id || this.#learners.has(voter))
       for (const { peer, counts, stage, lastProgressMs } of this.#learners.values()) {
         // An ensemble's first epoch needs every voter's promise. Voters that have promised count as alive while they
         // wait.
@@ -106,7 +106,7 @@ export class Heartbeat {
         if (counts && (waits || nowMs - lastProgressMs <= silentPeerMs)) alive.push(peer)
       }
     }
-    if (quorum.includes([id, ...alive])) {
+    if (quorum.includes([id, ...alive]) && (hasAllVoters || !needsAllVoters)) {
       this.#quorumAliveMs = nowMs
       this.#progress += 1
       return null

@@ -161,7 +161,7 @@ export class Leading {
       if (reason !== null) this.#drop(learner.peer, reason)
     }
     const established = this.#phase === 'broadcast'
-    const lost = this.#heartbeat.checkQuorum(established)
+    const lost = this.#heartbeat.checkQuorum(established, this.#discovery.needsAllVoters)
     if (lost === null) this.#heartbeat.onTick(this.epoch, established)
     else this.#end(lost)
   }

@@ -57,6 +57,15 @@ describe('a founding election', () => {
     ensemble.start(1).ready()
   })
 
+  test('begins again if a voter crashes before it follows a leader that is a quorum alone', () => {
+    const ensemble = new TestEnsemble(3, { weights: { 3: 5 } }).start()
+    ensemble.settle(() => ensemble.peer(3).status.role === 'leader')
+    ensemble.crash(1, 2).run(3_000)
+    expect(ensemble.peer(3).status.reason).toMatch(/^founding: voters 1, 2 do not answer yet/)
+
+    ensemble.start(1, 2).ready()
+  })
+
   test('does not need observers, which join later', () => {
     const ensemble = new TestEnsemble(4, { observers: [4] })
 

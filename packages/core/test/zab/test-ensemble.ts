@@ -30,6 +30,8 @@ export interface EnsembleOptions {
   readonly limits?: Partial<Limits>
   readonly machine?: WordMachineOptions
   readonly observers?: readonly PeerId[]
+  /** By id. Default: 1. */
+  readonly weights?: Readonly<Record<PeerId, number>>
   /**
    * Number of peers that found the ensemble. Each of the others lists them and itself. Default:
    * all.
@@ -62,6 +64,7 @@ export class TestEnsemble implements PeerListener {
     const all: Member[] = ids.map((id) => ({
       id,
       role: observers.includes(id) ? 'observer' : 'voter',
+      ...(options.weights?.[id] !== undefined && { weight: options.weights[id] }),
     }))
     for (const id of ids) {
       const members = all.filter((one) => one.id <= founders || one.id === id)

@@ -173,7 +173,7 @@ export const memberMutants: readonly Mutant[] = [
       },
       {
         file: `${core}/zab/discovery.ts`,
-        from: 'return counts && (acceptedLeader !== 0 || founds || this.#state.isBound)',
+        from: 'return counts && (acceptedLeader !== 0 || this.needsAllVoters || this.#state.isBound)',
         to: 'return counts',
       },
     ],
