@@ -5,6 +5,8 @@ import { burstCalls } from './burst-calls.ts'
 
 export interface Burst {
   readonly ms: number
+  /** The CPU time of the process with its threads. Other programs on the machine change it least. */
+  readonly cpuMs: number
   /** The growth of the process's peak memory. */
   readonly mebibytes: number
   /** The number of calls that were rejected, by their codes. */
@@ -19,6 +21,7 @@ async function measure(): Promise<Burst> {
   if (call === undefined) throw new Error(`there is no call ${name}`)
   await call(app, 'first', 0)
   const [fromKib, fromMs] = [process.resourceUsage().maxRSS, performance.now()]
+  const fromCpu = process.cpuUsage()
   const refusals: Burst['refusals'] = {}
   const onRefused = ({ code }: { readonly code: string }): void => {
     refusals[code] = (refusals[code] ?? 0) + 1
@@ -28,7 +31,8 @@ async function measure(): Promise<Burst> {
   )
   await Promise.all(calls.map((one) => one.catch(onRefused)))
   const mebibytes = (process.resourceUsage().maxRSS - fromKib) / 1_024
-  return { ms: performance.now() - fromMs, mebibytes, refusals }
+  const { user, system } = process.cpuUsage(fromCpu)
+  return { ms: performance.now() - fromMs, cpuMs: (user + system) / 1_000, mebibytes, refusals }
 }
 
 void measure().then((burst) => process.stdout.write(JSON.stringify(burst), () => process.exit()))

@@ -20,6 +20,8 @@ const { values, positionals } = parseArgs({
 })
 const program = await programOf('bench/bursts-process.ts', 'current')
 
+const secondsOf = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`
+
 function cellOf(name: string, count: string, spread: string): string {
   const dir = mkdtempSync(join(benchDirectory(), 'burst-'))
   const timeout = 1_000 * Number(values.seconds)
@@ -31,9 +33,9 @@ function cellOf(name: string, count: string, spread: string): string {
   rmSync(dir, { recursive: true, force: true })
   if (error !== undefined) return `over ${values.seconds} s`
   if (stdout === '') return /.*Error.*|FATAL.*/.exec(stderr)?.[0] ?? 'it has crashed'
-  const { ms, mebibytes, refusals } = JSON.parse(stdout) as Burst
+  const { ms, cpuMs, mebibytes, refusals } = JSON.parse(stdout) as Burst
   const refused = Object.entries(refusals).map(([code, number]) => `, ${number} ${code}`)
-  return `${(ms / 1_000).toFixed(2)} s, ${mebibytes.toFixed(0)} MiB${refused.join('')}`
+  return `${secondsOf(ms)}, CPU ${secondsOf(cpuMs)}, ${mebibytes.toFixed(0)} MiB${refused.join('')}`
 }
 
 const columns = ['one', 'many'].flatMap((spread) =>

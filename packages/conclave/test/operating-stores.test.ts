@@ -5,6 +5,7 @@ import { join, overview, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { Registry } from 'prom-client'
 import { expect, test } from 'vitest'
+import { storeRows } from '../src/admin/dashboard/store-rows.ts'
 
 class Reader extends MetricReader {
   onShutdown = (): Promise<void> => Promise.resolve()
@@ -40,6 +41,17 @@ test('the overview has their sizes, and does not read the keys of a large map', 
   expect(found).toMatchObject({ locks: [{ name: 'invoice' }], jobs: [{ name: 'migration' }] })
   expect(found).toMatchObject({ isComplete: true, unreadable: [], zxid: 0 })
   expect(found.znodeCount).toBeLessThan(40)
+})
+
+test('the dashboard gives a count that can include expired keys as an upper bound', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await shop(group, 2)
+  await Promise.all(['a', 'b', 'c'].map((key) => app.map('carts').set(key, 1, { ttlMs: 1_000 })))
+  await group.advance(2_000)
+  const maps = (await app.stores()).filter(({ kind }) => kind === 'map')
+
+  expect(maps.map(({ expiringCount }) => expiringCount)).toEqual([3, 0])
+  expect(storeRows(maps).text.match(/(up to )?\d+ keys/g)).toEqual(['up to 3 keys', '2 keys'])
 })
 
 test('the sizes are metrics in prom-client and OpenTelemetry', async () => {

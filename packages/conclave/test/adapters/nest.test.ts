@@ -303,6 +303,20 @@ describe('@Once()', () => {
     await expect(startNest({ options, providers: [Reminders] })).rejects.toThrow('request-scoped')
   })
 
+  test('initialDelay beside options fails the start', async () => {
+    await using group = await ensemble({ peers: 1 })
+    class Reminders {
+      @Cron('0 3 * * *', { name: 'reminders', initialDelay: 5_000 })
+      @Once({})
+      send(): void {}
+    }
+    const options = { path: '/billing', source: group.peer(1) }
+
+    await expect(startNest({ options, providers: [Reminders] })).rejects.toThrow(
+      'initialDelay 5000',
+    )
+  })
+
   test('a job without a name fails the start', async () => {
     await using group = await ensemble({ peers: 1 })
     class Reports {

@@ -30,6 +30,7 @@ import {
 } from '../support/abort-signals.ts'
 import { attempt, resultOf, type Ending } from '../support/ownership/attempt.ts'
 import { lostError } from '../support/ownership/lost-error.ts'
+import type { Limit, Ticket } from '../support/calls/admission.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import type { Holder } from '../support/calls/long-waits.ts'
@@ -89,6 +90,13 @@ type Mode = 'wait' | 'try'
 
 interface CheckedRunCall extends CheckedHoldCall {
   readonly awaitRelease?: false
+}
+
+/** One call's wait for its locks. */
+interface Wait {
+  readonly mode: Mode
+  readonly deadline: Deadline
+  readonly ticket: Ticket
 }
 
 type CheckedAcquireCall = CheckedHoldCall & Pick<AcquireCall, 'ttlMs'>
@@ -187,11 +195,10 @@ export class AppLocks {
       ...target.requestIn(session),
       isHandle: true,
     })
+    this.#reconnecting.admission.refuseIfFull(what, mode === 'try')
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(
-        { ...target, requestIn },
-        this.#deadline(what, call, mode),
-        mode,
+      const held = await this.#admit(target, call, mode, (wait) =>
+        this.#take({ ...target, requestIn }, wait),
       )
       if (held !== undefined)
         this.#reconnecting.keepOwning(what, this.#superviseHandle(what, held, call))
@@ -202,7 +209,7 @@ export class AppLocks {
   /** Reads who has the lock. */
   async holder(name: string, options: ReadOptions | undefined): Promise<Contender | undefined> {
     const { what, requestIn } = this.named(name)
-    return this.#reconnecting.during(what, options, (signal) =>
+    return this.#reconnecting.pacedRead(what, options, (signal) =>
       inSession(this.#reconnecting, signal, async (session) => {
         const { queue } = requestIn(session)
         return (await queue.contenders(0, 1, { read: options?.read, signal }))[0]
@@ -214,7 +221,7 @@ export class AppLocks {
   async forceRelease(name: string, call: Call | undefined): Promise<readonly Contender[]> {
     const { what, requestIn } = this.named(name)
     // Do not retry in a new session: that could remove the next owner.
-    return this.#reconnecting.writing(what, call, async (signal) =>
+    return this.#reconnecting.pacedWrite(what, call, async (signal) =>
       requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal),
     )
   }
@@ -227,8 +234,9 @@ export class AppLocks {
   ): Promise<Ran<T> | undefined> {
     const { what } = target
     checkFunction(fn, what)
+    this.#reconnecting.admission.refuseIfFull(what, mode === 'try')
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
+      const held = await this.#admit(target, call, mode, (wait) => this.#take(target, wait))
       if (held === undefined) return undefined
       const ending = await this.#attempt(what, held.session, held.ending, call, () =>
         this.#ownWaits.hold(target, fn, held),
@@ -273,18 +281,20 @@ export class AppLocks {
     if (names.length === 0) {
       throw new CoordinationError('BAD_ARGUMENT', 'lock got an empty list: pass at least one name')
     }
-    for (const name of names) this.#pathOf('locks', name)
+    const [path = ''] = names.map((name) => this.#pathOf('locks', name))
     const what = `lock ${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''}`
     checkFunction(fn, what)
     // Look up the enclosing locks synchronously: after an `await`, the calling callback may have ended.
     const outer = new Map(isReentrant ? names.map((name) => [name, this.#reentry.find(name)]) : [])
+    this.#reconnecting.admission.refuseIfFull(what, mode === 'try')
     return this.#reconnecting.owning(what, async () => {
-      const deadline = this.#deadline(what, call, mode)
-      const locks = await takeAll(names, (name, lost) => {
-        const entry = outer.get(name)
-        if (entry?.isOver === false) return this.#reenter(entry, deadline)
-        return this.#take(this.named(name), deadline, mode, lost)
-      })
+      const locks = await this.#admit({ what, path }, call, mode, (wait) =>
+        takeAll(names, (name, lost) => {
+          const entry = outer.get(name)
+          if (entry?.isOver === false) return this.#reenter(entry, wait)
+          return this.#take(this.named(name), wait, lost)
+        }),
+      )
       if (locks === undefined) return undefined
       const signal = signalOfAll(locks)
       const all = [...locks.values()]
@@ -313,21 +323,55 @@ export class AppLocks {
     )
   }
 
+  /** Begins the call's deadline, and runs `take` when the app admits the call. */
+  #admit<T>(
+    { what, path }: Pick<LockTarget, 'what' | 'path'>,
+    call: Call,
+    mode: Mode,
+    take: (wait: Wait) => Promise<T>,
+  ): Promise<T> {
+    const { admission, clock, closing } = this.#reconnecting
+    const timeoutMs = call.timeoutMs ?? (mode === 'try' ? briefTimeoutMs : undefined)
+    const deadline = new Deadline({ signal: call.signal, timeoutMs }, clock, what, closing)
+    const limit: Limit = (wait) =>
+      deadline.during(wait).catch((error: unknown) => {
+        throw this.#explained(error, { what, path }, deadline)
+      })
+    return admission.run(limit, (ticket) => take({ mode, deadline, ticket }))
+  }
+
+  /** Adds the cause to the `TIMEOUT` of a call that was held back, or had no session. */
+  #explained(
+    error: unknown,
+    { what, path }: Pick<LockTarget, 'what' | 'path'>,
+    { timeoutMs }: Deadline,
+  ): unknown {
+    if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) return error
+    publishTimedOut(path)
+    return this.#reconnecting.silenceError({
+      what,
+      path,
+      timeoutMs,
+      clock: this.#reconnecting.clock,
+    })
+  }
+
   /**
    * Takes one lock. `lost` cancels the wait if the call loses a lock that it already holds. If the session ends, the
    * wait continues in the next one, at the end of the queue, unless the calling callback has owned in that session.
    */
   async #take(
     target: LockTarget,
-    deadline: Deadline,
-    mode: Mode,
+    { mode, deadline, ticket }: Wait,
     lost?: Abortable,
   ): Promise<Holding | undefined> {
     const reconnecting = this.#reconnecting
-    const { what, path, requestIn } = target
+    const { what, requestIn } = target
     let endQueued: (() => void) | undefined
-    const onQueued = (): void =>
-      void (endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs))
+    const onQueued = (): void => {
+      ticket.onQueued()
+      endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs)
+    }
     const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
     const binding = reconnecting.bindings.current()
     const taking = deadline.during((signal) => {
@@ -345,17 +389,15 @@ export class AppLocks {
       return held
     } catch (error) {
       endWait?.(false)
-      if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
-      // The call timed out while there was no session.
-      publishTimedOut(path)
-      throw reconnecting.silenceError({ ...turn, what, path, clock: reconnecting.clock })
+      throw this.#explained(error, target, deadline)
     } finally {
       endQueued?.()
     }
   }
 
   /** Re-enters a held lock, after earlier reentrant calls have left. */
-  async #reenter(entry: Entry, deadline: Deadline): Promise<Held> {
+  async #reenter(entry: Entry, { deadline, ticket }: Wait): Promise<Held> {
+    ticket.onQueued()
     const { clock, longWaits } = this.#reconnecting
     const { what, path } = this.named(entry.name)
     const { id = '' } = this.#options
@@ -439,13 +481,6 @@ export class AppLocks {
     const invocation = { name, kind, session, signal, stopping: either ?? closing, limits } as const
     const ended = attempt(calls, invocation, fn)
     return either === undefined ? ended : ended.finally(() => either.release())
-  }
-
-  #deadline(what: string, call: Call, mode: Mode): Deadline {
-    const { clock, closing } = this.#reconnecting
-    const limits =
-      mode === 'try' ? { signal: call.signal, timeoutMs: call.timeoutMs ?? briefTimeoutMs } : call
-    return new Deadline(limits, clock, what, closing)
   }
 
   #pathOf(kind: string, name: string): string {

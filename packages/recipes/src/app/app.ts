@@ -7,6 +7,7 @@ import { assert, childPath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
+import { topicNameOf } from '../channels/arguments.ts'
 import { Channels } from '../channels/channels.ts'
 import {
   DirectChannels,
@@ -385,7 +386,7 @@ export class App<Peer = any> implements AsyncDisposable {
   /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */
   async leader(name: string, options?: ReadOptions): Promise<Leader | undefined> {
     const path = this.#pathOf('leaders', name)
-    return this.#reconnecting.during(`leader ${name}`, options, (signal) =>
+    return this.#reconnecting.pacedRead(`leader ${name}`, options, (signal) =>
       inSession(this.#reconnecting, signal, (session) =>
         new Election(session, path, this.#queueOptions).leader({ read: options?.read, signal }),
       ),
@@ -425,7 +426,7 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns all processes that have joined and whose sessions live, the oldest first. */
   members(call?: Call): Promise<readonly Member[]> {
-    return this.#reconnecting.during('members()', call, async (signal) => {
+    return this.#reconnecting.pacedRead('members()', call, async (signal) => {
       // `join` does not wait for the registration, but the list must have this process.
       await orAborted(this.#registered, signal)
       return this.#group.members({ read: (call as ReadOptions | undefined)?.read, signal })
@@ -526,7 +527,7 @@ export class App<Peer = any> implements AsyncDisposable {
       return new DirectChannels(requireRelay(this.#findDirectRouter(), 'direct channels'), name)
     }
     this.#routers ??= new Routers(this.#reconnecting)
-    return new Channels(this.#routers, name, this.topic(`channels/${name}`, retentionIn(options)))
+    return new Channels(this.#routers, name, this.topic(topicNameOf(name), retentionIn(options)))
   }
 
   /**
@@ -573,7 +574,7 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Reads the sizes of all topics, maps and limiters of the members, and none of their contents. */
   stores(call?: Call): Promise<readonly StoreState[]> {
-    return this.#reconnecting.during('stores()', call, (signal) => {
+    return this.#reconnecting.pacedRead('stores()', call, (signal) => {
       const reading = inSession(this.#reconnecting, signal, async (session) => {
         const found = new FoundStores(session, { signal })
         await found.addGroup(this.path)

@@ -24,7 +24,7 @@ export async function runDurable<T>(
   checkCallOptions(call)
   const { clock } = reconnecting
   const deadline = new Deadline(call, clock, what)
-  return reconnecting.finishing(what, async (flushed) => {
+  const perform = async (flushed: AbortSignal): Promise<T> => {
     const opening = deadline.during((limits) => unsuspended(reconnecting, [limits, flushed]))
     const session = await opening.catch((error: unknown) => {
       if (codeOf(error) !== 'TIMEOUT') throw error
@@ -35,7 +35,14 @@ export async function runDurable<T>(
     const wait = new SaveWait(what, reconnecting)
     await deadline.during((limits) => wait.in(session, [limits, flushed]))
     return result
-  })
+  }
+  return reconnecting.finishing(what, (flushed) =>
+    reconnecting.durables.admit(what, flushed, ({ onQueued }) => {
+      // These calls are only limited. To hold one back would reorder its function's writes.
+      onQueued()
+      return perform(flushed)
+    }),
+  )
 }
 
 /**

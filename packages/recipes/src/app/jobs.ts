@@ -72,7 +72,7 @@ export async function runOnce<T>(
   checkFunction(fn, what)
   const call = checkOnceCall(given)
   const { clock, entropy } = reconnecting
-  const { calls: supervisor, closing, longWaits, grace } = reconnecting
+  const { calls: supervisor, closing, longWaits, grace, admission } = reconnecting
   // A wait for another process is tracked twice: for reports of long waits, and for the grace period of `close`.
   const beginWait: BeginWait = (name, find) => {
     const [endLongWait, endQueued] = [longWaits.begin(name, find), grace.beginWait(call.timeoutMs)]
@@ -88,9 +88,11 @@ export async function runOnce<T>(
     supervisor,
     closing,
     beginWait,
+    admission,
     caller: reconnecting.bindings.current(),
   }
   reconnecting.refuseOwning(what)
+  admission.refuseIfFull(what)
   const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
   reconnecting.keepOwning(what, ended)
   return withCaller(result).catch((error: unknown) => {
@@ -106,7 +108,7 @@ export function readOnce(
   options?: ReadOptions,
 ): Promise<OnceRecord | undefined> {
   const record = pathOf(path, 'once', key)
-  return reconnecting.during(`once ${key}`, options, async (signal) =>
+  return reconnecting.pacedRead(`once ${key}`, options, async (signal) =>
     new Once(await reconnecting.session(signal), record, { clock: reconnecting.clock }).record(
       options,
     ),
@@ -152,12 +154,12 @@ export function beginJob(
     call: ReadOptions | undefined,
     task: (session: Session, options: ReadOptions) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, call, async (signal) => {
+    reconnecting.pacedRead(what, call, async (signal) => {
       const remaining = remainingLimits(call, reconnecting.clock)
       return task(await reconnecting.session(signal), { read: call?.read, ...remaining() })
     })
   const operation = (method: Operation) => (call?: Call) =>
-    reconnecting.writing(what, call, async (signal) => {
+    reconnecting.pacedWrite(what, call, async (signal) => {
       const operated = operate(await reconnecting.session(signal), job, method, { signal })
       return orUnknown(`${method}() of ${what}`, operated, signal)
     })

@@ -3,7 +3,7 @@
  * in it. Also tracks all pending work, for shutdown.ts to drain. `App` builds its recipes on `eachSession`, `during`
  * and `owning`.
  */
-import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { messageOf, TransientMap } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
@@ -15,6 +15,7 @@ import {
 } from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
 import type { Invocation } from '../support/ownership/attempt.ts'
+import { Admission } from '../support/calls/admission.ts'
 import { Bindings, unbound } from '../support/calls/binding.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
@@ -72,6 +73,8 @@ export class ReconnectingSession {
   readonly drained = link()
   readonly interruptions = new CloseInterruptions(this.closing)
   readonly bindings = new Bindings()
+  readonly admission = new Admission('locks, barriers and other calls that write')
+  readonly durables = new Admission('calls of durable()')
   /** Callbacks that run right before `closing` aborts, so the writes that they begin are flushed. They never throw. */
   readonly beforeClosing = new Set<() => void>()
   /** Set when `drained` aborts, by direct channels that still send their last messages. It never rejects. */
@@ -81,6 +84,8 @@ export class ReconnectingSession {
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
+  /** Reads have their own, so that none is held back by calls that wait for more than it needs. */
+  readonly #reads = { local: new Admission('local reads'), latest: new Admission('reads') }
   /**
    * Writes that began before `closing` get `flushMs` to finish. This aborts at that *flush deadline*, and cancels them.
    */
@@ -235,6 +240,20 @@ export class ReconnectingSession {
   /** Like `during`, but a write that began before the shutdown may continue until the flush deadline. */
   readonly writing: Sessions['during'] = (name, call, task) =>
     this.#run(name, call, this.#flushed, this.bound(task), callKeys).catch(asWaitTimeout)
+
+  /** Like `during`, for a read that waits for nobody but the ensemble. A burst of them is paced and limited. */
+  pacedRead<T>(
+    name: string,
+    options: ReadOptions | undefined,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const reads = this.#reads[options?.read === 'local' ? 'local' : 'latest']
+    return this.during(name, options, (signal) => reads.admit(name, signal, () => task(signal)))
+  }
+
+  /** The same for `writing`. */
+  readonly pacedWrite: Sessions['during'] = (name, call, task) =>
+    this.writing(name, call, (signal) => this.admission.admit(name, signal, () => task(signal)))
 
   /** If an owner's callback is calling, returns a task whose signal also aborts when the owner's session ends. */
   bound<T>(task: (signal: AbortSignal) => Promise<T>): (signal: AbortSignal) => Promise<T> {

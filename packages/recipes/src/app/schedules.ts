@@ -107,10 +107,10 @@ export function beginSchedules<Data>(
   if (!isIdle) checkFunction(fn, what)
   const work = fn && beginRuns(member, { name, path }, fn as PlanFunction, options)
   const stop = async (): Promise<void> => work?.stop()
-  // Runs a read (`during`) or a write (`writing`). At shutdown a read is aborted, while a write gets time to finish.
+  // Runs a read or a write. At shutdown a read is aborted, while a write gets time to finish.
   const perform = <T>(
-    as: 'during' | 'writing',
-    call: Call | undefined,
+    as: 'pacedRead' | 'pacedWrite',
+    call: ReadOptions | undefined,
     task: (dependencies: Dependencies, signal: AbortSignal) => Promise<T>,
   ): Promise<T> =>
     reconnecting[as](what, call, (signal) =>
@@ -134,17 +134,17 @@ export function beginSchedules<Data>(
       })
       // A run that sets its own schedule again keeps its retries.
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
-      await perform('writing', call, (one, signal) =>
+      await perform('pacedWrite', call, (one, signal) =>
         setSchedule(one, znode, { ...timing, data: copy, exactData }, isOwn, signal),
       )
     },
     async delete(key, call) {
       const znode = schedulePath(path, key)
-      await perform('writing', call, (one, signal) => deleteSchedule(one, znode, signal))
+      await perform('pacedWrite', call, (one, signal) => deleteSchedule(one, znode, signal))
     },
     async get(key, read) {
       const znode = schedulePath(path, key)
-      return perform('during', read, ({ session }, signal) =>
+      return perform('pacedRead', read, ({ session }, signal) =>
         describeSchedule<Data>(session, znode, { read: read?.read, signal }),
       )
     },
@@ -152,8 +152,8 @@ export function beginSchedules<Data>(
       checkCallOptions(given, ['after', 'limit', 'read', ...callKeys])
       const { after, limit, read } = given
       return perform(
-        'during',
-        { signal: given.signal, timeoutMs: given.timeoutMs },
+        'pacedRead',
+        { signal: given.signal, timeoutMs: given.timeoutMs, read },
         ({ session }, signal) => listPlans<Data>(session, path, { after, limit, read, signal }),
       )
     },
@@ -171,7 +171,7 @@ function controlsOf(
     new PlanControl(await reconnecting.session(signal), path, key, { clock, entropy })
   // Do not retry in a new session: a repeated `runNow` could cause a second run.
   const operation = (method: Operation) => (key: string, call?: Call) =>
-    reconnecting.writing(what, call, async (signal) => {
+    reconnecting.pacedWrite(what, call, async (signal) => {
       const control = await controlOf(key, signal)
       return orUnknown(`${method}() of ${control.path}`, control[method]({ signal }), signal)
     })
@@ -180,7 +180,7 @@ function controlsOf(
     options: ReadOptions | undefined,
     task: (control: PlanControl, options: ReadOptions) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, options, async (signal) => {
+    reconnecting.pacedRead(what, options, async (signal) => {
       const control = await controlOf(key, signal)
       return orAborted(task(control, { signal, read: options?.read }), signal)
     })

@@ -8,7 +8,8 @@ import { Deadline } from '../support/calls/deadline.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/calls/sessions.ts'
-import { inTurn } from './turns.ts'
+import { noTicket, type Ticket } from '../support/calls/admission.ts'
+import { sharedGate } from '../support/gate.ts'
 import { Waiter } from './waiter.ts'
 
 /** One transaction releases all waiters, and must stay below Apache ZooKeeper's limit of 1 MiB. */
@@ -68,16 +69,13 @@ export class Barrier {
   async wait(call?: Call): Promise<void> {
     const name = `barrier ${this.#path}`
     checkCallOptions(call)
+    const { admission } = this.#sessions
+    admission?.refuseIfFull(name)
     const waiter = new Waiter(this.#path, this.#size, this.#context, this.#id)
     await this.#sessions.during(name, call, async (signal) => {
       try {
-        const barrier = { sessions: this.#sessions, path: this.#path, size: this.#size }
-        await inTurn(barrier, signal, () =>
-          inSession(this.#sessions, signal, async (session) => {
-            await waiter.wait(session, signal)
-            await caughtUp(session, signal, session.certain())
-          }),
-        )
+        const pass = (ticket: Ticket): Promise<void> => this.#pass(waiter, signal, ticket)
+        await (admission?.run((wait) => wait(signal), pass) ?? pass(noTicket))
       } catch (error) {
         const hasPassed = await this.#withdraw(waiter)
         if (hasPassed === true) return
@@ -91,6 +89,26 @@ export class Barrier {
         })
       }
     })
+  }
+
+  /**
+   * Lets only one group of a process's waiters in at a time. Each waiter lists all others, so a burst would cost its
+   * square. The rest lose nothing by waiting here, because that group is complete.
+   */
+  async #pass(waiter: Waiter, signal: AbortSignal, { onQueued }: Ticket): Promise<void> {
+    const key = `barrier ${String(this.#size)} ${this.#path}`
+    const group = sharedGate(this.#sessions, key, this.#size)
+    let leave = group.tryEnter(1)
+    if (leave === undefined) onQueued()
+    leave ??= await group.enter(1, signal)
+    try {
+      await inSession(this.#sessions, signal, async (session) => {
+        await waiter.wait(session, signal, onQueued)
+        await caughtUp(session, signal, session.certain())
+      })
+    } finally {
+      leave()
+    }
   }
 
   /** Returns whether the waiter has passed; `undefined` if the ensemble does not say so in time. */

@@ -64,15 +64,18 @@ export class Waiter {
     this.#id = this.#prefix + context.entropy.id()
   }
 
-  /** Resolves when the waiter has passed. If the session ends, rejects; call it again with the next session. */
-  async wait(session: Session, signal: AbortSignal): Promise<void> {
+  /**
+   * Resolves when the waiter has passed. If the session ends, rejects; call it again with the next session. `onQueued` is
+   * called when it has to wait for others.
+   */
+  async wait(session: Session, signal: AbortSignal, onQueued: () => void): Promise<void> {
     const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
     // First remove any znode that an earlier session or an unanswered create has left.
     while (!(await this.#leave(session, signal))) {
       try {
         if (this.#enteredIn === undefined && this.#prefix !== '')
           await this.#removeStaleWaiters(session, signal)
-        await this.#waitForRelease(session, await this.#enter(session, signal), signal)
+        await this.#waitForRelease(session, await this.#enter(session, signal), signal, onQueued)
         if (await this.#takeReceipt(session, signal)) return
       } catch (error) {
         await confirmEnding(error, signal, session.alive)
@@ -123,12 +126,20 @@ export class Waiter {
   }
 
   /** Releases any complete group, and then waits until the waiter's znode is deleted. */
-  async #waitForRelease(session: Session, name: string, signal: AbortSignal): Promise<void> {
+  async #waitForRelease(
+    session: Session,
+    name: string,
+    signal: AbortSignal,
+    onQueued: () => void,
+  ): Promise<void> {
     const path = childPath(this.#path, name)
     const watch = session.watch(path, { signal })
     try {
       await this.#releaseCompleteGroups(session, name, signal)
-      while ((await session.exists(path, { signal })) !== undefined) await watch.next()
+      while ((await session.exists(path, { signal })) !== undefined) {
+        onQueued()
+        await watch.next()
+      }
     } finally {
       await watch.return()
     }

@@ -1,4 +1,5 @@
 /** Checks the arguments that logged and direct channels share. `name` is for errors, such as `channels users`. */
+import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { showType } from '@conclave/core/internal'
 import {
@@ -9,9 +10,21 @@ import {
   isRecord,
   type Route,
 } from '@conclave/runtime'
+import { encodeName } from '../support/encoding/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { maxNameBytes } from '../topic/limits.ts'
 
 const listenerKeys = ['onGap', ...callKeys]
+
+/** Returns the name of the topic that logged channels share. Throws `BAD_ARGUMENT` if theirs is too long for it. */
+export function topicNameOf(name: string): string {
+  const prefix = 'channels/'
+  const bytesOf = (text: string): number => Buffer.byteLength(encodeName(text, 'the channels'))
+  const [bytes, maxBytes] = [bytesOf(name), maxNameBytes - bytesOf(prefix)]
+  if (bytes <= maxBytes) return prefix + name
+  const message = `the name of the channels has ${String(bytes)} bytes, and the limit is ${String(maxBytes)}; use a shorter one`
+  throw new CoordinationError('BAD_ARGUMENT', message)
+}
 
 export function checkChannel(name: string, channel: unknown): void {
   if (typeof channel !== 'string') throw badChannel(name, channel, 'a string')

@@ -58,7 +58,7 @@ export class LocalCounts implements Counts {
   readonly #agreement: Agreement | undefined
   readonly #loaded: Promise<unknown>
   /** `undefined` once this process has read the topic. */
-  #early: EarlyRefunds | undefined = new EarlyRefunds()
+  #early: EarlyRefunds | undefined
 
   /** `router` is `undefined` for an app without a relay. */
   constructor(
@@ -69,6 +69,7 @@ export class LocalCounts implements Counts {
   ) {
     this.#sessions = sessions
     this.#tallies = new Tallies(maxKeys)
+    this.#early = new EarlyRefunds(maxKeys)
     const listener: ExchangeListener = {
       hasDeltas: () => this.#tallies.hasDue,
       blankTallies: () => this.#tallies.blank(),

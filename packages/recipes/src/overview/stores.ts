@@ -16,6 +16,8 @@ export interface StoreState extends Place {
   readonly kind: 'topic' | 'map' | 'direct-map' | 'limiter'
   /** The number of keys, with those that have expired and are not swept yet; `undefined` for a topic. */
   readonly keyCount: number | undefined
+  /** How many of those keys have an expiry time, which may have passed; `undefined` for a topic. */
+  readonly expiringCount: number | undefined
   /** The size of its keys and values, or of its messages, as `maxBytes` counts it. For a direct map, that of its keys and ids. */
   readonly bytes: number
 }
@@ -104,7 +106,13 @@ export class FoundStores {
       const topic = await topicAt(this.#source, path, this.#call).catch(ignoreAbsence)
       if (topic === undefined) return
       this.znodeCount += topic.batchCount
-      this.#stores.set(path, { ...placeOf(path), kind, keyCount: undefined, bytes: topic.bytes })
+      this.#stores.set(path, {
+        ...placeOf(path),
+        kind,
+        keyCount: undefined,
+        expiringCount: undefined,
+        bytes: topic.bytes,
+      })
     } else if (kind !== undefined) {
       // The size of a map or limiter is a sharded counter: the sum of `writers` and its children.
       const { writers, keys } = new Layout(path)
@@ -113,9 +121,9 @@ export class FoundStores {
         this.#source.exists(keys, this.#call).catch(ignoreAbsence),
       ])
       if (receipts.length === 0 || buckets === undefined) return
-      const { keyCount, bytes } = sumOf(receipts.map(({ data }) => parseSize(data)))
-      this.znodeCount += buckets.numChildren + keyCount
-      this.#stores.set(path, { ...placeOf(path), kind, keyCount, bytes })
+      const size = sumOf(receipts.map(({ data }) => parseSize(data)))
+      this.znodeCount += buckets.numChildren + size.keyCount
+      this.#stores.set(path, { ...placeOf(path), kind, ...size })
     }
   }
 

@@ -103,6 +103,21 @@ describe('eight times the waiters are at most twelve times the work', () => {
       (apps, name, count) => times(count, (at) => apps[at % 2]!.semaphore(name, 3, () => 1)),
     ],
     [
+      'a once whose function fails',
+      ([app], name, count) =>
+        times(count, () => app!.once(name, () => Promise.reject(new Error('down'))).catch(() => 0)),
+    ],
+    [
+      'a once that skips, and whose function fails',
+      ([app], name, count) =>
+        times(count, () =>
+          app!
+            .once(name, () => Promise.reject(new Error('down')), { others: 'skip' })
+            .catch(() => 0),
+        ),
+    ],
+    ['barrier', ([app], name, count) => times(count, () => app!.barrier(name, 2))],
+    [
       'waiters that give up',
       async ([app, other], name, count) => {
         const held = await other!.acquire(name)

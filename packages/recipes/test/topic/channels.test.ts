@@ -18,6 +18,16 @@ async function heard(users: Channels, route: string | { prefix: string }): Promi
 
 const isReading = (app: App): boolean => app.health().works.some(({ name }) => name.includes(path))
 
+test('a name that is too long is refused with its own size and limit', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  await app.channels('n'.repeat(189)).publish('a', 1)
+
+  expect(() => app.channels('n'.repeat(190))).toThrow(
+    'the name of the channels has 190 bytes, and the limit is 189',
+  )
+})
+
 test('any string is a channel, and a listener gets only its channel or prefix', async () => {
   await using group = await ensemble({ peers: 1 })
   const users = (await memberOf(group)).app.channels('users')

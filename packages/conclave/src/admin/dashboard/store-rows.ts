@@ -18,15 +18,20 @@ export function storeRows(stores: readonly StoreState[]): Markup {
     </thead>
     <tbody>
       ${stores.map(
-        ({ path, name, group, kind, keyCount, bytes }) =>
+        ({ path, name, group, kind, keyCount, expiringCount = 0, bytes }) =>
           html`<tr>
             <td>${znodeLink(path, name)} <small>${group} · ${kind}</small></td>
             ${cell('Size', kind === 'direct-map' ? `${size(bytes)} without values` : size(bytes))}
-            ${cell('Keys', keyCount !== undefined && counted(keyCount, 'key'))}
+            ${cell('Keys', keyCount !== undefined && keys(keyCount, expiringCount))}
           </tr>`,
       )}
     </tbody>
   </table>`
+}
+
+/** Expired keys are counted until they are swept, and only reading all keys would tell how many they are. */
+function keys(count: number, expiringCount: number): string {
+  return `${expiringCount > 0 ? 'up to ' : ''}${counted(count, 'key')}`
 }
 
 function size(bytes: number): string {

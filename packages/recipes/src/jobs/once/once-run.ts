@@ -10,6 +10,9 @@
  *
  * A durable call waits for the bucket twice: between its claim and the function, and before it returns a result.
  *
+ * The calls of one session for a key that is not done stand in a line, and only the first watches and claims it. Otherwise each
+ * failure of the function would wake them all, and all would claim the next run.
+ *
  * The *record* is the znode with the state and result of the run. A *member* is any process that uses the same key.
  */
 import { CoordinationError, type Session } from '@conclave/core'
@@ -24,10 +27,12 @@ import {
 } from '../../support/abort-signals.ts'
 import { decodeJson, jsonFields } from '../../support/encoding/json-text.ts'
 import { attempt, type Ending } from '../../support/ownership/attempt.ts'
+import { noTicket, type Admission, type Ticket } from '../../support/calls/admission.ts'
 import type { Binding } from '../../support/calls/binding.ts'
 import { caughtUp } from '../../support/ownership/copies.ts'
 import { Deadline } from '../../support/calls/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
+import { sharedGate, type Gate, type Leave } from '../../support/gate.ts'
 import type { BeginWait, Holder } from '../../support/calls/long-waits.ts'
 import { lostError } from '../../support/ownership/lost-error.ts'
 import type { Owner } from '../../support/ownership/owner.ts'
@@ -49,6 +54,9 @@ const resultLimit = {
 }
 
 const idle: StoredRun = { state: 'idle' }
+
+/** The member that the calls of a line have last seen running the function. */
+const holders = new WeakMap<Gate, string | undefined>()
 
 /** How a call ends: with a result, or with the error of the function. */
 type Outcome<T> = { readonly value: T | undefined } | { readonly error: unknown }
@@ -79,6 +87,7 @@ export interface OnceContext {
   /** Has the same effect as the caller's signal. */
   readonly closing?: Abortable
   readonly beginWait?: BeginWait
+  readonly admission?: Admission
   /** Set if an owner's callback makes the call. It must not begin a run in a later session than its own. */
   readonly caller?: Binding | undefined
 }
@@ -91,6 +100,9 @@ export class OnceRun<T> {
   readonly #deadline: Deadline
   /** Aborts when the caller cancels, or the app closes. */
   readonly #cancelled: LinkedSignal
+  #ticket = noTicket
+  /** Set while this call is the first of its line. */
+  #leaveLine: Leave | undefined
   #unstored: Unstored<T> | undefined
   /** The member that ran the function when the record was read last. */
   #holder: string | undefined
@@ -124,9 +136,15 @@ export class OnceRun<T> {
     readonly result: Promise<T | undefined>
     readonly ended: Promise<void>
   } {
-    const { name, supervisor } = this.#context
+    const { name, supervisor, admission } = this.#context
     const outcome = new Promise<Outcome<T>>((resolve) => (this.#settleCaller = resolve))
-    const ended = this.#inSessions(sessions).then(this.#settleCaller, (error: unknown) => {
+    const perform = (ticket: Ticket): Promise<Outcome<T>> => {
+      this.#ticket = ticket
+      return this.#inSessions(sessions)
+    }
+    const performing =
+      admission?.run((wait) => this.#deadline.during(wait), perform) ?? perform(noTicket)
+    const ended = performing.then(this.#settleCaller, (error: unknown) => {
       if (this.#hasReturnedEarly) supervisor.onError(this.#unstoredError(messageOf(error)), name)
       this.#settleCaller({ error: this.#explained(error, sessions) })
       this.#unstored?.storing.release()
@@ -181,6 +199,7 @@ export class OnceRun<T> {
     this.#context.caller?.throwIfLost()
     const found = await this.#deadline.during((signal) => this.#begin(session, znode, signal))
     if (found === undefined) return undefined
+    this.#ticket.onServed()
     const { durable } = this.#call
     if (!('ownership' in found)) {
       if (durable && found !== leftToOther) await this.#saveRecord(session)
@@ -254,6 +273,8 @@ export class OnceRun<T> {
       return run === 'early' ? undefined : run
     } finally {
       either.release()
+      this.#leaveLine?.()
+      this.#leaveLine = undefined
     }
   }
 
@@ -280,6 +301,7 @@ export class OnceRun<T> {
     signal: LinkedSignal,
   ): Promise<RunReading | Outcome<T> | undefined> {
     const { name, path, beginWait } = this.#context
+    let line: Gate | undefined
     let changes: RunChanges | undefined
     let endWait: ReturnType<BeginWait> | undefined
     try {
@@ -287,14 +309,23 @@ export class OnceRun<T> {
         signal.throwIfAborted()
         const reading = await orAborted(znode.read({ signal: signal.signal }), signal)
         const decided = reading && this.#decide(reading)
-        if (decided !== 'wait') return decided
-        this.#holder = reading?.stored.by
+        if (decided !== undefined && decided !== 'wait' && !('version' in decided)) return decided
+        // Calls that skip have their own line, so that they never stand behind one that waits.
+        line ??= sharedGate(session, `once ${this.#call.others} ${path}`, 1)
+        this.#leaveLine ??= line.tryEnter(1)
+        if (decided === 'wait') holders.set(line, reading?.stored.by)
+        else if (this.#leaveLine !== undefined) return decided
+        this.#ticket.onQueued()
         endWait ??= beginWait?.(name, () => znode.read().then(holderOf))
+        if (this.#leaveLine === undefined) {
+          this.#leaveLine = await line.enter(1, signal)
+          continue
+        }
         changes ??= new RunChanges(session, path, signal.signal)
         await changes.next()
       }
     } finally {
-      if (!signal.aborted) this.#holder = undefined
+      this.#holder = signal.aborted && line ? holders.get(line) : undefined
       endWait?.(!signal.aborted)
       if (changes !== undefined) await changes.end()
     }

@@ -12,6 +12,7 @@ import type { CloseInterruptions } from './close-interruptions.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import type { Admission } from './admission.ts'
 import type { Bindings } from './binding.ts'
 import { asWaitTimeout, type StorageWitness } from './wait-timeout.ts'
 
@@ -24,6 +25,8 @@ export interface Sessions extends StorageWitness {
   readonly interruptions?: CloseInterruptions
   /** Set for an app. */
   readonly bindings?: Bindings
+  /** Set for an app. */
+  readonly admission?: Admission
   readonly clock: Clock
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */

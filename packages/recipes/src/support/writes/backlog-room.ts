@@ -11,28 +11,35 @@ const minRoomBytes = 8 * 1024 * 1024
 const garbageBytes = 64 * 1024 * 1024
 /** Measuring reads files, so it is repeated only when the backlog has changed by this much. */
 const stepBytes = 1024 * 1024
-/** A pending call takes about 2 KB besides its value. `minCount` are always allowed, and memory is measured after each `stepCount` more. */
-const calls = { minCount: 10_000, stepCount: 500 }
+
+/** `minCount` calls are always allowed, and memory is measured after each `stepCount` more. Each may still grow by `growthBytes`. */
+type CallCosts = Readonly<Record<'minCount' | 'stepCount' | 'growthBytes', number>>
+
+/** A pending write takes about 2 KB besides its value. */
+const pendingWrites = { minCount: 10_000, stepCount: 500, growthBytes: 0 }
 
 export class BacklogRoom {
   /** True from the first write that the leader has refused for lack of memory. Deletes do not shrink a process. */
   wasMemoryFull = false
   readonly #findContainer: typeof processMemory
+  readonly #calls: CallCosts
   #measured = { atBytes: 0, roomBytes: Infinity }
   #counted = { atCount: 0, hasRoom: true }
 
-  constructor(findContainer = processMemory) {
+  constructor(findContainer = processMemory, calls: CallCosts = pendingWrites) {
+    this.#calls = calls
     this.#findContainer = findContainer
   }
 
   /** Returns false if a backlog of `count` calls may not grow, however small their values are. */
   hasRoomAfter(count: number): boolean {
-    if (count < calls.minCount) {
+    const { minCount, stepCount, growthBytes } = this.#calls
+    if (count < minCount) {
       this.#counted.atCount = 0
       return true
     }
-    if (Math.abs(count - this.#counted.atCount) >= calls.stepCount)
-      this.#counted = { atCount: count, hasRoom: this.#spareBytes() > 0 }
+    if (Math.abs(count - this.#counted.atCount) >= stepCount)
+      this.#counted = { atCount: count, hasRoom: this.#spareBytes() > count * growthBytes }
     return this.#counted.hasRoom
   }
 
