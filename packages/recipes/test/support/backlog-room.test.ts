@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { BacklogRoom } from '../../src/support/writes/backlog-room.ts'
+import { BacklogRoom } from '../../src/support/calls/backlog-room.ts'
 
 const mib = 2 ** 20
 const fullContainer = () => () => ({ limitBytes: 256 * mib, usedBytes: 255 * mib })

@@ -8,7 +8,7 @@
 import { CoordinationError } from '@conclave/core'
 import type { Abortable } from '../abort-signals.ts'
 import { Gate, type Leave } from '../gate.ts'
-import { BacklogRoom } from '../writes/backlog-room.ts'
+import { BacklogRoom } from './backlog-room.ts'
 
 const maxStarting = 256
 /** A call that waits for a lock takes about 15 KB. */

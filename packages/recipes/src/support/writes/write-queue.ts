@@ -15,7 +15,7 @@ import {
   type PendingCall,
 } from '../calls/call-timeouts.ts'
 import { unbound } from '../calls/binding.ts'
-import { BacklogRoom } from './backlog-room.ts'
+import { BacklogRoom } from '../calls/backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
 

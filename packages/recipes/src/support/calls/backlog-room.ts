@@ -1,5 +1,5 @@
 /**
- * Keeps a burst of writes from filling a small container. Each queued write has a copy of its value, and sending it takes
+ * Keeps a burst of calls from filling a small container. Each queued write has a copy of its value, and sending it takes
  * more memory again. So once the data has filled the replicas' memory, a backlog may grow only while the container has
  * memory for both. Before that, the estimate would refuse bursts that fit (ADR 0060).
  */
