@@ -105,7 +105,7 @@ async function checkSearch(page: Page, screen: string): Promise<void> {
   for (const [query, path] of Object.entries(firstResults)) {
     await page.getByRole('button', { name: 'Search' }).click()
     await page.locator('#localsearch-input').fill(query)
-    const first = page.locator(`.results li:first-child a[href^="${path}"]`)
+    const first = page.locator(`.results li:first-child a.result[href^="${path}"]`)
     await first.waitFor()
     await checkLayout(page, `${screen} search ${query}`)
     await first.click()
