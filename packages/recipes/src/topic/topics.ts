@@ -7,6 +7,7 @@ import { link, orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
+import { Admission } from '../support/calls/admission.ts'
 import { Gate } from '../support/gate.ts'
 import { confirmEnding, retry } from '../support/writes/retry.ts'
 import { inSession, type Sessions } from '../support/calls/sessions.ts'
@@ -53,6 +54,7 @@ export class Topics {
     const shared = { ...dependencies, sweeper, writes: this.#writes }
     this.#queue = new WriteQueue(dependencies.sessions, {
       name: 'messages',
+      admission: new Admission('topics with messages'),
       writerOf: (topic) => new Publisher(topic, shared),
       limitMs: defaultTimeoutMs,
       maxBytes: maxBacklogBytes,

@@ -2,8 +2,8 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { isEnding } from '../support/error-codes.ts'
+import { Admission } from '../support/calls/admission.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
-import { Gate } from '../support/gate.ts'
 import { WriteQueue, type Lane } from '../support/writes/write-queue.ts'
 import { ExactWriter, WriterName, type TextChange } from './exact-writer.ts'
 
@@ -13,21 +13,18 @@ export type Additions = WriteQueue<number, number>
 /** The count after an addition, or why it is refused. */
 type Sum = number | CoordinationError
 
-/** How many counters are written at a time. One whose write is in flight takes far more memory than one that waits. */
-const maxWriting = 256
-
 /** Returns the queue for all counters of these sessions. */
 export function additionsIn(sessions: Sessions): Additions {
   const { clock, entropy } = sessions
   // Reuse one writer id, because a counter remembers only its last 64 writers.
   const name = new WriterName(entropy)
-  const writing = new Gate(maxWriting)
   return new WriteQueue(sessions, {
     name: 'additions to counters',
     limitMs: Infinity,
+    admission: new Admission('counters with additions'),
     writerOf(path) {
       const writer = new ExactWriter(path, clock, entropy, name)
-      return { write: (...batch) => writing.pass(1, () => addAll(writer, ...batch)) }
+      return { write: (...batch) => addAll(writer, ...batch) }
     },
   })
 }

@@ -126,6 +126,17 @@ test.each<[string, (app: App) => Promise<unknown>]>([
   await burst
 })
 
+test('additions to 10,000 counters refuse one more counter, but no more additions', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const stopping = new AbortController()
+  flood(app, 10_000, (name) => app.counter(name).add(1, { signal: stopping.signal }))
+  const outcomes = Promise.allSettled([app.counter('new').add(), app.counter('9999').add()])
+  stopping.abort()
+
+  expect(await outcomes).toMatchObject([{ reason: busy }, { value: 1 }])
+})
+
 test('a call of once that times out in the line names the member that runs it now', async () => {
   await using group = await ensemble({ peers: 1 })
   const first = (await memberOf(group, { id: 'first' })).app

@@ -15,8 +15,8 @@ const maxStarting = 256
 const maxPending = 10_000
 /** A try behind more calls would use up its default timeout. */
 const maxAheadOfTry = 3_000
-/** A call that is held back can still grow by `growthBytes`. */
-const pendingCalls = { minCount: 2_000, stepCount: 250, growthBytes: 12_000 }
+/** A call that is held back can still grow the process by `growthBytes`, its garbage included. */
+const pendingCalls = { minCount: 2_000, stepCount: 250, growthBytes: 30_000 }
 
 /** What an admitted call reports. Both functions are idempotent. */
 export interface Ticket {

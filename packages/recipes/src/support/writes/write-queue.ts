@@ -15,6 +15,7 @@ import {
   type PendingCall,
 } from '../calls/call-timeouts.ts'
 import { unbound } from '../calls/binding.ts'
+import type { Admission } from '../calls/admission.ts'
 import { BacklogRoom } from '../calls/backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
@@ -55,6 +56,8 @@ export interface WriteQueueOptions<Writer> extends CallTimeoutOptions {
   /** Beyond these limits, calls are rejected with `BUSY`. */
   readonly maxCount?: number
   readonly maxBytes?: number
+  /** Paces and limits the busy lanes, if each call can have its own. A lane takes far more memory than a call. */
+  readonly admission?: Admission
 }
 
 /** Idle lanes are only a cache that saves reads. They are dropped each time this many lanes have been added. */
@@ -108,6 +111,7 @@ export class WriteQueue<
     }
     if (count > 0 && !this.#room.hasRoomAfter(this.#count))
       throw this.#busyError(path, what, "that many, because the container's memory is low")
+    if (this.#lanes.get(path)?.isBusy !== true) this.#options.admission?.refuseIfFull(what)
     const lane = this.lane(path)
     this.#count += count
     this.#bytes += bytes
@@ -162,6 +166,7 @@ export class WriteQueue<
       this.#sessions,
       this.timeouts,
       this.#room,
+      this.#options.admission,
     )
     this.#lanes.set(path, lane)
     return lane
@@ -181,6 +186,7 @@ export class Lane<
   readonly #sessions: Sessions
   readonly #timeouts: CallTimeouts
   readonly #room: BacklogRoom
+  readonly #admission: Admission | undefined
   #writes: QueuedWrite<Item, Result>[] = []
   /** How many of `#writes` are settled. */
   #settledCount = 0
@@ -195,12 +201,14 @@ export class Lane<
     sessions: Sessions,
     timeouts: CallTimeouts,
     room: BacklogRoom,
+    admission: Admission | undefined,
   ) {
     this.path = path
     this.writer = writer
     this.#sessions = sessions
     this.#timeouts = timeouts
     this.#room = room
+    this.#admission = admission
   }
 
   /** The calls that are not settled, oldest first. Read it again after each wait. */
@@ -248,11 +256,12 @@ export class Lane<
     const { clock, entropy, drained } = sessions
     const step = (session: Session): Promise<void> =>
       retry({ session, clock, entropy }, () => this.#step(session, drained.signal))
+    const write = (): Promise<void> => inSession(sessions, drained, step)
     this.isBusy = true
     do {
       this.#wokenCount = 0
       try {
-        await inSession(sessions, drained, step)
+        await (this.#admission?.run((wait) => wait(drained), write) ?? write())
       } catch (error) {
         for (const { call } of this.waiting) call.fail(error)
         this.#sent = undefined
