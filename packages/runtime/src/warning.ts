@@ -5,9 +5,13 @@
 import { emitWarning } from 'node:process'
 import { onOneLine } from '@conclave/core/internal'
 
-/** `code` must have a heading in docs/warnings.md. */
-export function warn(code: string, message: string): void {
-  emitWarning(onOneLine(message), { type: 'ConclaveWarning', code, detail: linkTo(code) })
+/** `code` must have a heading in docs/warnings.md. The message takes one line, and so does each of a stack's `frames`. */
+export function warn(code: string, message: string, frames: readonly string[] = []): void {
+  emitWarning([message, ...frames].map(onOneLine).join('\n'), {
+    type: 'ConclaveWarning',
+    code,
+    detail: linkTo(code),
+  })
 }
 
 /** `warn` for `conclave/testing`, whose warnings have a name of their own. */

@@ -22,8 +22,12 @@ export function asNotice<E extends Error>(error: E): E {
 export function warnOfError(error: unknown, work: string): void {
   if (minorErrors.has(error as object)) return
   const stack = notices.has(error as object) ? undefined : textPropertyOf(error, 'stack')
-  const text = stack ?? messageOf(error)
-  warn('CONCLAVE_WORK_FAILED', `${work} failed: ${text}`)
+  const message = messageOf(error)
+  const text = stack ?? message
+  // The message can have a user's text, which must not pass for a frame.
+  const messageEnd = text.includes(message) ? text.indexOf(message) + message.length : 0
+  const [rest = '', ...frames] = text.slice(messageEnd).split(/\n(?= +at )/)
+  warn('CONCLAVE_WORK_FAILED', `${work} failed: ${text.slice(0, messageEnd)}${rest}`, frames)
 }
 
 /**

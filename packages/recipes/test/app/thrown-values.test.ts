@@ -72,6 +72,23 @@ test('the default onError names the work, even if its error cannot be read', asy
   expect(warnings).toContain('lead a failed: a value that cannot be shown as text')
 })
 
+test('the default onError has one line for the message, and one for each frame of its stack', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group, { onError: undefined })
+  const warnings: string[] = []
+  const note = ({ message }: Error): unknown => warnings.push(message)
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  app.lead('a', () => {
+    throw new Error('no user ada\n    at login')
+  })
+  await group.advance(400)
+
+  const [first, ...frames] = warnings.find((one) => one.includes('ada'))?.split('\n') ?? []
+  expect(first).toBe('lead a failed: Error: no user ada\\n    at login')
+  expect(frames[0]).toMatch(/^ +at .*thrown-values\.test\.ts/)
+})
+
 test('the default onError reports the times that a job has missed in one line', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group, { onError: undefined })
