@@ -7,7 +7,7 @@ import { AzureObjectStore } from './clouds/azure-object-store.ts'
 import { GoogleObjectStore } from './clouds/google-object-store.ts'
 import { S3ObjectStore } from './clouds/s3-object-store.ts'
 import { PostgresObjectStore } from './postgres/postgres-object-store.ts'
-import { briefBytes, TimedObjectStore } from './timed-object-store.ts'
+import { TimedObjectStore } from './timed-object-store.ts'
 
 /** Makes no request yet. Throws `BAD_OPTION` if an SDK or a driver is needed and missing. End with `place.close()`. */
 export function openArchive({ place }: ArchiveLocation, wakeMs?: number): Archive {
@@ -27,6 +27,6 @@ function openObjectStore(place: ArchivePlace): ObjectStore {
     case 'az':
       return new AzureObjectStore(place)
     case 'postgres':
-      return new PostgresObjectStore(place, briefBytes)
+      return new PostgresObjectStore(place)
   }
 }

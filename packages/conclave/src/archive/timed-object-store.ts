@@ -4,19 +4,15 @@
  */
 import { messageOf } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import {
-  entriesFolder,
-  TransientError,
-  type ObjectStore,
-  type StoredObject,
-} from '@conclave/storage'
+import { TransientError, type ObjectStore, type StoredObject } from '@conclave/storage'
+import { kindOf, type RequestKind } from './request-kinds.ts'
 
-/** A renewal of the head that hangs must leave time for others within the hold. */
-const briefMs = 5_000
-/** For objects of up to a few MiB, and for long lists. */
-const transferMs = 60_000
-/** An object up to this size has the brief limit. */
-export const briefBytes = 64 * 1024
+const limitsMs: Readonly<Record<RequestKind, number>> = {
+  /** A renewal of the head that hangs must leave time for others within the hold. */
+  brief: 5_000,
+  /** For objects of up to a few MiB, and for long lists. */
+  bulk: 60_000,
+}
 /** R2 and Google allow one write a second to a key. */
 const retryMs = 1_100
 const maxAttempts = 4
@@ -56,57 +52,60 @@ export class TimedObjectStore implements ObjectStore {
     const checkRights = place.checkRights?.bind(place)
     const count = place.count?.bind(place)
     const deleteBelow = place.deleteBelow?.bind(place)
-    if (getAll) this.getAll = (keys) => this.#download(transferMs, (signal) => getAll(keys, signal))
-    if (putAll) this.putAll = (all) => this.#within(transferMs, (signal) => putAll(all, signal))
+    if (getAll)
+      this.getAll = (keys) => this.#download(kindOf.getAll, (signal) => getAll(keys, signal))
+    if (putAll) this.putAll = (all) => this.#within(kindOf.putAll, (signal) => putAll(all, signal))
     if (putFenced)
       this.putFenced = (key, bytes, version) =>
-        this.#within(limitFor(bytes), (signal) => putFenced(key, bytes, version, signal))
+        this.#within(kindOf.put(bytes), (signal) => putFenced(key, bytes, version, signal))
     if (listFrom)
       this.listFrom = (folder, from) =>
-        this.#within(briefMs, (signal) => listFrom(folder, from, signal))
+        this.#within(kindOf.listFrom, (signal) => listFrom(folder, from, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
-        this.#within(transferMs, (signal) => supplant(key, bytes, version, keptAs, signal))
-    if (checkRights) this.checkRights = () => this.#within(briefMs, checkRights)
+        this.#within(kindOf.supplant, (signal) => supplant(key, bytes, version, keptAs, signal))
+    if (checkRights) this.checkRights = () => this.#within(kindOf.checkRights, checkRights)
     if (count)
-      this.count = (from, to) => this.#within(transferMs, (signal) => count(from, to, signal))
+      this.count = (from, to) => this.#within(kindOf.count, (signal) => count(from, to, signal))
     if (deleteBelow)
       this.deleteBelow = (folder) =>
-        this.#within(transferMs, (signal) => deleteBelow(folder, signal))
+        this.#within(kindOf.deleteBelow, (signal) => deleteBelow(folder, signal))
   }
 
   get(key: string): Promise<Uint8Array | null> {
-    const ms = key.startsWith(entriesFolder) ? briefMs : transferMs
-    return this.#download(ms, (signal) => this.#place.get(key, signal))
+    return this.#download(kindOf.get(key), (signal) => this.#place.get(key, signal))
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#within(limitFor(bytes), (signal) => this.#place.put(key, bytes, signal))
+    return this.#within(kindOf.put(bytes), (signal) => this.#place.put(key, bytes, signal))
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
-    return this.#within(briefMs, (signal) => this.#place.getVersioned(key, signal))
+    return this.#within(kindOf.getVersioned, (signal) => this.#place.getVersioned(key, signal))
   }
 
   swap(key: string, bytes: Uint8Array, version: string | null): Promise<string | null> {
-    return this.#within(briefMs, (signal) => this.#place.swap(key, bytes, version, signal))
+    return this.#within(kindOf.swap, (signal) => this.#place.swap(key, bytes, version, signal))
   }
 
   list(folder: string, maxCount?: number): Promise<StoredObject[]> {
-    const ms = maxCount === undefined ? transferMs : briefMs
-    return this.#within(ms, (signal) => this.#place.list(folder, maxCount, signal))
+    return this.#within(kindOf.list(maxCount), (signal) =>
+      this.#place.list(folder, maxCount, signal),
+    )
   }
 
   folders(folder: string): Promise<string[]> {
-    return this.#within(transferMs, (signal) => this.#place.folders(folder, signal))
+    return this.#within(kindOf.folders, (signal) => this.#place.folders(folder, signal))
   }
 
   delete(key: string): Promise<void> {
-    return this.#within(briefMs, (signal) => this.#place.delete(key, signal))
+    return this.#within(kindOf.delete, (signal) => this.#place.delete(key, signal))
   }
 
   async deleteFolder(folder: string): Promise<void> {
-    await this.#within(briefMs, async (signal) => this.#place.deleteFolder?.(folder, signal))
+    await this.#within(kindOf.deleteFolder, async (signal) =>
+      this.#place.deleteFolder?.(folder, signal),
+    )
   }
 
   close(): void {
@@ -115,8 +114,8 @@ export class TimedObjectStore implements ObjectStore {
     this.#place.close()
   }
 
-  #download<T>(ms: number, request: Request<T>): Promise<T> {
-    const download = (): Promise<T> => this.#within(ms, request, () => true)
+  #download<T>(kind: RequestKind, request: Request<T>): Promise<T> {
+    const download = (): Promise<T> => this.#within(kind, request, () => true)
     // A connection that has stalled uses up the whole limit.
     return download().catch((error: unknown) => {
       if (error instanceof Unanswered) return download()
@@ -126,13 +125,13 @@ export class TimedObjectStore implements ObjectStore {
 
   /** Rejects at the limit even if the request ignores its signal, as a lookup of credentials or a file system does. */
   #within<T>(
-    usualMs: number,
+    kind: RequestKind,
     request: Request<T>,
     isTransient = (error: unknown): boolean => error instanceof TransientError,
   ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {
-      const ms = Math.max(usualMs, this.#wakeMs)
+      const ms = Math.max(limitsMs[kind], this.#wakeMs)
       const cancelling = new AbortController()
       const fail = (error: Error): void => {
         release()
@@ -170,10 +169,6 @@ export class TimedObjectStore implements ObjectStore {
       attempt(1)
     })
   }
-}
-
-function limitFor({ length }: Uint8Array): number {
-  return length > briefBytes ? transferMs : briefMs
 }
 
 function closedError(): Error {

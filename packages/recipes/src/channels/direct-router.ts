@@ -7,8 +7,8 @@
 import { Buffer } from 'node:buffer'
 import { CoordinationError, type Call } from '@conclave/core'
 import { routeName, Routes, type Route } from '@conclave/runtime'
-import { after, link, listen, type LinkedSignal } from '../support/abort-signals.ts'
-import { PendingCall } from '../support/calls/call-timeouts.ts'
+import { link, listen, type LinkedSignal } from '../support/abort-signals.ts'
+import { CallTimeouts, type PendingCall } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { withNote } from '../support/clock.ts'
 import { unpackValue } from '../support/encoding/message-pack.ts'
@@ -45,6 +45,7 @@ export class DirectRouter {
   readonly #host: DirectRouterHost
   readonly #line: RelayLine
   readonly #budget: BacklogBudget
+  readonly #timeouts: CallTimeouts
   readonly #routes = new Routes<Listener>()
   /** The admitted listeners, with the names of their channels. */
   readonly #listeners = new Map<Listener, string>()
@@ -66,6 +67,10 @@ export class DirectRouter {
       const message = `a slow listener of ${name} has lost messages: more than ${maxQueuedBytes} bytes waited for the listeners of this app; make it faster`
       host.onError(new CoordinationError('LIMIT_EXCEEDED', message), name)
     }, maxQueuedBytes)
+    this.#timeouts = new CallTimeouts(host, {
+      limitMs: defaultTimeoutMs,
+      giveUp: (call, ms) => call.fail(this.#timeoutError(ms)),
+    })
     this.#line = relay.open({
       onOpened: () => this.#onOpened(),
       onClosed: () => this.#onGap('disconnected'),
@@ -95,7 +100,8 @@ export class DirectRouter {
 
     const size = line.isOpen ? 0 : bytes.length + waitingCallBytes
     const message = line.isOpen ? bytes : Buffer.from(bytes)
-    const call = this.#begin<undefined>(`publish to ${name}`, options, defaultTimeoutMs)
+    const call = this.#begin<undefined>(`publish to ${name}`, options)
+    if (call.isSettled) return call.promise
     this.#waitingBytes += size
     call.over.onRelease(() => (this.#waitingBytes -= size))
     return this.#run(call, () => {
@@ -111,7 +117,7 @@ export class DirectRouter {
   }
 
   count(name: string, key: string, options: Call | undefined): Promise<number> {
-    const call = this.#begin<number>(`subscriberCount of ${name}`, options, defaultTimeoutMs)
+    const call = this.#begin<number>(`subscriberCount of ${name}`, options)
     return this.#run(call, () => this.#line.count(key, (count) => call.resolve(count)))
   }
 
@@ -122,12 +128,8 @@ export class DirectRouter {
     options: Call,
   ): Promise<ChannelSubscription> {
     const { closing, interruptions, onError } = this.#host
-    const call = this.#begin<ChannelSubscription>(
-      `subscribe to ${name}`,
-      options,
-      Infinity,
-      closing,
-    )
+    const limits = { signal: options.signal, timeoutMs: options.timeoutMs ?? Infinity }
+    const call = this.#begin<ChannelSubscription>(`subscribe to ${name}`, limits, closing)
     if (call.isSettled) return call.promise
     const report = (error: unknown): void => onError(error, name)
     const listener = new Listener(callbacks, new Backlog(name, this.#budget), report)
@@ -172,28 +174,20 @@ export class DirectRouter {
   }
 
   /** Returns a call that rejects at its timeout, with its signal, or when `ending` aborts. */
-  #begin<T>(
-    what: string,
-    { signal, timeoutMs }: Call = {},
-    defaultMs: number,
-    ending = this.#host.drained,
-  ): PendingCall<T> {
-    const { clock } = this.#host
-    const call: PendingCall<T> = new PendingCall<T>(what, undefined, () => this.#calls.delete(call))
-    const { over } = call
-    const limitMs = timeoutMs ?? defaultMs
-    const giveUp = (): void => {
-      const why = this.#line.isOpen ? 'a replica is slow or cut off' : this.#line.trouble
-      const message = withNote(clock, `no answer within ${limitMs} ms: ${why}; try again later`)
-      call.fail(new CoordinationError('TIMEOUT', message))
-    }
+  #begin<T>(what: string, options: Call | undefined, ending = this.#host.drained): PendingCall<T> {
+    const call = this.#timeouts.begin<T>(what, options)
     const end = (): void => call.fail(new CoordinationError('SESSION_CLOSED', 'the app is closed'))
-    if (signal?.aborted === true) call.cancel(signal.reason)
     if (ending.aborted) end()
-    if (signal) over.onRelease(listen(signal, () => call.cancel(signal.reason)))
-    over.onRelease(listen(ending, end))
-    if (limitMs !== Infinity) after(clock, limitMs, over, giveUp)
+    if (call.isSettled) return call
+    call.over.onRelease(() => this.#calls.delete(call))
+    call.over.onRelease(listen(ending, end))
     return call
+  }
+
+  #timeoutError(ms: number): CoordinationError {
+    const why = this.#line.isOpen ? 'a replica is slow or cut off' : this.#line.trouble
+    const message = `no answer within ${ms} ms: ${why}; try again later`
+    return new CoordinationError('TIMEOUT', withNote(this.#host.clock, message))
   }
 
   /** Calls `send` now if the line is open, and on each later connection until the call settles. */

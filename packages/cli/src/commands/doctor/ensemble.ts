@@ -2,6 +2,7 @@
  * The ensemble checks of `conclave doctor`: discovery, voters, unprotected ports, round trips, write latency and
  * clock skew.
  */
+import { voterFindingsOf } from 'conclave/internal-text'
 import type { Session } from 'conclave'
 import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
@@ -9,7 +10,6 @@ import { exposureText } from '../../configuration/serve-options.ts'
 import { nowMs, wallMs } from '../../frame/clock.ts'
 import type { Limits } from '../../frame/command.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { castingVoteText, missingVotersText, noFailoverText } from '../../text/voter-text.ts'
 import {
   splitBrainText,
   usesDiscovery,
@@ -43,18 +43,7 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
 /** Warns of missing voters, and of a lost failover. These are no failures, because writes may continue. */
 export function voterFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
   if (!usesDiscovery(facts)) return []
-  const { missingVoters: missing, pair: { failure } = {}, failoverFailure } = facts
-  return [
-    ...(missing === undefined
-      ? []
-      : [warning('missing voters', missing.length, missingVotersText(missing))]),
-    ...(failure === undefined
-      ? []
-      : [warning('failing casting vote', 1, castingVoteText(failure))]),
-    ...(failure !== undefined || failoverFailure === undefined
-      ? []
-      : [warning('lost failover', 1, noFailoverText(failoverFailure))]),
-  ]
+  return voterFindingsOf(facts).map(({ name, count, text }) => warning(name, count, text))
 }
 
 /** Warns if other machines can connect without credentials. This is not a failure, as the network may be trusted. */

@@ -2,11 +2,11 @@
  * Formats the ensemble-wide part of a peer's status ("facts"): membership changes, fault tolerance and discovery
  * alarms. Apache ZooKeeper reports none.
  */
+import { voterFindingsOf } from 'conclave/internal-text'
 import type { Status } from 'conclave'
 import type { Screen } from '../../frame/screen.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
 import { onOneLine, tableOf } from '../../text/printable.ts'
-import { castingVoteText, missingVotersText, noFailoverText } from '../../text/voter-text.ts'
 
 /** A part of the status of a peer. Only a peer with discovery has a `directoryId`. */
 export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
@@ -111,17 +111,10 @@ export function factsText(facts: EnsembleFacts | undefined): string {
 /** Only with discovery, where a missing voter may no longer be in the table of peers. */
 function voterRows(facts: EnsembleFacts): readonly string[][] {
   if (!usesDiscovery(facts)) return []
-  const { pair, failoverFailure, missingVoters } = facts
-  const vote =
-    pair?.failure === undefined
-      ? ['casting vote', 'available']
-      : ['warning', castingVoteText(pair.failure)]
+  const hasVote = facts.pair !== undefined && facts.pair.failure === undefined
   return [
-    ...(pair === undefined ? [] : [vote]),
-    ...(pair !== undefined || failoverFailure === undefined
-      ? []
-      : [['warning', noFailoverText(failoverFailure)]]),
-    ...(missingVoters === undefined ? [] : [['warning', missingVotersText(missingVoters)]]),
+    ...(hasVote ? [['casting vote', 'available']] : []),
+    ...voterFindingsOf(facts).map(({ text }) => ['warning', text]),
   ]
 }
 

@@ -9,6 +9,7 @@ import {
   type SchedulesState,
 } from '@conclave/recipes'
 import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
+import { voterFindingsOf } from '../../peer/monitoring/voter-findings.ts'
 import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
 import { jobHref, schedulesHref } from './links.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
@@ -325,7 +326,7 @@ export function warningsOf(status: Status): readonly string[] {
   const { damaged, purgeFailure, exceededQuotas, membership, refusals, ready, silentVoters } =
     status
   const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
-  const { missingVoters = [], pair, failoverFailure } = status
+  const { missingVoters = [] } = status
   const { failure: backupFailure, votersWithout = [] } = backup ?? {}
   return [
     ...otherEnsembles
@@ -339,11 +340,9 @@ export function warningsOf(status: Status): readonly string[] {
       directoryId !== undefined &&
       missingVoters.length > 0 &&
       `Start ${peers(missingVoters)} again, or start new replicas.`,
-    pair?.failure !== undefined &&
-      `The casting vote is not available, so writes stop if either voter fails: ${pair.failure}`,
-    pair === undefined &&
-      failoverFailure !== undefined &&
-      `Writes stop if a replica fails: ${failoverFailure}`,
+    ...voterFindingsOf(status)
+      .filter(({ name }) => name !== 'missing voters')
+      .map(({ text }) => text.charAt(0).toUpperCase() + text.slice(1)),
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,

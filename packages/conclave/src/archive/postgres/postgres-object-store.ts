@@ -3,7 +3,8 @@
  * object creates it, so a reader needs no right but SELECT. postgres-statements.ts explains versions and inherited rows.
  */
 import { randomBytes } from 'node:crypto'
-import { entriesFolder, type ObjectStore, type StoredObject } from '@conclave/storage'
+import type { ObjectStore, StoredObject } from '@conclave/storage'
+import { kindOf, type RequestKind } from '../request-kinds.ts'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import { unblocked } from './postgres-blockers.ts'
@@ -20,9 +21,6 @@ import { PostgresPasswords } from './postgres-passwords.ts'
 import type { Driver, Row } from './postgres-session.ts'
 import { statementsFor, type Statements } from './postgres-statements.ts'
 
-/** The requests with a short time limit have their own connection, so a renewal of the head never waits behind a snapshot. */
-type LaneName = 'brief' | 'bulk'
-
 const maxAttempts = 4
 /** The statements for which a missing table is created. */
 const creating = new Set<keyof Statements>(['put', 'putAll', 'insert'])
@@ -30,18 +28,16 @@ const creating = new Set<keyof Statements>(['put', 'putAll', 'insert'])
 export class PostgresObjectStore implements ObjectStore {
   readonly database: ObjectStore['database']
   readonly #table: PostgresTable
-  readonly #briefBytes: number
   readonly #statements: Statements
   readonly #passwords: PostgresPasswords
-  readonly #lanes: Readonly<Record<LaneName, PostgresLane>>
+  /** Brief requests have their own connection, so a renewal of the head never waits behind a snapshot. */
+  readonly #lanes: Readonly<Record<RequestKind, PostgresLane>>
   #hasSeenTable = false
 
-  /** An object of up to `briefBytes` is written with a short time limit. */
-  constructor(table: PostgresTable, briefBytes: number) {
+  constructor(table: PostgresTable) {
     const driver = loadSdk('pg', 'a URL with postgres://') as Driver
     this.database = { isMoveTarget: table.isMoveTarget }
     this.#table = table
-    this.#briefBytes = briefBytes
     this.#statements = statementsFor(table)
     this.#passwords = new PostgresPasswords(table.login)
     const hosts = new PostgresHosts(table.login.servers)
@@ -52,26 +48,26 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Uint8Array | null> {
-    const lane = key.startsWith(entriesFolder) ? 'brief' : 'bulk'
-    const [row] = await this.#run('get', [key], lane, signal)
+    const kind = kindOf.get(key)
+    const [row] = await this.#run('get', [key], kind, signal)
     return row === undefined ? null : bytesOf(row)
   }
 
   async getAll(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]> {
-    const rows = await this.#run('getAll', [keys], 'bulk', signal)
+    const rows = await this.#run('getAll', [keys], kindOf.getAll, signal)
     const found = new Map(rows.map((row) => [row['key'], bytesOf(row)]))
     return keys.map((key) => found.get(key) ?? null)
   }
 
   async getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
-    const [row] = await this.#run('get', [key], 'brief', signal)
+    const [row] = await this.#run('get', [key], kindOf.getVersioned, signal)
     if (row === undefined) return null
     return { bytes: bytesOf(row), version: row['version'] ?? '', ...inheritanceOf(row) }
   }
 
   async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
-    const lane = bytes.length > this.#briefBytes ? 'bulk' : 'brief'
-    await this.#run('put', newRow(key, bytes), lane, signal)
+    const kind = kindOf.put(bytes)
+    await this.#run('put', newRow(key, bytes), kind, signal)
   }
 
   async putFenced(
@@ -80,13 +76,13 @@ export class PostgresObjectStore implements ObjectStore {
     version: string,
     signal?: AbortSignal,
   ): Promise<boolean> {
-    const lane = bytes.length > this.#briefBytes ? 'bulk' : 'brief'
-    return (await this.#run('putFenced', [...newRow(key, bytes), version], lane, signal)).length > 0
+    const kind = kindOf.put(bytes)
+    return (await this.#run('putFenced', [...newRow(key, bytes), version], kind, signal)).length > 0
   }
 
   async putAll(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void> {
     const values = [[...objects.keys()], newId(), Array.from(objects.values(), bufferOf)]
-    await this.#run('putAll', values, 'bulk', signal)
+    await this.#run('putAll', values, kindOf.putAll, signal)
   }
 
   async swap(
@@ -96,9 +92,9 @@ export class PostgresObjectStore implements ObjectStore {
     signal?: AbortSignal,
   ): Promise<string | null> {
     const [row] = await (version === null
-      ? this.#run('insert', newRow(key, bytes), 'brief', signal)
+      ? this.#run('insert', newRow(key, bytes), kindOf.swap, signal)
       : unblocked(this.#lanes.bulk, this.#statements, signal, (limit) =>
-          this.#run('replace', [...newRow(key, bytes), version], 'brief', limit),
+          this.#run('replace', [...newRow(key, bytes), version], kindOf.swap, limit),
         ))
     return row?.['version'] ?? null
   }
@@ -111,38 +107,40 @@ export class PostgresObjectStore implements ObjectStore {
     signal?: AbortSignal,
   ): Promise<string | null> {
     const values = [...newRow(key, bytes), version, keptAs]
-    const [row] = await this.#run('supplant', values, 'bulk', signal)
+    const [row] = await this.#run('supplant', values, kindOf.supplant, signal)
     return row?.['version'] ?? null
   }
 
   async checkRights(signal?: AbortSignal): Promise<void> {
-    await this.#run('checkRights', [], 'brief', signal)
+    await this.#run('checkRights', [], kindOf.checkRights, signal)
   }
 
   async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
-    const lane = maxCount === undefined ? 'bulk' : 'brief'
-    return (await this.#run('list', [folder, maxCount ?? null], lane, signal)).map(objectOf)
+    const kind = kindOf.list(maxCount)
+    return (await this.#run('list', [folder, maxCount ?? null], kind, signal)).map(objectOf)
   }
 
   async listFrom(folder: string, from: string, signal?: AbortSignal): Promise<StoredObject[]> {
-    return (await this.#run('listFrom', [folder, from], 'brief', signal)).map(objectOf)
+    return (await this.#run('listFrom', [folder, from], kindOf.listFrom, signal)).map(objectOf)
   }
 
   async count(from: string, to: string, signal?: AbortSignal): Promise<number> {
-    const [row] = await this.#run('count', [from, to], 'bulk', signal)
+    const [row] = await this.#run('count', [from, to], kindOf.count, signal)
     return Number(row?.['count'] ?? 0)
   }
 
   async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
-    return (await this.#run('folders', [folder], 'bulk', signal)).map((row) => row['name'] ?? '')
+    return (await this.#run('folders', [folder], kindOf.folders, signal)).map(
+      (row) => row['name'] ?? '',
+    )
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
-    await this.#run('delete', [key], 'brief', signal)
+    await this.#run('delete', [key], kindOf.delete, signal)
   }
 
   async deleteBelow(folder: string, signal?: AbortSignal): Promise<void> {
-    await this.#run('deleteBelow', [folder], 'bulk', signal)
+    await this.#run('deleteBelow', [folder], kindOf.deleteBelow, signal)
   }
 
   close(): void {
@@ -153,10 +151,10 @@ export class PostgresObjectStore implements ObjectStore {
   async #run(
     name: keyof Statements,
     values: readonly unknown[],
-    laneName: LaneName,
+    kind: RequestKind,
     signal: AbortSignal | undefined,
   ): Promise<Row[]> {
-    const lane = this.#lanes[laneName]
+    const lane = this.#lanes[kind]
     for (let attempt = 1; ; attempt += 1) {
       try {
         const rows = await lane.query(

@@ -57,10 +57,6 @@ export function missingVotersText(
   return `${missing}. ${writes}${risk}. ${remedy}`
 }
 
-export function noFailoverText(cause: string): string {
-  return `the loss of a replica would now stop the service's writes: ${cause}`
-}
-
 /** Omits the refusals of strangers: a peer that serves keeps them for long, and they pause nothing. */
 function causeOf(status: Status): string {
   const { refusals, refusedPeers = [] } = status

@@ -11,13 +11,13 @@ import type { Status } from '../api/peer.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import {
   missingVotersText,
-  noFailoverText,
   pausedText,
   resumedText,
   voterName,
   type Absence,
   type EndedPause,
 } from './outage-warnings.ts'
+import { noFailoverText } from './voter-findings.ts'
 import { waitReasonsOf } from './wait-reasons.ts'
 
 export interface OutageParts {

@@ -45,7 +45,7 @@ describe.each([
 
   test('cancels a statement that waits for a lock, and works afterwards', async () => {
     const [url, table] = newTable()
-    const place = new PostgresObjectStore(archiveOption(url)?.place as PostgresTable, 1_024)
+    const place = new PostgresObjectStore(archiveOption(url)?.place as PostgresTable)
     onTestFinished(() => place.close())
     await place.put('a', bytes)
     const locker = new Client(server.address)

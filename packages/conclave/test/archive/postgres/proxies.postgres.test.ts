@@ -43,7 +43,7 @@ test('a command waits for a database that resumes', async () => {
 test('attempts on a locked table leave no server processes behind', async () => {
   const owner = await newOwner(server)
   const { place } = archiveOption(await throughProxy(owner))!
-  const store = new PostgresObjectStore(place as never, 1_024)
+  const store = new PostgresObjectStore(place as never)
   onTestFinished(() => store.close())
   await store.put('a', Buffer.from('a'))
   const migration = new Client(urlOf(server, owner))

@@ -21,7 +21,7 @@ interface TimeoutHost extends StorageWitness {
   readonly closing: Abortable
 }
 
-type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
+type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp' | 'fail'>
 
 /** A call that has not settled yet. */
 export class PendingCall<T> {
@@ -119,6 +119,8 @@ export interface CallTimeoutOptions {
    * true.
    */
   readonly isCertain?: () => boolean
+  /** Rejects a call that has waited for `ms`. By default, the error says why no quorum has answered. */
+  readonly giveUp?: (call: WaitingCall, ms: number) => void
 }
 
 export class CallTimeouts {
@@ -128,13 +130,18 @@ export class CallTimeouts {
   /** Timeouts count timer ticks instead of elapsed time, so that a blocked event loop does not cause them. */
   #tick = 0
   #answeredTick = 0
+  readonly #giveUp: NonNullable<CallTimeoutOptions['giveUp']>
   readonly #isCertain: (() => boolean) | undefined
   /** True from a timeout until the next reply, or until the lease is seen to be valid. */
   #hasTimedOut = false
   #timer: LinkedSignal | undefined
 
   /** Once `closing` has aborted, the timer stops as soon as no call is pending. */
-  constructor(host: TimeoutHost, { limitMs = defaultLimitMs, isCertain }: CallTimeoutOptions) {
+  constructor(
+    host: TimeoutHost,
+    { limitMs = defaultLimitMs, isCertain, giveUp }: CallTimeoutOptions,
+  ) {
+    this.#giveUp = giveUp ?? ((call, ms) => call.giveUp(ms, host))
     this.#isCertain = isCertain
     this.#limitMs = limitMs
     this.#host = host
@@ -163,11 +170,11 @@ export class CallTimeouts {
       if (this.#timer === undefined) this.#startTimer()
     }
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
-      after(this.#host.clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#host))
+      after(this.#host.clock, timeoutMs, call.over, () => this.#giveUp(call, timeoutMs))
     }
     if (this.#isKnownOutage() && hasDefault && options?.neverFailsFast !== true) {
       after(this.#host.clock, failFastMs, call.over, () => {
-        if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#host)
+        if (this.#isKnownOutage()) this.#giveUp(call, failFastMs)
       })
     }
     if (signal?.aborted === true) call.cancel(signal.reason)
@@ -210,7 +217,7 @@ export class CallTimeouts {
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
         if (call.sinceTick > lastTick) continue
         this.#hasTimedOut = true
-        call.giveUp(this.#limitMs, this.#host)
+        this.#giveUp(call, this.#limitMs)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()
