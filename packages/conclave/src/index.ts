@@ -109,7 +109,7 @@ export type {
 } from '@conclave/recipes'
 export { connect } from './session/remote/connect.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
-export { share } from './share/share.ts'
+export { open, share } from './share/open-and-share.ts'
 export type {
   PeerPlace,
   SharedPeer,
@@ -117,7 +117,6 @@ export type {
   SharedStatus,
 } from './peer/api/shared-peer.ts'
 export { withDefaultAcl } from './session/default-acl.ts'
-export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'
 export type { DatabaseLogin } from './archive/url/database-password.ts'
 export type { EnsembleDiscovery } from './options/discovery-options.ts'

@@ -26,19 +26,7 @@ import type { PeerBackend } from './peer/peer-backend.ts'
 import { Reopener } from './peer/reopener.ts'
 import { openInThread } from './thread/app-side/open-in-thread.ts'
 
-/**
- * Starts a peer of an ensemble in this process. Returns it when it has read its data and listens for the other
- * peers; `peer.ready()` then waits for a leader.
- *
- * If it rejects, nothing stays open:
- *
- * - `BAD_OPTION`: an option is invalid, or `ensemble` is `'standalone'` under `NODE_ENV=production`, without `id` or `backup`.
- * - `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT`, `STORAGE_FAILED`: the directory cannot be used.
- *   While another peer uses it, `open` tries again until `timeoutMs` is over, if that is given.
- * - `CONFIG_MISMATCH`: the ensemble was founded with other members than `ensemble` lists, or discovery finds the
- *   data of a standalone peer in the directory.
- * - `LISTEN_FAILED`: the address cannot be used.
- */
+/** Implements the public `open`, which share/open-and-share.ts describes. */
 export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
   return withCaller(openWith(options))
 }

@@ -5,6 +5,7 @@ import type { TestEnsemble } from 'conclave/testing'
 import type { RelayAccess, Stream } from '@conclave/net'
 import type { Random } from '@conclave/sim'
 import type { Heard, Published } from './history.ts'
+import { hostOf, type Host } from '../../../packages/conclave/src/peer/host.ts'
 
 const channels = ['room/a', 'room/b'] as const
 
@@ -144,7 +145,7 @@ export class Service {
 
   /** Stands in for the search of a client. Direct channels need no session, so it never gets one. */
   #roamingSource(name: string): SessionSource {
-    const accessOf = (peer: Peer): RelayAccess => (peer as never)['relayAccess']
+    const accessOf = (peer: Peer): RelayAccess => hostOf(peer)!.relayAccess
     const dial = async (signal: AbortSignal): Promise<Stream> => {
       const { name: replica, peer } = this.#random.pick(this.replicas)
       const stream = await accessOf(peer)
@@ -160,6 +161,6 @@ export class Service {
     }
     const relayAccess = { ...accessOf(this.#group.peers[0]!), dial }
     const session = (): Promise<never> => new Promise(() => undefined)
-    return Object.assign({ session }, { relayAccess })
+    return Object.assign({ session }, { hostKind: 'opened', relayAccess } satisfies Partial<Host>)
   }
 }

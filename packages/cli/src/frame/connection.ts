@@ -119,7 +119,7 @@ export class Connection implements Ensemble {
     // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
     const options = { ...this.#limits, auth, sasl, graceMs, onWait: () => undefined }
     const onClientPort = async (signal: AbortSignal): Promise<Session> => {
-      const { connect } = await import('conclave')
+      const { connect } = await import('./sessions.ts')
       return connect(servers, { ...options, signal, tls: await this.tls() })
     }
     const onPeerPort = async (signal: AbortSignal): Promise<Session> => {

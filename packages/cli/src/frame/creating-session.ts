@@ -10,6 +10,6 @@ export async function creatingSession(
 ): Promise<Session> {
   if (acl === undefined) return ensemble.session()
   const lines = aclIn(acl)
-  const { withDefaultAcl } = await import('conclave')
+  const { withDefaultAcl } = await import('./sessions.ts')
   return withDefaultAcl(await ensemble.session(), lines)
 }

@@ -1,18 +1,19 @@
 /** Claims fires of node-cron like fires.ts, and lets the winner wait until the bucket has its claim. */
 import type { Session } from '@conclave/core'
-import { SaveWait, systemClock, warnOfError, type App } from '@conclave/recipes'
+import { SaveWait, systemClock } from '@conclave/recipes'
+import type { FireHost } from './fire-host.ts'
 import { claimFire, type Fire } from './fires.ts'
 
 /** The end of a fire's key, after the name of its task. */
 const scheduledTime = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/
 
 export class DurableFires {
-  readonly #source: App | Session
+  readonly #host: FireHost
   /** The tasks with a waiting fire. Their later fires are not claimed, or an outage would end with all of them at once. */
   readonly #waiting = new Set<string>()
 
-  constructor(source: App | Session) {
-    this.#source = source
+  constructor(host: FireHost) {
+    this.#host = host
   }
 
   /** Returns true if this process should run the fire. Rejects if its session ends before the claim is saved. */
@@ -21,7 +22,7 @@ export class DurableFires {
     if (this.#waiting.has(task)) return false
     this.#waiting.add(task)
     try {
-      return await claimFire(this.#source, {
+      return await claimFire(this.#host, {
         ...fire,
         confirm: (session) => this.#save(session, fire),
       })
@@ -31,8 +32,7 @@ export class DurableFires {
   }
 
   #save(session: Session, { key }: Fire): Promise<void> {
-    const source = this.#source
-    const onError = 'eachSession' in source ? source.reportError.bind(source) : warnOfError
+    const { onError } = this.#host
     return new SaveWait(`fire ${key}`, { clock: systemClock, onError }).in(session, [])
   }
 }

@@ -12,7 +12,8 @@
 import { randomUUID } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { Deadline, encodeName, systemClock, type App } from '@conclave/recipes'
+import { Deadline, encodeName, systemClock } from '@conclave/recipes'
+import type { FireHost } from './fire-host.ts'
 
 /** A fire that a process wants to claim. */
 export interface Fire {
@@ -37,7 +38,7 @@ const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
  * Returns true if this process should run the fire, and false if another process has claimed it or the app is closed.
  * Rejects with `TIMEOUT` if the outcome is not known in time; the fire may then not run at all.
  */
-export async function claimFire(source: App | Session, fire: Fire): Promise<boolean> {
+export async function claimFire(host: FireHost, fire: Fire): Promise<boolean> {
   const { key, timeoutMs } = fire
   const path = childPath(fire.parent, encodeName(key, 'a fire'))
   const owner = `${randomUUID()} keepMs=${String(fire.keepMs)}`
@@ -54,15 +55,15 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
       for (;;) {
         let session: Session | undefined
         try {
-          if (isClosed(source)) return false
-          session = 'eachSession' in source ? await source.session({ signal }) : source
+          if (host.isClosed()) return false
+          session = await host.session({ signal })
           claimant = session
           return await claimIn(session, signal, path, owner, fire)
         } catch (error) {
           if (signal.aborted) throw timeout()
           // If an app's session has ended, retry in its next session.
-          const hasNext = 'eachSession' in source && session?.alive.aborted === true
-          if (!hasNext && !isClosed(source)) throw error
+          const hasNext = host.renewsSessions && session?.alive.aborted === true
+          if (!hasNext && !host.isClosed()) throw error
         }
       }
     },
@@ -71,12 +72,7 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
   if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
   if (!isOwn || claimant === undefined || fire.confirm === undefined) return isOwn
   await fire.confirm(claimant)
-  return !isClosed(source)
-}
-
-/** Returns true for a closed app, which must not start a job. */
-function isClosed(source: App | Session): boolean {
-  return 'eachSession' in source && source.health().state === 'closed'
+  return !host.isClosed()
 }
 
 /** Tries to create the fire's znode, retrying until its owner is known. Returns true if this process owns it. */

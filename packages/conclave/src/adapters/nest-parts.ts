@@ -5,6 +5,7 @@
 export { CoordinationError } from '@conclave/core'
 export { messageOf } from '@conclave/core/internal'
 export { App, systemClock, type Job, type JobOptions, type JobRun } from '@conclave/recipes'
+export { fireHostOf } from './fire-host.ts'
 export { claimFire } from './fires.ts'
 export { timerStartMs } from './timer-start.ts'
 export { checkHostVersion } from '../platform/host-versions.ts'

@@ -7,6 +7,7 @@ import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
 import {
   claimFire,
+  fireHostOf,
   CoordinationError,
   systemClock,
   timerStartMs,
@@ -218,7 +219,12 @@ export class OnceJobs {
 
   #claimFire(name: string, plannedAt: Date, keepMs: number): Promise<boolean> {
     const key = `${name}:${plannedAt.toISOString()}`
-    return claimFire(this.#app, { parent: `${this.#app.path}/fires`, key, keepMs, timeoutMs })
+    return claimFire(fireHostOf(this.#app), {
+      parent: `${this.#app.path}/fires`,
+      key,
+      keepMs,
+      timeoutMs,
+    })
   }
 
   /** Runs a method whose `@Once()` has options, for one run of `app.schedule`. */

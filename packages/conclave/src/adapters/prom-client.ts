@@ -6,7 +6,8 @@ import type { App } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
 import { inspected, readingsOf, type MonitoredPeer } from '../peer/monitoring/inspection.ts'
 import type { Peer } from '../peer/api/peer.ts'
-import { isShared, type SharedPeer } from '../peer/api/shared-peer.ts'
+import type { SharedPeer } from '../peer/api/shared-peer.ts'
+import { isShared } from '../peer/host.ts'
 import {
   lockTimeouts,
   lockWaits,

@@ -7,6 +7,7 @@ import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
 import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { DurableFires } from './durable-fires.ts'
+import { fireHostOf } from './fire-host.ts'
 import { claimFire, type Fire } from './fires.ts'
 import { TaskLocks } from './task-locks.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
@@ -46,13 +47,13 @@ export function runCoordinator(
   const bag = requireBag(options, 'the second argument of runCoordinator()')
   refuseUnknownKeys(bag, ['path', 'timeoutMs', 'durable'])
   checkHostVersion('node-cron')
-  const parent = 'eachSession' in source ? source.path : '/'
-  const { path = childPath(parent, 'fires') } = options
+  const host = fireHostOf(source)
+  const { path = childPath(host.path, 'fires') } = options
   validatePath(path)
   const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
-  const durable = flagOption(options.durable, 'durable') ? new DurableFires(source) : undefined
-  const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(source, fire)
-  const locks = new TaskLocks(source, `${path}-running`, timeoutMs)
+  const durable = flagOption(options.durable, 'durable') ? new DurableFires(host) : undefined
+  const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(host, fire)
+  const locks = new TaskLocks(host, `${path}-running`, timeoutMs)
   /** Ends the wait for each fire that runs here. */
   const running = new Map<string, () => void>()
   return {
@@ -65,9 +66,7 @@ export function runCoordinator(
           await new Promise<void>((end) => running.set(key, end))
         }
         const runAlone = (): Promise<void> => locks.during(key.replace(timeSuffix, ''), run)
-        const ran =
-          'eachSession' in source ? source.duringGrace(`task ${key}`, runAlone) : runAlone()
-        ran.then(() => resolve(false), reject)
+        host.duringGrace(`task ${key}`, runAlone).then(() => resolve(false), reject)
       })
     },
     // The znode stays: a process that asks late must still find it.

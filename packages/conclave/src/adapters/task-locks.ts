@@ -4,9 +4,9 @@
  * node-cron does not tell its coordinator whether a task has `noOverlap`. But it applies that option before it asks. So if
  * only the process with a run in progress may take the next fire, the task behaves as it does in a single process.
  */
-import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { encodeName, Lock, type App, type HeldLock } from '@conclave/recipes'
+import { encodeName, Lock, type HeldLock } from '@conclave/recipes'
+import type { FireHost } from './fire-host.ts'
 
 interface Use {
   /** Resolves with `undefined` if another process has the lock. */
@@ -15,13 +15,13 @@ interface Use {
 }
 
 export class TaskLocks {
-  readonly #source: App | Session
+  readonly #host: FireHost
   readonly #parent: string
   readonly #timeoutMs: number
   readonly #uses = new Map<string, Use>()
 
-  constructor(source: App | Session, parent: string, timeoutMs: number) {
-    this.#source = source
+  constructor(host: FireHost, parent: string, timeoutMs: number) {
+    this.#host = host
     this.#parent = parent
     this.#timeoutMs = timeoutMs
   }
@@ -45,9 +45,9 @@ export class TaskLocks {
   }
 
   async #tryLock(task: string): Promise<HeldLock | undefined> {
-    const [source, call] = [this.#source, { timeoutMs: this.#timeoutMs }]
+    const call = { timeoutMs: this.#timeoutMs }
     const path = childPath(this.#parent, encodeName(task, 'a task'))
-    const session = 'eachSession' in source ? await source.session(call) : source
+    const session = await this.#host.session(call)
     return new Lock(session, path).tryAcquire(call)
   }
 }

@@ -8,6 +8,7 @@ import type { AddressSource } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import { openArchive } from '../archive/open-archive.ts'
+import type { Host } from '../peer/host.ts'
 import type { WaitReason } from '../platform/wait-reports.ts'
 import type { ConnectOptions } from '../session/remote/connect-options.ts'
 import { openRemoteSession, type FoundService } from '../session/remote/connect.ts'
@@ -16,8 +17,7 @@ import { serviceRelayAccess } from './relay-search.ts'
 import { ReplicaSearch, type SearchOptions } from './replica-search.ts'
 import { watchForSuccessor } from './successor-watch.ts'
 
-export class Service implements FoundService {
-  /** Stays equal when a program is evaluated again. */
+export class Service implements FoundService, Pick<Host, 'identity' | 'relayAccess'> {
   readonly identity: unknown
   readonly #options: PeerOptions & SearchOptions
   readonly #known: KnownReplicas
@@ -50,7 +50,6 @@ export class Service implements FoundService {
     return this.#known.replicaCount > 1
   }
 
-  /** For the direct channels of `join`. */
   get relayAccess(): RelayAccess {
     return serviceRelayAccess(this.#options, this.#known)
   }

@@ -4,15 +4,16 @@ import { RelayClient, type RelayAccess } from '@conclave/net'
 import { guestChannels, type DirectChannels, type RelayPlace } from '@conclave/recipes'
 import { badOption, checkOptions, isSignal } from '@conclave/runtime'
 import { loadService, type ServiceOptions } from '../client/client-options.ts'
+import type { Host } from '../peer/host.ts'
 import { localRelayAccess } from '../platform/relay-socket.ts'
 import { parseConnectString } from '../session/remote/connect-string.ts'
 
-/** Peers and services have an internal `relayAccess`. Returns `undefined` for a source without a relay. */
-export function relayOf(source: string | object, appPath: string): RelayPlace | undefined {
-  if (typeof source !== 'string') {
-    const { relayAccess } = source as { readonly relayAccess?: RelayAccess }
-    return relayAccess && placeOf(relayAccess, appPath)
-  }
+/** Returns the relay of a peer, a service or an address. `zk://` has none. */
+export function relayOf(
+  source: string | Pick<Host, 'relayAccess'>,
+  appPath: string,
+): RelayPlace | undefined {
+  if (typeof source !== 'string') return placeOf(source.relayAccess, appPath)
   const { dir, chroot } = parseConnectString(source)
   return dir === undefined ? undefined : placeOf(localRelayAccess(dir), chroot.whole(appPath))
 }

@@ -33,6 +33,7 @@ import type { Service } from '../client/service.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import { withDefaults } from '../options/service-defaults.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
+import { hostOf } from '../peer/host.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
 import { connect } from '../session/remote/connect.ts'
@@ -83,7 +84,7 @@ export type JoinSource =
   | string
 
 type Opener = (options: OpeningOptions) => Promise<Session>
-type Host = NonNullable<Parameters<typeof joinSource>[3]>
+type Origin = NonNullable<Parameters<typeof joinSource>[3]>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
 
 const appKeys = [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals']
@@ -194,16 +195,16 @@ async function start(
     timeoutMs: source.timeoutMs ?? timeoutMs,
     signal: anyOf(source.signal, options.signal, openingTimeout.signal),
   }
-  const host = await sharePeer(peerOptions, due).finally(() => {
+  const { peer, owned } = await sharePeer(peerOptions, due).finally(() => {
     forget?.()
     cancel?.()
   })
   try {
     refuseAborted({ signal }, 'join()')
     const leftMs = timeoutMs && Math.max(1, Math.round(begunMs + timeoutMs - machineClock.nowMs()))
-    return await joinWith(host.peer, path, options, { signal, timeoutMs: leftMs }, host.owned)
+    return await joinWith(peer, path, options, { signal, timeoutMs: leftMs }, owned)
   } catch (error) {
-    await host.peer.close()
+    await peer.close()
     throw error
   }
 }
@@ -220,14 +221,20 @@ function joinWith(
   const access = { auth, sasl, tls }
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
   const peer = typeof source === 'object' ? source : undefined
-  if (clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
+  const host = hostOf(peer)
+  if (clock === undefined && host?.hostKind === 'simulated') {
     warnInTest(
       'CONCLAVE_REAL_CLOCK',
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
     )
   }
-  const host = { peer, owned, source: identityOf(source), findRelay: () => relayOf(source, path) }
-  return joinThrough(open, path, options, call, host)
+  const reached = typeof source === 'string' ? source : host
+  return joinThrough(open, path, options, call, {
+    peer,
+    owned,
+    source: host?.identity ?? source,
+    findRelay: () => (reached === undefined ? undefined : relayOf(reached, path)),
+  })
 }
 
 function joinThrough(
@@ -235,7 +242,7 @@ function joinThrough(
   path: string,
   options: JoinOptions,
   call: Call,
-  origin: Host,
+  origin: Origin,
 ): Promise<App> {
   const { acl } = options
   // Copy by name: a rest pattern would drop inherited options, such as the getters of a class.
@@ -244,16 +251,11 @@ function joinThrough(
     ...call,
   }
   // Apps with a clock of their own are the replicas of a test, not a reloaded program.
-  const host = others.clock === undefined ? origin : { ...origin, source: undefined }
-  if (acl === undefined) return joinSource(open, path, others, host)
+  const known = others.clock === undefined ? origin : { ...origin, source: undefined }
+  if (acl === undefined) return joinSource(open, path, others, known)
   const lines = defaultAclOf(acl)
   const protectedOpen: Opener = async (given) => withDefaultAcl(await open(given), lines)
-  return joinSource(protectedOpen, path, others, host)
-}
-
-/** Returns what stays equal when a program is evaluated again. Each `share()` returns a new handle. */
-function identityOf(source: SessionSource | string): unknown {
-  return typeof source === 'object' && 'sharedDir' in source ? source.sharedDir : source
+  return joinSource(protectedOpen, path, others, known)
 }
 
 function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | undefined {

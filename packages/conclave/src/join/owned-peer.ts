@@ -3,8 +3,7 @@ import type { OwnedPeer } from '@conclave/recipes'
 import { isRecord, planPeerClose, machineClock, voterWorkMs } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { SourceOptions } from '../options/service-defaults.ts'
-import type { ApplicationPeer } from '../peer/application-peer.ts'
-import { localReplicaOf } from '../peer/local-replica.ts'
+import { hostOf } from '../peer/host.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
@@ -34,8 +33,5 @@ export async function sharePeer(
 export function ownedPeer(peer: Peer | SharedPeer, workMs: OwnedPeer['workMs']): OwnedPeer {
   const close: OwnedPeer['close'] = ({ signal, timeoutMs }) =>
     peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, machineClock))
-  // The peer of `share()` may run in another process, which keeps its vote.
-  const announceStop = (): void =>
-    (localReplicaOf(peer).hostedPeer() as Partial<ApplicationPeer> | undefined)?.announceStop?.()
-  return { workMs, close, announceStop }
+  return { workMs, close, announceStop: () => hostOf(peer)?.announceStop() }
 }

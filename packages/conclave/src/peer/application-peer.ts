@@ -18,7 +18,7 @@ import type { LocalSession } from '../session/local/local-session.ts'
 import { openSession } from '../session/local/session-opening.ts'
 import { closeBudgetOf, closeTimeoutMs } from './close-budget.ts'
 import { splitHandOver, type HandOverOptions } from './api/hand-over.ts'
-import type { InspectedPeer, Query, QueryResults } from './monitoring/inspection.ts'
+import type { Query, QueryResults } from './monitoring/inspection.ts'
 import { wrapChunkWaits, type BackupChunks, type PeerBackend } from './peer-backend.ts'
 import type { Peer, PeerEvents, Role, Status } from './api/peer.ts'
 import {
@@ -28,8 +28,10 @@ import {
 } from './api/reconfiguration.ts'
 import { Reopener } from './reopener.ts'
 import { explainedTimeout, waitReasonsOf } from './monitoring/wait-reasons.ts'
+import type { Host } from './host.ts'
 
-export class ApplicationPeer implements Peer, InspectedPeer {
+export class ApplicationPeer implements Peer, Host {
+  readonly hostKind = 'opened'
   readonly closed: Promise<CoordinationError | undefined>
   readonly #lifecycle: PeerBackend | Reopener
   readonly #options: PeerOptions
@@ -70,7 +72,14 @@ export class ApplicationPeer implements Peer, InspectedPeer {
     return this.#backend.readHost
   }
 
-  /** For the direct channels of `join`. */
+  get identity(): unknown {
+    return this
+  }
+
+  get hostedPeer(): Peer {
+    return this
+  }
+
   get relayAccess(): RelayAccess {
     const name = 'direct channels'
     const dial: RelayAccess['dial'] = async (signal) =>
@@ -123,7 +132,6 @@ export class ApplicationPeer implements Peer, InspectedPeer {
     await this.#reported('handOver()', this.#admit('handOver()', checked).handOver(to, checked))
   }
 
-  /** Lets another replica take this peer's vote while its sessions continue, because the process is shutting down. */
   announceStop(): void {
     if (this.#lifecycle.refusal === undefined) this.#backend.announceStop()
   }

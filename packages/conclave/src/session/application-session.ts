@@ -62,7 +62,7 @@ export class ApplicationSession implements Session {
     this.#backend = backend
   }
 
-  /** For the ensemble of `conclave/testing`, which must know its own sessions, and for the session stores. */
+  /** For the ensemble of `conclave/testing`, which must know its own sessions. */
   get backend(): SessionBackend {
     return this.#backend
   }
@@ -93,6 +93,10 @@ export class ApplicationSession implements Session {
 
   certain(): AbortSignal {
     return this.#backend.life.certain()
+  }
+
+  spread(): Promise<void> | undefined {
+    return this.#backend.propagation.spread()
   }
 
   keepOpen(): () => void {

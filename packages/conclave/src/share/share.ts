@@ -35,7 +35,7 @@ import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
 import type { ApplicationPeer } from '../peer/application-peer.ts'
 import { assertWanted } from '../peer/backups.ts'
 import { splitHandOver, type HandOverOptions } from '../peer/api/hand-over.ts'
-import type { QueryResults, InspectedPeer, Query } from '../peer/monitoring/inspection.ts'
+import type { QueryResults, Query } from '../peer/monitoring/inspection.ts'
 import {
   checkReconfigureOptions,
   type Reconfigured,
@@ -44,6 +44,7 @@ import {
 import type { Peer } from '../peer/api/peer.ts'
 import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/api/shared-peer.ts'
 import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-budget.ts'
+import { hostOf, type Host } from '../peer/host.ts'
 import { noteSession } from '../peer/ports/sharer-sessions.ts'
 import { explainedTimeout, waitReasonsOf } from '../peer/monitoring/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
@@ -57,19 +58,7 @@ import { PeerKeeper } from './peer-keeper.ts'
 import { checkSameService } from './same-service.ts'
 import { SharedInspection } from './shared-inspection.ts'
 
-/**
- * Uses one peer in all processes of this machine that call it with the same `dir`. The first one opens the peer, as
- * `open` does. If its process ends, another one opens the peer, and the sessions of the others continue.
- *
- * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
- * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another
- * process uses the directory, unless that runs another service (`CONFIG_MISMATCH`).
- */
-export function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
-  return shareBy(options, undefined)
-}
-
-/** Like `share`, but resolves when `due` does at the latest. The start then continues in the background. */
+/** Implements `share`. Resolves when `due` does at the latest, and the start then continues in the background. */
 export async function shareBy(
   options: OpenOptions | ReplicaOptions,
   due: Promise<void> | undefined,
@@ -134,7 +123,8 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
 }
 
 /** The handle that `share()` returns. It stays valid when the peer moves to another process. */
-class SharedPeerHandle implements SharedPeer, InspectedPeer {
+class SharedPeerHandle implements SharedPeer, Host {
+  readonly hostKind = 'shared'
   readonly closed: Promise<undefined>
   readonly #options: PeerOptions
   readonly #keeper: PeerKeeper
@@ -167,17 +157,14 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
     return this.#keeper.peer?.id ?? this.#inspection.id
   }
 
-  /** The peer, while it runs in this process. Local reads of web sessions use it without the socket. */
   get hostedPeer(): Peer | undefined {
     return this.#keeper.peer
   }
 
-  /** Lets `join` recognize two handles of one peer. */
-  get sharedDir(): string {
+  get identity(): string {
     return this.#options.dir
   }
 
-  /** For the direct channels of `join`. */
   get relayAccess(): RelayAccess {
     const access = localRelayAccess(this.#options.dir)
     const dial: RelayAccess['dial'] = async (signal) => {
@@ -188,6 +175,11 @@ class SharedPeerHandle implements SharedPeer, InspectedPeer {
       return access.dial(signal)
     }
     return { ...access, dial }
+  }
+
+  announceStop(): void {
+    // A peer in another process keeps its vote.
+    hostOf(this.#keeper.peer)?.announceStop()
   }
 
   /** Withholds sessions until a start that is still in progress has ended. If it fails, closes with its error. */

@@ -6,20 +6,19 @@ import type { ApplicationPeer } from '../peer/application-peer.ts'
 import { wrapChunkWaits, type BackupChunks } from '../peer/peer-backend.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { WaitOptions } from '../options/wait-options.ts'
-import type { QueryResults, InspectedPeer, Query } from '../peer/monitoring/inspection.ts'
+import type { QueryResults, Query } from '../peer/monitoring/inspection.ts'
 import type { HandOverOptions } from '../peer/api/hand-over.ts'
 import type { Peer, PeerEvents, Role, Status } from '../peer/api/peer.ts'
 import type { Reconfigured, ReconfigureOptions } from '../peer/api/reconfiguration.ts'
+import type { Host } from '../peer/host.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { RecordedSession } from './recorded-session.ts'
 import type { Recorder } from './recorder.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
-export class TestPeer implements Peer, InspectedPeer {
+export class TestPeer implements Peer, Host {
   readonly closed: Promise<CoordinationError | undefined>
-  /** For `join`, which warns if it gets no clock. */
-  readonly hasVirtualTime = true
-  /** For the direct channels of `join`. */
+  readonly hostKind = 'simulated'
   readonly relayAccess: RelayAccess
   readonly #peer: ApplicationPeer
   readonly #time: VirtualTime
@@ -48,6 +47,18 @@ export class TestPeer implements Peer, InspectedPeer {
 
   get lastApplied(): Zxid {
     return this.#peer.lastApplied
+  }
+
+  get identity(): unknown {
+    return this
+  }
+
+  get hostedPeer(): Peer {
+    return this
+  }
+
+  announceStop(): void {
+    // A test decides when a vote moves, by closing or crashing the peer.
   }
 
   ready(call?: WaitOptions): Promise<void> {

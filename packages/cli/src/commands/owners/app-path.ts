@@ -107,6 +107,6 @@ export async function withAclOf(session: Session, path: string, limits: Limits):
       ),
     )
   }
-  const { withDefaultAcl } = await import('conclave')
+  const { withDefaultAcl } = await import('../../frame/sessions.ts')
   return withDefaultAcl(session, acl)
 }

@@ -6,7 +6,7 @@
  * when the readiness probe lets traffic in. In between there is no quorum, and requests do not wait.
  */
 import type { App, Limiter } from '@conclave/recipes'
-import type { Peer } from '../../peer/api/peer.ts'
+import { hostOf } from '../../peer/host.ts'
 
 const maxDelayMs = { atStart: 1_000, onceReachable: 3_000 }
 
@@ -32,9 +32,8 @@ export class FirstRequests {
   async #delayOnceReachable(app: App): Promise<void> {
     const over = new AbortController()
     const { signal } = over
-    const peer = app.peer as Partial<Pick<Peer, 'ready'>> | undefined
     // The peer is ready a moment before the app has a session. Silence `onWait`: the app already reports a long wait.
-    const ready = peer?.ready?.({ signal, onWait: () => undefined })
+    const ready = hostOf(app.peer)?.ready({ signal, onWait: () => undefined })
     await Promise.race([app.session({ signal }), ...(ready ? [ready] : [])]).then(
       () => this.#delayRequests(maxDelayMs.onceReachable),
       // The app or its peer has closed.

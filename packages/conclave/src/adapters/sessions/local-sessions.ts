@@ -10,7 +10,7 @@
  */
 import type { App } from '@conclave/recipes'
 import { badOption, durationOption, wordOption } from '@conclave/runtime'
-import { localReplicaOf } from '../../peer/local-replica.ts'
+import { hostOf } from '../../peer/host.ts'
 import { PendingWrites } from '../pending-writes.ts'
 import { ReplicaReader, type View } from './replica-reader.ts'
 import { SessionCopies, type Copy } from './session-copies.ts'
@@ -62,7 +62,7 @@ export class LocalSessions {
   constructor(app: App, sessions: Sessions, view: View) {
     this.#sessions = sessions
     this.#view = view
-    this.#replica = new ReplicaReader(view, localReplicaOf(app.peer))
+    this.#replica = new ReplicaReader(view, hostOf(app.peer))
   }
 
   /** The fast path of `read`: returns a session that has not changed since the last read, or `undefined`. */

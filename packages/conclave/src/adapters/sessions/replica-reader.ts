@@ -10,8 +10,7 @@ import type { Session } from '@conclave/core'
 import type { SharedMap } from '@conclave/recipes'
 import { onAbort } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
-import type { LocalReplica } from '../../peer/local-replica.ts'
-import type { Propagation } from '../../session/propagation.ts'
+import type { Host } from '../../peer/host.ts'
 
 /** The limit of a read from the peer, whose thread can hang. */
 const ofPeer = { timeoutMs: 2_000 }
@@ -28,15 +27,15 @@ export interface Znode {
 
 export class ReplicaReader {
   readonly #view: View
-  readonly #replica: LocalReplica
+  readonly #host: Host | undefined
   #readOnly: Session | undefined
   #isOpening = false
   /** True if an ACL keeps the read-only session out, because that has no identity. */
   #isRefused = false
 
-  constructor(view: View, replica: LocalReplica) {
+  constructor(view: View, host: Host | undefined) {
     this.#view = view
-    this.#replica = replica
+    this.#host = host
     onAbort(view.closed, () => this.#dropReadOnly())
     this.#maybeOpen()
   }
@@ -66,7 +65,7 @@ export class ReplicaReader {
   async findAgain(path: string): Promise<Znode | undefined | 'unanswered'> {
     const view = this.#view
     const endMs = view.localMs + reopening.maxMs
-    while (this.#replica.readZnode !== undefined && view.localMs < endMs) {
+    while (this.#host !== undefined && view.localMs < endMs) {
       await view.sleep(reopening.pauseMs)
       const znode = await this.find(path)
       if (!view.isFresh()) break
@@ -78,20 +77,20 @@ export class ReplicaReader {
   /** Waits briefly until the replicas of 0.10.0 have received this process's writes. Never rejects. */
   async spread(): Promise<void> {
     const session = this.#readOnly?.alive.aborted === false ? this.#readOnly : this.#view.session
-    const spreading = session && propagationOf(session)?.spread()
+    const spreading = session?.spread?.()
     if (spreading !== undefined) await this.#view.briefly(spreading, ofPeer.timeoutMs)
   }
 
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
     const zxid = this.#view.confirmedZxid ?? Infinity
-    const answer = await this.#replica.readZnode?.(path)
+    const answer = await this.#host?.inspect({ about: 'znode', path })
     if (answer === undefined || answer.lastApplied < zxid) return 'unanswered'
     const { znode } = answer
     return znode && { data: Buffer.from(znode.base64, 'base64'), stat: znode.stat }
   }
 
   #maybeOpen(): void {
-    const peer = this.#replica.hostedPeer()
+    const peer = this.#host?.hostedPeer
     const isNeeded = this.#readOnly === undefined && !this.#isOpening && !this.#isRefused
     if (peer === undefined || !isNeeded || this.#view.closed.aborted) return
     this.#isOpening = true
@@ -116,10 +115,4 @@ export class ReplicaReader {
     this.#readOnly?.close().catch(() => undefined)
     this.#readOnly = undefined
   }
-}
-
-/** Returns `undefined` for a session of the application's own making. */
-function propagationOf(session: Session): Propagation | undefined {
-  return (session as { readonly backend?: { readonly propagation?: Propagation } }).backend
-    ?.propagation
 }

@@ -7,7 +7,8 @@ import type { Session } from '@conclave/core'
 import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import type { Peer } from '../../peer/api/peer.ts'
-import { isShared, type SharedPeer } from '../../peer/api/shared-peer.ts'
+import type { SharedPeer } from '../../peer/api/shared-peer.ts'
+import { isShared } from '../../peer/host.ts'
 import type { ConnectOptions } from '../../session/remote/connect-options.ts'
 
 const freshMs = 1_000

@@ -2,7 +2,7 @@
 import type { Bytes, Call, Session } from '@conclave/core'
 import type { WaitOptions } from '../../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
-import type { Peer, Status } from './peer.ts'
+import type { Status } from './peer.ts'
 import type { Reconfigured, ReconfigureOptions } from './reconfiguration.ts'
 
 /** Where the peer runs: in this process, in another one of this machine, or in none that can be reached. */
@@ -70,9 +70,4 @@ export interface SharedPeer extends AsyncDisposable {
   close(call?: Call): Promise<void>
   /** Calls `close()`, at the end of a block with `await using`. */
   [Symbol.asyncDispose](): PromiseLike<void>
-}
-
-/** Returns true if `share()` has returned the peer. */
-export function isShared(peer: Pick<Peer | SharedPeer, 'id'>): peer is SharedPeer {
-  return !('role' in peer)
 }

@@ -1,0 +1,38 @@
+/** What the claims of fires need from an app, or from the single session that node-cron's adapter also takes. */
+import type { Call, Session } from '@conclave/core'
+import { warnOfError, type App } from '@conclave/recipes'
+import { isApp } from '../options/require-app.ts'
+
+export interface FireHost {
+  /** The default parent of `fires`. */
+  readonly path: string
+  /** True if a session that has ended is followed by another. */
+  readonly renewsSessions: boolean
+  session(call: Call): Promise<Session>
+  /** Returns true for a closed app, which must not start a job. */
+  isClosed(): boolean
+  /** Calls `run`, and lets an app's shutdown wait for it. */
+  duringGrace(name: string, run: () => Promise<void>): Promise<void>
+  readonly onError: (error: unknown, work: string) => void
+}
+
+export function fireHostOf(source: App | Session): FireHost {
+  if (isApp(source)) {
+    return {
+      path: source.path,
+      renewsSessions: true,
+      session: (call) => source.session(call),
+      isClosed: () => source.health().state === 'closed',
+      duringGrace: (name, run) => source.duringGrace(name, run),
+      onError: (error, work) => source.reportError(error, work),
+    }
+  }
+  return {
+    path: '/',
+    renewsSessions: false,
+    session: () => Promise.resolve(source),
+    isClosed: () => false,
+    duringGrace: (_, run) => run(),
+    onError: warnOfError,
+  }
+}
