@@ -195,6 +195,7 @@ test('a read waits for a peer that does not answer for a moment', async () => {
   let reopensAtMs = 0
   // Like a process that shares the peer, this source reaches it only by sessions and queries.
   const source = {
+    hostKind: 'shared',
     session: () => group.peer(1).session(),
     inspect: (query: unknown) =>
       group.nowMs < reopensAtMs ? Promise.reject(new Error('closed')) : peer.inspect(query),

@@ -2,8 +2,7 @@
 import type { Bytes } from '@conclave/core'
 import { badSecretOption, flagOption } from '@conclave/runtime'
 import type { EnsembleDiscovery } from '../options/discovery-options.ts'
-import type { ReplicaOptions } from '../options/options.ts'
-import type { SourceOptions } from '../options/service-defaults.ts'
+import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Service } from './service.ts'
 
 /**
@@ -31,6 +30,12 @@ export interface ClientOptions extends ServiceOptions {
    */
   readonly replica: boolean
 }
+
+/** The options of `share()` or of a client, as `join` takes them. */
+export type SourceOptions =
+  | ServiceOptions
+  | ClientOptions
+  | (Omit<OpenOptions, 'dir'> & Pick<ServiceOptions, 'dir'>)
 
 /** Returns true if these options of `join` open no peer. Throws `BAD_OPTION`. */
 export function isClient(source: SourceOptions): source is ClientOptions {

@@ -31,7 +31,6 @@ import {
 } from '../client/client-options.ts'
 import type { Service } from '../client/service.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
-import { withDefaults } from '../options/service-defaults.ts'
 import type { SharedPeer } from '../peer/api/shared-peer.ts'
 import { hostOf } from '../peer/host.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
@@ -52,6 +51,7 @@ import {
 import { relayOf } from './direct-channels.ts'
 import { refuseAppOptions, refuseBareEnsemble } from './misplaced-arguments.ts'
 import { isPeerOptions, sharePeer } from './owned-peer.ts'
+import { withDefaults } from './service-defaults.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
 export interface JoinOptions extends AppOptions {

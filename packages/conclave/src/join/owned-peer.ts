@@ -1,8 +1,8 @@
 /** Peers that an app owns and closes at its shutdown: those that `join` opens, or that a framework adapter is given. */
 import type { OwnedPeer } from '@conclave/recipes'
 import { isRecord, planPeerClose, machineClock, voterWorkMs } from '@conclave/runtime'
+import type { SourceOptions } from '../client/client-options.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
-import type { SourceOptions } from '../options/service-defaults.ts'
 import { hostOf } from '../peer/host.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
 import type { Peer } from '../peer/api/peer.ts'

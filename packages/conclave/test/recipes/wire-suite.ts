@@ -1,4 +1,5 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
+import { once } from 'node:events'
 import { join, type App, type JoinSource, type Owner } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
@@ -7,7 +8,7 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
   describe(`recipes ${name}`, () => {
     test('members share partitions, a value and a counter', async () => {
       const address = await servers()
-      const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
+      const apps = await Promise.all([join(address, '/billing', { id: 'a' }), join(address, '/billing', { id: 'b' })])
       const owned = apps.map(() => new Set<number>())
       for (const [at, app] of apps.entries()) {
         app.partitions('streams', { count: 64 }, async ({ partition, signal }) => {
@@ -92,8 +93,12 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
       const owners = tokens.flatMap((all) => all.map((token, at) => `${wanted[at]} ${token}`))
       expect(new Set(owners).size).toBe(80)
 
-      await apps[0].lock('deleted', () => apps[1].forceRelease('deleted'))
-      expect(errors).toMatchObject([{ code: 'NO_NODE' }])
+      const lost = apps[0].lock('deleted', async ({ signal }) => {
+        await apps[1].forceRelease('deleted')
+        if (!signal.aborted) await once(signal, 'abort')
+      })
+      await expect(lost).rejects.toMatchObject({ code: 'LOCK_LOST', cause: { code: 'NO_NODE' } })
+      expect(errors).toEqual([])
       await Promise.all(apps.map((app) => app.close()))
     })
 

@@ -3,15 +3,9 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { env } from 'node:process'
 import { badOption } from '@conclave/runtime'
-import type { ClientOptions, ServiceOptions } from '../client/client-options.ts'
-import { defaultDir } from './default-dir.ts'
-import type { OpenOptions, ReplicaOptions } from './options.ts'
-
-/** The options of `share()` or of a client, as `join` takes them. */
-export type SourceOptions =
-  | ServiceOptions
-  | ClientOptions
-  | (Omit<OpenOptions, 'dir'> & Pick<ServiceOptions, 'dir'>)
+import type { SourceOptions } from '../client/client-options.ts'
+import { defaultDir } from '../options/default-dir.ts'
+import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 
 /** Fills in `dir` and `ensemble`. Throws `BAD_OPTION` if the ensemble is missing, and this does not look like development. */
 export function withDefaults(given: SourceOptions): OpenOptions | ReplicaOptions {
