@@ -82,3 +82,4 @@ export {
 } from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'
 export type { ReaderThreads } from './snapshot/thread-reader.ts'
+export { requestKinds, type RequestKind } from './archive/request-kinds.ts'

@@ -4,8 +4,7 @@
  */
 import { messageOf } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { TransientError, type ObjectStore, type StoredObject } from '@conclave/storage'
-import { kindOf, type RequestKind } from './request-kinds.ts'
+import { requestKinds, TransientError, type ObjectStore, type RequestKind, type StoredObject } from '@conclave/storage'
 
 const limitsMs: Readonly<Record<RequestKind, number>> = {
   /** A renewal of the head that hangs must leave time for others within the hold. */
@@ -53,57 +52,57 @@ export class TimedObjectStore implements ObjectStore {
     const count = place.count?.bind(place)
     const deleteBelow = place.deleteBelow?.bind(place)
     if (getAll)
-      this.getAll = (keys) => this.#download(kindOf.getAll, (signal) => getAll(keys, signal))
-    if (putAll) this.putAll = (all) => this.#within(kindOf.putAll, (signal) => putAll(all, signal))
+      this.getAll = (keys) => this.#download(requestKinds.getAll, (signal) => getAll(keys, signal))
+    if (putAll) this.putAll = (all) => this.#within(requestKinds.putAll, (signal) => putAll(all, signal))
     if (putFenced)
       this.putFenced = (key, bytes, version) =>
-        this.#within(kindOf.put(bytes), (signal) => putFenced(key, bytes, version, signal))
+        this.#within(requestKinds.put(bytes), (signal) => putFenced(key, bytes, version, signal))
     if (listFrom)
       this.listFrom = (folder, from) =>
-        this.#within(kindOf.listFrom, (signal) => listFrom(folder, from, signal))
+        this.#within(requestKinds.listFrom, (signal) => listFrom(folder, from, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
-        this.#within(kindOf.supplant, (signal) => supplant(key, bytes, version, keptAs, signal))
-    if (checkRights) this.checkRights = () => this.#within(kindOf.checkRights, checkRights)
+        this.#within(requestKinds.supplant, (signal) => supplant(key, bytes, version, keptAs, signal))
+    if (checkRights) this.checkRights = () => this.#within(requestKinds.checkRights, checkRights)
     if (count)
-      this.count = (from, to) => this.#within(kindOf.count, (signal) => count(from, to, signal))
+      this.count = (from, to) => this.#within(requestKinds.count, (signal) => count(from, to, signal))
     if (deleteBelow)
       this.deleteBelow = (folder) =>
-        this.#within(kindOf.deleteBelow, (signal) => deleteBelow(folder, signal))
+        this.#within(requestKinds.deleteBelow, (signal) => deleteBelow(folder, signal))
   }
 
   get(key: string): Promise<Uint8Array | null> {
-    return this.#download(kindOf.get(key), (signal) => this.#place.get(key, signal))
+    return this.#download(requestKinds.get(key), (signal) => this.#place.get(key, signal))
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#within(kindOf.put(bytes), (signal) => this.#place.put(key, bytes, signal))
+    return this.#within(requestKinds.put(bytes), (signal) => this.#place.put(key, bytes, signal))
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
-    return this.#within(kindOf.getVersioned, (signal) => this.#place.getVersioned(key, signal))
+    return this.#within(requestKinds.getVersioned, (signal) => this.#place.getVersioned(key, signal))
   }
 
   swap(key: string, bytes: Uint8Array, version: string | null): Promise<string | null> {
-    return this.#within(kindOf.swap, (signal) => this.#place.swap(key, bytes, version, signal))
+    return this.#within(requestKinds.swap, (signal) => this.#place.swap(key, bytes, version, signal))
   }
 
   list(folder: string, maxCount?: number): Promise<StoredObject[]> {
-    return this.#within(kindOf.list(maxCount), (signal) =>
+    return this.#within(requestKinds.list(maxCount), (signal) =>
       this.#place.list(folder, maxCount, signal),
     )
   }
 
   folders(folder: string): Promise<string[]> {
-    return this.#within(kindOf.folders, (signal) => this.#place.folders(folder, signal))
+    return this.#within(requestKinds.folders, (signal) => this.#place.folders(folder, signal))
   }
 
   delete(key: string): Promise<void> {
-    return this.#within(kindOf.delete, (signal) => this.#place.delete(key, signal))
+    return this.#within(requestKinds.delete, (signal) => this.#place.delete(key, signal))
   }
 
   async deleteFolder(folder: string): Promise<void> {
-    await this.#within(kindOf.deleteFolder, async (signal) =>
+    await this.#within(requestKinds.deleteFolder, async (signal) =>
       this.#place.deleteFolder?.(folder, signal),
     )
   }

@@ -3,8 +3,7 @@
  * object creates it, so a reader needs no right but SELECT. postgres-statements.ts explains versions and inherited rows.
  */
 import { randomBytes } from 'node:crypto'
-import type { ObjectStore, StoredObject } from '@conclave/storage'
-import { kindOf, type RequestKind } from '../request-kinds.ts'
+import { requestKinds, type ObjectStore, type RequestKind, type StoredObject } from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import { unblocked } from './postgres-blockers.ts'
@@ -48,25 +47,25 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Uint8Array | null> {
-    const kind = kindOf.get(key)
+    const kind = requestKinds.get(key)
     const [row] = await this.#run('get', [key], kind, signal)
     return row === undefined ? null : bytesOf(row)
   }
 
   async getAll(keys: readonly string[], signal?: AbortSignal): Promise<(Uint8Array | null)[]> {
-    const rows = await this.#run('getAll', [keys], kindOf.getAll, signal)
+    const rows = await this.#run('getAll', [keys], requestKinds.getAll, signal)
     const found = new Map(rows.map((row) => [row['key'], bytesOf(row)]))
     return keys.map((key) => found.get(key) ?? null)
   }
 
   async getVersioned(key: string, signal?: AbortSignal): ReturnType<ObjectStore['getVersioned']> {
-    const [row] = await this.#run('get', [key], kindOf.getVersioned, signal)
+    const [row] = await this.#run('get', [key], requestKinds.getVersioned, signal)
     if (row === undefined) return null
     return { bytes: bytesOf(row), version: row['version'] ?? '', ...inheritanceOf(row) }
   }
 
   async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
-    const kind = kindOf.put(bytes)
+    const kind = requestKinds.put(bytes)
     await this.#run('put', newRow(key, bytes), kind, signal)
   }
 
@@ -76,13 +75,13 @@ export class PostgresObjectStore implements ObjectStore {
     version: string,
     signal?: AbortSignal,
   ): Promise<boolean> {
-    const kind = kindOf.put(bytes)
+    const kind = requestKinds.put(bytes)
     return (await this.#run('putFenced', [...newRow(key, bytes), version], kind, signal)).length > 0
   }
 
   async putAll(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void> {
     const values = [[...objects.keys()], newId(), Array.from(objects.values(), bufferOf)]
-    await this.#run('putAll', values, kindOf.putAll, signal)
+    await this.#run('putAll', values, requestKinds.putAll, signal)
   }
 
   async swap(
@@ -92,9 +91,9 @@ export class PostgresObjectStore implements ObjectStore {
     signal?: AbortSignal,
   ): Promise<string | null> {
     const [row] = await (version === null
-      ? this.#run('insert', newRow(key, bytes), kindOf.swap, signal)
+      ? this.#run('insert', newRow(key, bytes), requestKinds.swap, signal)
       : unblocked(this.#lanes.bulk, this.#statements, signal, (limit) =>
-          this.#run('replace', [...newRow(key, bytes), version], kindOf.swap, limit),
+          this.#run('replace', [...newRow(key, bytes), version], requestKinds.swap, limit),
         ))
     return row?.['version'] ?? null
   }
@@ -107,40 +106,40 @@ export class PostgresObjectStore implements ObjectStore {
     signal?: AbortSignal,
   ): Promise<string | null> {
     const values = [...newRow(key, bytes), version, keptAs]
-    const [row] = await this.#run('supplant', values, kindOf.supplant, signal)
+    const [row] = await this.#run('supplant', values, requestKinds.supplant, signal)
     return row?.['version'] ?? null
   }
 
   async checkRights(signal?: AbortSignal): Promise<void> {
-    await this.#run('checkRights', [], kindOf.checkRights, signal)
+    await this.#run('checkRights', [], requestKinds.checkRights, signal)
   }
 
   async list(folder: string, maxCount?: number, signal?: AbortSignal): Promise<StoredObject[]> {
-    const kind = kindOf.list(maxCount)
+    const kind = requestKinds.list(maxCount)
     return (await this.#run('list', [folder, maxCount ?? null], kind, signal)).map(objectOf)
   }
 
   async listFrom(folder: string, from: string, signal?: AbortSignal): Promise<StoredObject[]> {
-    return (await this.#run('listFrom', [folder, from], kindOf.listFrom, signal)).map(objectOf)
+    return (await this.#run('listFrom', [folder, from], requestKinds.listFrom, signal)).map(objectOf)
   }
 
   async count(from: string, to: string, signal?: AbortSignal): Promise<number> {
-    const [row] = await this.#run('count', [from, to], kindOf.count, signal)
+    const [row] = await this.#run('count', [from, to], requestKinds.count, signal)
     return Number(row?.['count'] ?? 0)
   }
 
   async folders(folder: string, signal?: AbortSignal): Promise<string[]> {
-    return (await this.#run('folders', [folder], kindOf.folders, signal)).map(
+    return (await this.#run('folders', [folder], requestKinds.folders, signal)).map(
       (row) => row['name'] ?? '',
     )
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
-    await this.#run('delete', [key], kindOf.delete, signal)
+    await this.#run('delete', [key], requestKinds.delete, signal)
   }
 
   async deleteBelow(folder: string, signal?: AbortSignal): Promise<void> {
-    await this.#run('deleteBelow', [folder], kindOf.deleteBelow, signal)
+    await this.#run('deleteBelow', [folder], requestKinds.deleteBelow, signal)
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /** Decides which requests to an object store are brief. Those have a short time limit, and in PostgreSQL their own connection. */
-import { entriesFolder } from '@conclave/storage'
+import { entriesFolder } from './registry.ts'
 
 export type RequestKind = 'brief' | 'bulk'
 
@@ -7,7 +7,7 @@ export type RequestKind = 'brief' | 'bulk'
 const briefBytes = 64 * 1024
 
 /** The kind of each method of `ObjectStore`. */
-export const kindOf = {
+export const requestKinds = {
   get: (key: string): RequestKind => (key.startsWith(entriesFolder) ? 'brief' : 'bulk'),
   /** Also for `putFenced`. */
   put: ({ length }: Uint8Array): RequestKind => (length > briefBytes ? 'bulk' : 'brief'),
