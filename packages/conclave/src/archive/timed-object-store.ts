@@ -4,7 +4,13 @@
  */
 import { messageOf } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { requestKinds, TransientError, type ObjectStore, type RequestKind, type StoredObject } from '@conclave/storage'
+import {
+  requestKinds,
+  TransientError,
+  type ObjectStore,
+  type RequestKind,
+  type StoredObject,
+} from '@conclave/storage'
 
 const limitsMs: Readonly<Record<RequestKind, number>> = {
   /** A renewal of the head that hangs must leave time for others within the hold. */
@@ -53,7 +59,8 @@ export class TimedObjectStore implements ObjectStore {
     const deleteBelow = place.deleteBelow?.bind(place)
     if (getAll)
       this.getAll = (keys) => this.#download(requestKinds.getAll, (signal) => getAll(keys, signal))
-    if (putAll) this.putAll = (all) => this.#within(requestKinds.putAll, (signal) => putAll(all, signal))
+    if (putAll)
+      this.putAll = (all) => this.#within(requestKinds.putAll, (signal) => putAll(all, signal))
     if (putFenced)
       this.putFenced = (key, bytes, version) =>
         this.#within(requestKinds.put(bytes), (signal) => putFenced(key, bytes, version, signal))
@@ -62,10 +69,13 @@ export class TimedObjectStore implements ObjectStore {
         this.#within(requestKinds.listFrom, (signal) => listFrom(folder, from, signal))
     if (supplant)
       this.supplant = (key, bytes, version, keptAs) =>
-        this.#within(requestKinds.supplant, (signal) => supplant(key, bytes, version, keptAs, signal))
+        this.#within(requestKinds.supplant, (signal) =>
+          supplant(key, bytes, version, keptAs, signal),
+        )
     if (checkRights) this.checkRights = () => this.#within(requestKinds.checkRights, checkRights)
     if (count)
-      this.count = (from, to) => this.#within(requestKinds.count, (signal) => count(from, to, signal))
+      this.count = (from, to) =>
+        this.#within(requestKinds.count, (signal) => count(from, to, signal))
     if (deleteBelow)
       this.deleteBelow = (folder) =>
         this.#within(requestKinds.deleteBelow, (signal) => deleteBelow(folder, signal))
@@ -80,11 +90,15 @@ export class TimedObjectStore implements ObjectStore {
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
-    return this.#within(requestKinds.getVersioned, (signal) => this.#place.getVersioned(key, signal))
+    return this.#within(requestKinds.getVersioned, (signal) =>
+      this.#place.getVersioned(key, signal),
+    )
   }
 
   swap(key: string, bytes: Uint8Array, version: string | null): Promise<string | null> {
-    return this.#within(requestKinds.swap, (signal) => this.#place.swap(key, bytes, version, signal))
+    return this.#within(requestKinds.swap, (signal) =>
+      this.#place.swap(key, bytes, version, signal),
+    )
   }
 
   list(folder: string, maxCount?: number): Promise<StoredObject[]> {

@@ -8,7 +8,10 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
   describe(`recipes ${name}`, () => {
     test('members share partitions, a value and a counter', async () => {
       const address = await servers()
-      const apps = await Promise.all([join(address, '/billing', { id: 'a' }), join(address, '/billing', { id: 'b' })])
+      const apps = await Promise.all([
+        join(address, '/billing', { id: 'a' }),
+        join(address, '/billing', { id: 'b' }),
+      ])
       const owned = apps.map(() => new Set<number>())
       for (const [at, app] of apps.entries()) {
         app.partitions('streams', { count: 64 }, async ({ partition, signal }) => {

@@ -3,7 +3,12 @@
  * object creates it, so a reader needs no right but SELECT. postgres-statements.ts explains versions and inherited rows.
  */
 import { randomBytes } from 'node:crypto'
-import { requestKinds, type ObjectStore, type RequestKind, type StoredObject } from '@conclave/storage'
+import {
+  requestKinds,
+  type ObjectStore,
+  type RequestKind,
+  type StoredObject,
+} from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { loadSdk } from '../sdk/load-sdk.ts'
 import { unblocked } from './postgres-blockers.ts'
@@ -120,7 +125,9 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async listFrom(folder: string, from: string, signal?: AbortSignal): Promise<StoredObject[]> {
-    return (await this.#run('listFrom', [folder, from], requestKinds.listFrom, signal)).map(objectOf)
+    return (await this.#run('listFrom', [folder, from], requestKinds.listFrom, signal)).map(
+      objectOf,
+    )
   }
 
   async count(from: string, to: string, signal?: AbortSignal): Promise<number> {
