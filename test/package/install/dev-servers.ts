@@ -11,6 +11,7 @@ import { replaced, clean, run, type Project } from './project.ts'
 
 export const nextPackages = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1']
 export const quietNext = { NEXT_TELEMETRY_DISABLED: '1' }
+const ADMIN_PASSWORD = 'only for this test'
 
 /** Runs a command with all its processes while `use` runs. An error has what it has printed. */
 async function during(
@@ -80,7 +81,7 @@ export async function checkNext(project: Project): Promise<void> {
   const [port = 0] = await freePorts(1)
   const next = 'node_modules/next/dist/bin/next'
   const command = ['node', next, 'dev', '--hostname', '127.0.0.1', '--port', String(port)]
-  await during({ command, cwd, env: quietNext }, async (service) => {
+  await during({ command, cwd, env: { ...quietNext, ADMIN_PASSWORD } }, async (service) => {
     await checkServer(service, port)
     appendFileSync(join(cwd, 'conclave.js'), '\nconsole.log("loaded again")\n')
     await until('the module is loaded again', async () => {
@@ -96,7 +97,7 @@ export async function checkNext(project: Project): Promise<void> {
   rmSync(cwd, { recursive: true })
   // The server runs in production, where a standalone peer needs shared storage.
   const BACKUP = pathToFileURL(mkdtempSync(`${alone}-backup-`)).href
-  const env = { ...quietNext, BACKUP, HOSTNAME: '127.0.0.1', PORT: String(port) }
+  const env = { ...quietNext, ADMIN_PASSWORD, BACKUP, HOSTNAME: '127.0.0.1', PORT: String(port) }
   await during({ command: ['node', 'server.js'], cwd: alone, env }, (service) =>
     checkServer(service, port),
   )
@@ -106,6 +107,7 @@ async function checkServer(service: ServiceProcess, port: number): Promise<void>
   await untilReports(service, 1)
   const invoice = await fetch(`http://127.0.0.1:${port}/api/invoice`, { method: 'POST' })
   assert.match(await invoice.text(), /^\{"token":"\d+"\}$/)
-  const page = await fetch(`http://127.0.0.1:${port}/conclave?part=main`)
+  const headers = { authorization: `Basic ${btoa(`admin:${ADMIN_PASSWORD}`)}` }
+  const page = await fetch(`http://127.0.0.1:${port}/conclave?part=main`, { headers })
   assert.match(await page.text(), /report/)
 }
