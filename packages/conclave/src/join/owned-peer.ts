@@ -10,7 +10,9 @@ import type { SharedPeer } from '../peer/api/shared-peer.ts'
 
 /** Returns true if the source of `join` is the options of `share()`, or of a client. */
 export function isPeerOptions(source: unknown): source is SourceOptions {
-  return isRecord(source) && !('session' in source) && ('dir' in source || 'ensemble' in source)
+  if (!isRecord(source) || 'session' in source) return false
+  // Both have defaults. But a promise of a peer, or a pool, must not pass for empty options.
+  return 'dir' in source || 'ensemble' in source || source.constructor?.name === 'Object'
 }
 
 /** Opens a shared peer. Imports lazily, so that clients never load LevelDB. For `due`, see `shareBy`. */

@@ -66,6 +66,21 @@ test.each([
   await expectRefusal({ ...unset, ...more }, message)
 })
 
+test('options without the key ensemble are treated like an unset variable', async () => {
+  await expectRefusal({ secret: 'only for this test' }, /option secret is set.*ENSEMBLE/)
+  await expectRefusal({ ensembel: 'standalone' }, /did you mean ensemble/)
+  await using app = await join({ thread: 'inline' } as unknown as JoinSource, '/shop')
+
+  expect(await app.counter('orders').add(2)).toBe(2)
+})
+
+test('the promise of a peer does not pass for empty options', async () => {
+  const source = new Promise(() => undefined) as unknown as JoinSource
+
+  await expect(join(source, '/shop')).rejects.toThrow(/expected a peer/)
+  expect(existsSync(dir)).toBe(false)
+})
+
 test('an option of the app among those of the peer is told its place', async () => {
   await expectRefusal({ ...unset, closeOnSignals: true }, /path, \{ closeOnSignals \}\)/)
 })
