@@ -171,7 +171,8 @@ export class Tally {
   /** Returns all takes as one delta, for a checkpoint. */
   capture(nowMs: number): Delta {
     const takes = this.#slots.flatMap(({ endMs, cost }) => [Math.ceil(endMs - nowMs), cost])
-    return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes, false]
+    // The copy has no spare capacity, which would be most of a checkpoint's memory.
+    return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes.slice(), false]
   }
 
   /** `isExtended` is true if one of the takes has moved the end of a fixed window. */

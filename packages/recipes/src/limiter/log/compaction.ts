@@ -29,8 +29,8 @@ export async function compact(
   }
   const checkpoints = new Checkpoints(location.checkpoint)
   await using events = await location.topic().subscribe({ ...call, since: 'oldest' })
-  const last = await checkpoints.load(call)
-  if (last !== undefined) merge(last.deltas, last.sentMs)
+  // A variable would keep the deltas in memory beside their tallies.
+  await checkpoints.load(call).then((last) => last && merge(last.deltas, last.sentMs))
   for await (const event of events) {
     if (event.type === 'gap') return undefined
     const { message, offset } = event
