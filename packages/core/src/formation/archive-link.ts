@@ -93,6 +93,11 @@ export class ArchiveLink {
     return awaitsHead(this.#archiver.pause)
   }
 
+  /** True while this leader may still finish its uploads, or close the head. */
+  get isEnding(): boolean {
+    return this.#archiver.isEnding
+  }
+
   /** True on a follower whose leader has said that it has no lease. */
   get awaitsLease(): boolean {
     return this.#archiver.lease?.hasLeaderNone === true

@@ -553,6 +553,9 @@ export class Formation {
         return this.#noteOvertime(departure)
       }
       const result = departureResultOf(own, newest)
+      // Right after a restart, the mark that this voter has left is that of its last stop, and says nothing of the head.
+      if (result === 'last' && this.#archive?.isEnding === true && !departure.isNearDeadline(nowMs))
+        return
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
       // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.

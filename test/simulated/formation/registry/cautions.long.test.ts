@@ -91,6 +91,23 @@ describe('B1: an orderly stop', () => {
     expect(world.nowMs - nowMs).toBeLessThan(2_000)
   })
 
+  test.each([0, 10, 40])(
+    'closes the head if a replica stops %i ms after its restart has opened it',
+    async (ms) => {
+      const { world, bucket, service, first, countOf } = await started(1)
+      world.isWriting = false
+      world.lookMs = 1
+      await service.close(first)
+      await service.start(first)
+      await world.until('an open head', () => bucket.head?.isClosed === false)
+      await world.advance(ms)
+      await service.close(first)
+
+      expect(bucket.head?.isClosed).toBe(true)
+      expect(countOf('CONCLAVE_BACKUP_FAILED')).toBe(0)
+    },
+  )
+
   test('closes the head within a short timeout, although the listing is slow', async () => {
     const { world, bucket, first } = await started(1)
     bucket.place.list = () => new Promise<never>(() => undefined)
