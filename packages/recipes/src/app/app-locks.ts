@@ -369,7 +369,7 @@ export class AppLocks {
     const { what, requestIn } = target
     let endQueued: (() => void) | undefined
     const onQueued = (): void => {
-      ticket.onQueued()
+      if (mode === 'wait') ticket.onQueued()
       endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs)
     }
     const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }

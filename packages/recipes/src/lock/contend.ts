@@ -25,6 +25,7 @@ import { silenceError } from '../support/calls/wait-timeout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
 import { handleId, type ContenderKind } from './layout.ts'
+import { LocalQueue } from './local-queue.ts'
 import { LockNode, type Acquisition } from './lock-node.ts'
 import { publishAcquired, publishTimedOut } from './lock-waits.ts'
 import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
@@ -155,6 +156,9 @@ async function isTaken(
   signal: LinkedSignal,
 ): Promise<boolean> {
   const { session, path } = queue
+  // Otherwise each of many readers would list all others. If the list is outdated, the queue itself turns the call away.
+  const known = LocalQueue.listingOf(queue)?.names
+  if (known !== undefined && findBlocker(known) === undefined) return false
   const { numChildren = 0 } = (await orAborted(session.exists(path), signal)) ?? {}
   // Local reads are enough to go ahead. Only the answer "taken" needs a linearizable read.
   if (numChildren === 0 || findBlocker(await orAborted(queue.names(), signal)) === undefined)

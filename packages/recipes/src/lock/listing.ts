@@ -23,6 +23,10 @@ export class Listing {
     this.#isNumbered = !names.some(isUnordered)
   }
 
+  get names(): readonly QueuedName[] {
+    return this.#names
+  }
+
   /** Returns the contenders before the one at `path`, in their order; `undefined` if that one is not in the list. */
   before(path: string): readonly QueuedName[] | undefined {
     const index = this.#indexOf(path)

@@ -51,14 +51,20 @@ export class LocalQueue {
   #readingHolder: Promise<Contender | undefined> | undefined
 
   /** Returns the shared instance for this queue and session. Call `hold` synchronously afterwards. */
-  static of({ session, layout, path }: ContenderQueue): LocalQueue {
+  static of(queue: ContenderQueue): LocalQueue {
+    const { session } = queue
     let queues = bySession.get(session)
     if (queues === undefined) {
       queues = { used: new TransientMap(), remembered: new Set() }
       bySession.set(session, queues)
     }
-    const key = layout === 'native' ? path : `${layout}:${path}`
+    const key = keyOf(queue)
     return queues.used.get(key) ?? new LocalQueue(queues, key)
+  }
+
+  /** Returns the latest list that the session's contenders have of this queue, if there are any. */
+  static listingOf(queue: ContenderQueue): Listing | undefined {
+    return bySession.get(queue.session)?.used.get(keyOf(queue))?.listing
   }
 
   /** Use `of`. */
@@ -153,4 +159,8 @@ export class LocalQueue {
     this.listed = listed
     return listing
   }
+}
+
+function keyOf({ layout, path }: ContenderQueue): string {
+  return layout === 'native' ? path : `${layout}:${path}`
 }

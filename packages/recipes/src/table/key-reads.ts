@@ -6,6 +6,7 @@ import type { Call, Consistency, ReadOptions, ReadResult, Session } from '@concl
 import { TransientMap } from '@conclave/core/internal'
 import { after } from '../support/abort-signals.ts'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
+import { Gate, type Leave } from '../support/gate.ts'
 import { localWaitMs } from './contact.ts'
 import { decodeEntry, expiryOf, type Entry } from './layout.ts'
 import { readInSession } from './session-read.ts'
@@ -19,6 +20,9 @@ import { submit } from './writer.ts'
  * to the first lookup of that string.
  */
 const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
+
+/** How many reads are repeated in the session's order at a time. Such a read takes several times the memory. */
+const maxRepeated = 256
 
 /** A read as a member of a batch. An entry that the same batch writes has no expiry yet, so it gets the earliest one. */
 const peek: Mutation<Entry | undefined> = {
@@ -35,6 +39,7 @@ type ReadCall = PendingCall<Entry | undefined>
 export class KeyReads {
   readonly #reader: TableReader
   readonly #unsettled: UnsettledWrites
+  readonly #repeated = new Gate(maxRepeated)
   readonly #paths = new Map<string, string>()
   /** By path: the reads that have begun since its last write was queued, until they settle. */
   readonly #open = new TransientMap<string, Set<ReadCall>>()
@@ -150,9 +155,18 @@ export class KeyReads {
       })
     const session = this.#reader.context.sessions.currentSession
     if (session?.unordered === undefined || session.state !== 'connected') return inOrder()
+    const repeat = (leave: Leave): void => {
+      if (isOver()) return leave()
+      call.over.onRelease(leave)
+      inOrder()
+    }
     void session.unordered.find(path, read).then((znode) => {
       if (isOver()) return
-      if (znode === 'unavailable') return inOrder()
+      if (znode === 'unavailable') {
+        // That happens to the tail of a large burst. A local read waits behind none of them.
+        if (read === 'local') return inOrder()
+        return void this.#repeated.enter(1, call.over).then(repeat, () => undefined)
+      }
       const entry = decodeEntry(znode)
       if (this.#canJudge(entry, session)) call.resolve(this.#unlessExpired(entry))
       else readInSession(this.#reader, call, (current) => this.#entryOf(znode, current))

@@ -137,6 +137,37 @@ test('additions to 10,000 counters refuse one more counter, but no more addition
   expect(await outcomes).toMatchObject([{ reason: busy }, { value: 1 }])
 })
 
+test('readers that try a lock do not each list the readers that have it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  flood(app, 10, () => app.readLock('page', serve))
+  await group.advance(100)
+  const listings = vi.spyOn(await app.session(), 'children')
+
+  expect(await times(200, () => app.tryReadLock('page', () => 1))).not.toContain(undefined)
+  expect(listings.mock.calls.length).toBeLessThan(10)
+})
+
+test('reads of a map that the session cannot take at once are repeated 256 at a time', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const [map, session] = [app.map('prices'), await app.session()]
+  await map.set('a', 1)
+  const unordered = { known: nothing, find: () => Promise.resolve('unavailable') }
+  Object.defineProperty(session, 'unordered', { value: unordered })
+  const find = session.find.bind(session)
+  const counts = { now: 0, most: 0 }
+  vi.spyOn(session, 'find').mockImplementation(async (path, options) => {
+    if (path.endsWith('/a')) counts.most = Math.max(counts.most, (counts.now += 1))
+    await group.clock.sleep(1)
+    if (path.endsWith('/a')) counts.now -= 1
+    return find(path, options)
+  })
+
+  expect(new Set(await times(600, () => map.get('a')))).toEqual(new Set([1]))
+  expect(counts.most).toBe(256)
+})
+
 test('a call of once that times out in the line names the member that runs it now', async () => {
   await using group = await ensemble({ peers: 1 })
   const first = (await memberOf(group, { id: 'first' })).app
