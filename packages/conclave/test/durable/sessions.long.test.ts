@@ -1,4 +1,4 @@
-/** `durable` in each kind of session, on real peers whose bucket is a folder. */
+/** `durable` in each kind of session, on real peers that upload to a folder in the background. */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { connect, open } from 'conclave'
@@ -20,9 +20,10 @@ async function replica() {
   const [port = 0, clientPort = 0] = await freePorts(2)
   const options = {
     dir: `${folder}/data`,
-    ensemble: pathToFileURL(bucket).href,
+    id: 1,
+    ensemble: [{ id: 1, host, port }],
+    backup: pathToFileURL(bucket).href,
     secret: 'a'.repeat(64),
-    listen: { host, port },
     zookeeper: { host, port: clientPort },
   }
   /** Checks that a call waits while the bucket is down, that other calls pass it, and that it ends afterwards. */
@@ -35,7 +36,7 @@ async function replica() {
     const session = await app.session()
     let reason = ''
     const waiting = session.saved({ onWait: (text) => (reason = text) })
-    await expect.poll(() => reason).toContain(options.ensemble)
+    await expect.poll(() => reason).toContain(options.backup)
     expect(await ending(app.durable(add, { timeoutMs: 100 }))).toMatchObject(unsaved)
     await meanwhile?.()
     rmSync(bucket)

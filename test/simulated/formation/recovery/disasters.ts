@@ -348,11 +348,16 @@ export class Run {
       const isLost = (): boolean => !world.replicas.includes(pod.replica)
       // With a bucket, it first tests that, and writes the head. Each lost request costs a timeout of 5 s.
       const { bucket } = service
-      const faultCount = bucket?.faultCount ?? 0
       const isDone = (): boolean => world.oracle.writeCount > count || isLost()
+      // No write is committed during an outage of the bucket.
+      const isReached = (): boolean => service.running.every((one) => !bucket?.outageOf(one))
+      await world.reaches(() => isDone() || isReached(), 50_000)
+      const faultCount = bucket?.faultCount ?? 0
       await world.reaches(isDone, bucket ? 15_000 + 20 * bucket.maxDelayMs : 10_000)
-      const lostCount = bucket?.lossRate ? Math.min(3, bucket.faultCount - faultCount) : 0
-      await world.until('a write', isDone, lostCount * 5_000)
+      const lostCount = (): number => (bucket?.lossRate ? bucket.faultCount - faultCount : 0)
+      for (let waitCount = 0; waitCount < Math.min(lostCount(), 10); waitCount += 1)
+        await world.reaches(isDone, 5_000)
+      await world.until('a write', isDone, 0)
       break
     }
     for (const pod of dead) service.lose(pod)
