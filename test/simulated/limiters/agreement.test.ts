@@ -114,6 +114,37 @@ test('a frozen process delays the others once, for at most 300 ms, and counts al
   expect(problems).toEqual([])
 })
 
+test('a new process counts each take once, however many processes have crashed before', () => {
+  const problems = eachSeed((world, report) => {
+    const { random, processes } = world
+    world.maxDelayMs = random.pick([1, 20])
+    for (let left = random.integer(2, 4); left > 0; left -= 1) world.start()
+    let total = 0
+    const takeSome = (): void => {
+      for (const process of processes) {
+        const cost = random.integer(1, 3)
+        if (random.chance(0.7))
+          process.run(() => process.take('a', cost, 1_000, () => (total += cost)))
+      }
+      world.advance(500)
+    }
+    for (let round = 1; round <= 5; round += 1) {
+      takeSome()
+      world.crash(random.pick(processes))
+      if (random.chance(0.5)) takeSome()
+      // The others give up on a silent process after five minutes.
+      if (random.chance(0.2)) world.advance(400_000)
+      world.start()
+      world.advance(500)
+      const counts = processes.map((process) => process.used('a'))
+      if (counts.some((count) => count !== total))
+        report(`after crash ${round}, the counts are ${counts.join()}, and not ${total}`)
+    }
+  })
+
+  expect(problems).toEqual([])
+})
+
 test.each(['both ways', 'one way'])(
   'processes that are cut off %s limit for themselves, and then add up',
   (how) => {

@@ -27,6 +27,7 @@ export class World {
   isCut: (from: Process, to: Process) => boolean = () => false
   /** True for a link that holds its messages for 150 ms. */
   isSlow: (from: Process, to: Process) => boolean = () => false
+  #startCount = 0
   readonly #scheduler = new Scheduler()
   readonly #links = new Map<string, Link>()
 
@@ -47,10 +48,16 @@ export class World {
   }
 
   start(): Process {
-    const process = new Process(this, `p${this.processes.length}`)
+    const process = new Process(this, `p${(this.#startCount += 1)}`)
     this.processes.push(process)
     process.run(() => process.agreement.arrival.begin())
     return process
+  }
+
+  /** Ends a process without a goodbye. */
+  crash(process: Process): void {
+    process.freeze()
+    this.processes.splice(this.processes.indexOf(process), 1)
   }
 
   broadcast(from: Process, message: Message): void {
@@ -105,7 +112,8 @@ export class Process {
           deltas: unlogged().map((tally) => tally.unpublishedDelta(world.nowMs)),
         }),
         readUpTo: () => 0,
-        onDelta: (delta, sentMs) => tallies.merge(delta, sentMs, world.nowMs),
+        onDelta: (delta, sentMs) => tallies.merge(delta, sentMs, world.nowMs, 'relay'),
+        onOrphan: (delta, sentMs) => tallies.merge(delta, sentMs, world.nowMs, 'own'),
         onArrived: () => undefined,
         hasReadTopic: () => true,
         countOthers: (onAnswer) => {
@@ -149,7 +157,7 @@ export class Process {
     const decide = (): void => {
       if (tally.used + cost > (limit ?? Infinity)) return onDecided(0)
       const endMs = this.#world.nowMs + perMs
-      tally.add(endMs, cost, true, tally.rate)
+      tally.add(endMs, cost, 'own', tally.rate)
       agreement.onTaken(tally, cost, endMs)
       onDecided(tally.used)
     }

@@ -27,11 +27,11 @@ import {
 import { EarlyRefunds } from './early-refunds.ts'
 import { Exchange, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
 import { Turns } from './log/turns.ts'
-import { bytesOf, type Delta } from './counting/messages.ts'
+import { costOf, deltasWithin, type Delta } from './counting/messages.ts'
 import type { Agreement } from './relay/agreement.ts'
 import { Carrier, type CarrierHost } from './relay/carrier.ts'
 import { Tallies } from './counting/tallies.ts'
-import type { Tally } from './counting/tally.ts'
+import type { Origin, Tally } from './counting/tally.ts'
 
 /**
  * When to publish a key, as fractions of its limit. With a limit of 100, a process publishes after every 5 takes, and
@@ -89,7 +89,9 @@ export class LocalCounts implements Counts {
       nowMs: () => exchange.nowMs,
       readUpTo: (id) => exchange.readUpTo(id),
       unlogged: () => ({ logged: exchange.logged, deltas: this.#unpublished() }),
-      onDelta: (delta, sentMs) => this.#merge(this.#early?.defer(delta, sentMs) ?? delta, sentMs),
+      onDelta: (delta, sentMs) =>
+        this.#merge(this.#early?.defer(delta, sentMs) ?? delta, sentMs, 'relay'),
+      onOrphan: (delta, sentMs) => this.#merge(delta, sentMs, 'own'),
       hasReadTopic: () => this.#early === undefined,
     }
     const carrier = router && new Carrier(sessions, router, location.name, host, this.#tallies)
@@ -156,7 +158,7 @@ export class LocalCounts implements Counts {
   }
 
   #onTopicRead(): void {
-    for (const [delta, sentMs] of this.#early?.deferred ?? []) this.#merge(delta, sentMs)
+    for (const [delta, sentMs] of this.#early?.deferred ?? []) this.#merge(delta, sentMs, 'relay')
     this.#early = undefined
     this.#agreement?.onProgress()
   }
@@ -190,7 +192,7 @@ export class LocalCounts implements Counts {
   }
 
   #add(tally: Tally, cost: number, endMs: number): void {
-    tally.add(endMs, cost, true, tally.rate)
+    tally.add(endMs, cost, 'own', tally.rate)
     this.#agreement?.onTaken(tally, cost, endMs)
     this.#maybePublish(tally)
   }
@@ -227,14 +229,8 @@ export class LocalCounts implements Counts {
 
   #unpublished(): Delta[] {
     const { nowMs } = this.#exchange
-    const all: Delta[] = []
-    let bytes = 0
-    for (const tally of this.#tallies.heaviestFirst(nowMs, hasUnpublished)) {
-      const delta = tally.unpublishedDelta(nowMs)
-      if ((bytes += bytesOf(delta)) > maxUnloggedBytes) break
-      all.push(delta)
-    }
-    return all
+    const tallies = this.#tallies.heaviestFirst(nowMs, hasUnpublished)
+    return deltasWithin(maxUnloggedBytes, tallies, (tally) => tally.unpublishedDelta(nowMs))
   }
 
   #takeDeltas(number: number): { deltas: Delta[]; isFull: boolean } {
@@ -252,8 +248,8 @@ export class LocalCounts implements Counts {
     return { deltas, isFull: false }
   }
 
-  #merge(delta: Delta, sentMs: number): void {
-    const tally = this.#tallies.merge(delta, sentMs, this.#exchange.nowMs)
+  #merge(delta: Delta, sentMs: number, origin: Origin): void {
+    const tally = this.#tallies.merge(delta, sentMs, this.#exchange.nowMs, origin)
     if (tally !== undefined) this.#maybePublish(tally)
   }
 
@@ -261,8 +257,9 @@ export class LocalCounts implements Counts {
   #onMessage(sender: string, number: number, sentMs: number, all: readonly Delta[]): void {
     const { nowMs, id, isCarrier } = this.#exchange
     const isNews = sender !== id && this.#agreement?.contacts.covers(sender, number) !== true
-    for (const delta of isNews || isCarrier ? all : []) {
-      if (isNews && this.#early?.isOutdated(delta) !== true) this.#merge(delta, sentMs)
+    for (const delta of sender !== id || isCarrier ? all : []) {
+      if (isNews && this.#early?.isOutdated(delta) !== true) this.#merge(delta, sentMs, 'topic')
+      if (!isNews && sender !== id) this.#tallies.find(delta[0], nowMs)?.onPublished(costOf(delta))
       if (!isCarrier || sentMs + delta[2] <= nowMs) continue
       const tally = this.#tallies.use(delta[0], { limit: delta[1], perMs: delta[2] }, nowMs)
       this.#turns.onDelta(tally, delta, sender, sentMs)

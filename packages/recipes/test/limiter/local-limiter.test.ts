@@ -235,6 +235,26 @@ describe('over the relay', () => {
     expect(usages.map(({ remaining }) => remaining)).toEqual([648, 648])
   })
 
+  test('the last takes of a crashed process count in its replacement, which logs them', async () => {
+    await using group = await ensemble({ peers: 3 })
+    const start = async (id: number) => {
+      const app = await appOf(group, id)
+      return { app, limiter: await limiterOf(app, 5, { perMs: 600_000 }) }
+    }
+    const [crashing, survivor] = [await start(1), await start(2)]
+    // The first take is logged at once, and the others would be 10 s later.
+    for (const count of [1, 3])
+      await allowedOf(crashing.limiter, count).then(() => group.advance(500))
+    group.crash(1)
+    await group.advance(5_000)
+    const replacement = await start(3)
+    expect((await replacement.limiter.peek('k')).remaining).toBe(1)
+
+    await group.advance(20_000)
+    expect((await survivor.limiter.peek('k')).remaining).toBe(1)
+    expect((await (await start(3)).limiter.peek('k')).remaining).toBe(1)
+  })
+
   test('a new process agrees with the others while no write is possible, and then applies their refunds', async () => {
     await using group = await ensemble({ peers: 4 })
     const one = await limiterOf(await appOf(group, 1), 5, { perMs: 600_000 })

@@ -33,6 +33,27 @@ export function bytesOf([name, , , , takes]: Delta): number {
   return 24 + name.length + 5 * takes.length
 }
 
+/** Returns the sum of a delta's takes. */
+export function costOf([, , , , takes]: Delta): number {
+  return takes.reduce((sum, one, at) => (at % 2 === 1 ? sum + one : sum), 0)
+}
+
+/** Returns the deltas of the first items, as many as fit into `maxBytes`. */
+export function deltasWithin<T>(
+  maxBytes: number,
+  items: T[],
+  deltaOf: (item: T) => Delta,
+): Delta[] {
+  const all: Delta[] = []
+  let bytes = 0
+  for (const item of items) {
+    const delta = deltaOf(item)
+    if ((bytes += bytesOf(delta)) > maxBytes) break
+    all.push(delta)
+  }
+  return all
+}
+
 /** Validates a message: anybody can publish to the topic, and a later version may use another format. */
 export function isMessage(value: unknown): value is Message {
   if (!Array.isArray(value)) return false

@@ -10,7 +10,7 @@ import { Buffer } from 'node:buffer'
 import type { Rate } from './counts.ts'
 import { digestOf, isDigest } from './digests.ts'
 import type { Delta } from './messages.ts'
-import { Tally } from './tally.ts'
+import { Tally, type Origin } from './tally.ts'
 
 /** The fraction of keys that a full limiter evicts at once, to amortize the search. */
 const evictedFraction = 1 / 4
@@ -56,11 +56,11 @@ export class Tallies {
   }
 
   /** Counts the delta that another process has sent at `sentMs`. Returns `undefined` if its window has passed. */
-  merge(delta: Delta, sentMs: number, nowMs: number): Tally | undefined {
+  merge(delta: Delta, sentMs: number, nowMs: number, origin: Origin): Tally | undefined {
     const [name, limit, perMs] = delta
     if (sentMs + perMs <= nowMs) return undefined
     const tally = this.use(name, { limit, perMs }, nowMs)
-    tally.merge(delta, sentMs, nowMs)
+    tally.merge(delta, sentMs, nowMs, origin)
     return tally
   }
 

@@ -13,7 +13,12 @@ interface Slot {
   cost: number
   /** The part of `cost` that this process has taken, and has not published. */
   unpublished: number
+  /** The part that other processes have sent over the relay, and have not published. */
+  relayed: number
 }
+
+/** Where a take is from: this process, the relay or the topic. */
+export type Origin = 'own' | 'relay' | 'topic'
 
 export class Tally {
   name: string
@@ -52,6 +57,10 @@ export class Tally {
     return this.#slots.at(-1)?.endMs
   }
 
+  get hasRelayed(): boolean {
+    return this.#slots.some(({ relayed }) => relayed > 0)
+  }
+
   /** Drops the takes that have left the window. */
   expire(nowMs: number): void {
     for (let first = this.#slots[0]; first && first.endMs <= nowMs; first = this.#slots[0]) {
@@ -61,10 +70,10 @@ export class Tally {
     }
   }
 
-  /** Counts a take that leaves the window at `endMs`. `isOwn` marks a take of this process, still to be published. */
-  add(endMs: number, cost: number, isOwn: boolean, { perMs }: Rate): void {
+  /** Counts a take that leaves the window at `endMs`. One of this process is still to be published. */
+  add(endMs: number, cost: number, origin: Origin, { perMs }: Rate): void {
     const slots = this.#slots
-    const unpublished = isOwn ? cost : 0
+    const [unpublished, relayed] = [origin === 'own' ? cost : 0, origin === 'relay' ? cost : 0]
     const slotMs = perMs / slotCount
     const index = Math.floor(endMs / slotMs)
     const at = slots.findLastIndex((one) => Math.floor(one.endMs / slotMs) <= index)
@@ -75,16 +84,18 @@ export class Tally {
       slot.endMs = Math.max(slot.endMs, endMs)
       slot.cost += cost
       slot.unpublished += unpublished
+      slot.relayed += relayed
       // For the first slot, use a literal: V8 reserves 17 elements when an array grows, and most keys need one.
-    } else if (slots.length === 0) this.#slots = [{ endMs, cost, unpublished }]
-    else slots.splice(at + 1, 0, { endMs, cost, unpublished })
+    } else if (slots.length === 0) this.#slots = [{ endMs, cost, unpublished, relayed }]
+    else slots.splice(at + 1, 0, { endMs, cost, unpublished, relayed })
   }
 
   /** Merges all takes into one slot that expires no earlier than `endMs`, and raises the count to at least `hits`. */
   extend(endMs: number, hits: number): void {
     this.used = Math.max(this.used, hits)
     const { used: cost, unpublished, lastEndMs = endMs } = this
-    this.#slots = [{ endMs: Math.max(endMs, lastEndMs), cost, unpublished }]
+    const relayed = this.#slots.reduce((sum, slot) => sum + slot.relayed, 0)
+    this.#slots = [{ endMs: Math.max(endMs, lastEndMs), cost, unpublished, relayed }]
   }
 
   /** Applies the delta that another process has sent at `sentMs`. */
@@ -92,6 +103,7 @@ export class Tally {
     [, limit, perMs, returned, takes, , windowHits]: Delta,
     sentMs: number,
     nowMs: number,
+    origin: Origin,
   ): void {
     const rate = { limit, perMs }
     const isFixed = typeof windowHits === 'number'
@@ -104,7 +116,7 @@ export class Tally {
       if (endMs <= nowMs) continue
       // In a fixed window, keep the local end time. Adopting the sender's would push it later by the clock error on
       // every exchange.
-      this.add(isFixed ? (this.lastEndMs ?? endMs) : endMs, takes[at + 1] ?? 0, false, rate)
+      this.add(isFixed ? (this.lastEndMs ?? endMs) : endMs, takes[at + 1] ?? 0, origin, rate)
       if (isFixed && windowHits > 0) this.extend(endMs, windowHits)
     }
     if (isFixed) this.window ??= 'fixed'
@@ -125,6 +137,7 @@ export class Tally {
         : Math.max(0, part + slot.unpublished - slot.cost)
       slot.cost -= part
       slot.unpublished -= unpublished
+      slot.relayed = Math.max(0, slot.relayed - (part - unpublished))
       this.used -= part
       this.unpublished -= unpublished
       published += part - unpublished
@@ -132,6 +145,16 @@ export class Tally {
     }
     this.#slots = this.#slots.filter((slot) => slot.cost > 0)
     return published
+  }
+
+  /** Notes that another process has published this much of what it had relayed. */
+  onPublished(cost: number): void {
+    let left = cost
+    for (const slot of this.#slots) {
+      const part = Math.min(left, slot.relayed)
+      slot.relayed -= part
+      left -= part
+    }
   }
 
   /** Returns the time at which the usage drops to `allowed`. */
@@ -150,10 +173,13 @@ export class Tally {
 
   /** Returns the changes of this process that are not in the topic. */
   unpublishedDelta(nowMs: number): Delta {
-    const takes: number[] = []
-    for (const { endMs, unpublished } of this.#slots)
-      if (unpublished > 0) takes.push(Math.ceil(endMs - nowMs), unpublished)
+    const takes = this.#takesOf('unpublished', nowMs)
     return this.deltaOf(nowMs, this.returned, takes, this.window === 'extended')
+  }
+
+  /** Returns the takes of other processes that are not in the topic. */
+  relayedDelta(nowMs: number): Delta {
+    return this.deltaOf(nowMs, 0, this.#takesOf('relayed', nowMs), false)
   }
 
   /** Returns the unpublished changes as a delta for message `number`, and marks them as published. */
@@ -170,7 +196,7 @@ export class Tally {
 
   /** Returns all takes as one delta, for a checkpoint. */
   capture(nowMs: number): Delta {
-    const takes = this.#slots.flatMap(({ endMs, cost }) => [Math.ceil(endMs - nowMs), cost])
+    const takes = this.#takesOf('cost', nowMs)
     // The copy has no spare capacity, which would be most of a checkpoint's memory.
     return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes.slice(), false]
   }
@@ -191,6 +217,13 @@ export class Tally {
       false,
       isExtended ? this.used : 0,
     ]
+  }
+
+  #takesOf(part: 'cost' | 'unpublished' | 'relayed', nowMs: number): number[] {
+    const takes: number[] = []
+    for (const slot of this.#slots)
+      if (slot[part] > 0) takes.push(Math.ceil(slot.endMs - nowMs), slot[part])
+    return takes
   }
 
   /** Returns the length of the window, which exceeds `perMs` if it was extended. */

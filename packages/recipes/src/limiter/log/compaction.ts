@@ -25,7 +25,7 @@ export async function compact(
   call: Call,
 ): Promise<Snapshot | undefined> {
   const merge = (deltas: readonly Delta[], sentMs: number): void => {
-    for (const delta of deltas) tallies.merge(delta, Math.min(sentMs, nowMs), nowMs)
+    for (const delta of deltas) tallies.merge(delta, Math.min(sentMs, nowMs), nowMs, 'topic')
   }
   const checkpoints = new Checkpoints(location.checkpoint)
   await using events = await location.topic().subscribe({ ...call, since: 'oldest' })

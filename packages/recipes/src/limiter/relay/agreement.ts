@@ -7,18 +7,21 @@
  * 2. Otherwise it announces an *ask*, and waits until all have confirmed it. It then knows every earlier take and ask.
  * 3. It decides once no earlier ask is open, or those cannot change the outcome. Its next batch announces that.
  */
-import type { Delta } from '../counting/messages.ts'
+import { deltasWithin, type Delta } from '../counting/messages.ts'
 import type { Tallies } from '../counting/tallies.ts'
 import type { OpenAsk, Tally } from '../counting/tally.ts'
 import { Arrival, type ArrivalHost } from './arrival.ts'
 import { Changes } from './changes.ts'
 import { Contacts, type Contact, type ContactsHost } from './contacts.ts'
 import type { Ask, Batch } from './messages.ts'
+import { findOrphans, type Report } from './orphans.ts'
 import type { Outgoing } from './outbox.ts'
 
 /** The others learn of a key at once if this fraction of its limit is unconfirmed, and otherwise at the next tick. */
 const urgentPart = 1 / 20
 const maxBatchKeys = 2_000
+/** Bounds what a process tells a newcomer of the others' takes. */
+const maxRelayedBytes = 4 * 1024 * 1024
 
 interface OwnAsk extends OpenAsk {
   /** The number of the batch that has announced it. */
@@ -37,6 +40,8 @@ export interface AgreementHost
   soon(callback: () => void): void
   /** Counts a change that another process has made at `sentMs`. */
   onDelta(delta: Delta, sentMs: number): void
+  /** Counts takes of a crashed process as those of this one. The others have them already. */
+  onOrphan(delta: Delta, sentMs: number): void
 }
 
 export class Agreement {
@@ -51,6 +56,8 @@ export class Agreement {
   readonly #others = new Map<Contact, Map<number, OpenAsk>>()
   #decided: number[] = []
   #isFlushDue = false
+  /** `undefined` after the arrival. */
+  #reports: Report[] | undefined = []
 
   constructor(host: AgreementHost, tallies: Tallies) {
     this.#host = host
@@ -58,6 +65,8 @@ export class Agreement {
     this.contacts = new Contacts({
       ...host,
       takeBatch: () => this.#takeBatch(),
+      relayed: () => this.#relayed(),
+      onReport: (report) => this.#reports?.push(report),
       hasOpenAsks: () => this.#own.size > 0,
       openAsks: () => [...this.#own].map(askOf),
       onBatch: (from, batch, ageMs) => this.#onBatch(from, batch, ageMs),
@@ -65,6 +74,8 @@ export class Agreement {
       onProgress: () => this.onProgress(),
     })
     const onArrived = (): void => {
+      for (const orphan of findOrphans(host.id, this.#reports ?? [])) host.onOrphan(...orphan)
+      this.#reports = undefined
       host.onArrived()
       this.onProgress()
     }
@@ -74,6 +85,7 @@ export class Agreement {
   /** Says goodbye. From now on, this process decides alone. */
   leave(): void {
     this.contacts.leave()
+    this.#reports = undefined
     this.arrival.holdsCallers = false
     this.arrival.end()
   }
@@ -177,6 +189,12 @@ export class Agreement {
       this.contacts.flush()
       if (this.contacts.count === 1) this.onProgress()
     })
+  }
+
+  #relayed(): Delta[] {
+    const nowMs = this.#host.nowMs()
+    const tallies = this.#tallies.heaviestFirst(nowMs, ({ hasRelayed }) => hasRelayed)
+    return deltasWithin(maxRelayedBytes, tallies, (tally) => tally.relayedDelta(nowMs))
   }
 
   #takeBatch(): Outgoing | undefined {

@@ -8,6 +8,7 @@
  */
 import type { Delta } from '../counting/messages.ts'
 import type { Ask, Batch, CatchUp, Logged, Message } from './messages.ts'
+import type { Report } from './orphans.ts'
 import { Outbox, type Outgoing } from './outbox.ts'
 
 export const tickMs = 20
@@ -30,6 +31,8 @@ export class Contact {
   /** Its last message in the topic that counts. The relay carries all later takes. */
   logged: Logged = [Infinity, false]
   isInContact = true
+  /** True once it has said goodbye, after which it logs its last takes. */
+  hasLeft = false
   sinceTick = 0
   heardMs = 0
 
@@ -50,6 +53,10 @@ export interface ContactsHost {
   takeBatch(): Outgoing | undefined
   /** Returns all takes that are not in the topic, for a newcomer. */
   unlogged(): { readonly logged: Logged; readonly deltas: Delta[] }
+  /** Returns the takes of other processes that are not in the topic, for a newcomer. */
+  relayed(): Delta[]
+  /** Another process has sent its first catch-up. */
+  onReport(report: Report): void
   /** Returns the number of a process's last message that this one has read in the topic. */
   readUpTo(id: string): number
   hasOpenAsks(): boolean
@@ -175,6 +182,7 @@ export class Contacts {
     const own = message.has.find(([other]) => other === id)?.[1]
     if (number > contact.received) this.#wantSoon()
     else this.#onConfirmed(contact, own ?? -1, message.has)
+    contact.hasLeft ||= message.leaves === true
     if (message.leaves) this.#retire(contact)
     // Nothing would end the wait for them.
     else if (!contact.isInContact) this.#host.dropAsks(contact)
@@ -204,7 +212,7 @@ export class Contacts {
       this.#former.delete(this.#former.keys().next().value ?? '')
   }
 
-  #onCatchUp(contact: Contact, number: number, { parts, asks, logged }: CatchUp): void {
+  #onCatchUp(contact: Contact, number: number, { parts, asks, logged, relayed }: CatchUp): void {
     const isFirst = contact.received < 0
     // Ignore an answer to an earlier state of this process, and one that the topic has overtaken.
     if (isFirst !== (logged !== undefined) || number < contact.received) return
@@ -218,6 +226,9 @@ export class Contacts {
     this.#host.onBatch(contact, { deltas: [], asks, decided: [] }, 0)
     contact.received = number
     this.#owesAnswer = true
+    if (relayed === undefined) return
+    const own = parts.flatMap(([, , deltas]) => deltas)
+    this.#host.onReport({ from: contact.id, sentMs: this.#host.nowMs(), own, relayed })
   }
 
   #onConfirmed(contact: Contact, own: number, has: Message['has']): void {
@@ -242,7 +253,11 @@ export class Contacts {
     if (from !== undefined)
       return this.#send({ catchUp: { to, parts: outbox.after(from, this.#host.nowMs()), asks } })
     const { logged, deltas } = this.#host.unlogged()
-    this.#send({ catchUp: { to, parts: [[outbox.lastNumber, 0, deltas]], asks, logged } })
+    const senders = [...this.#all.values(), ...this.#former.values()].filter(
+      ({ received, hasLeft }) => received >= 0 && !hasLeft,
+    )
+    const relayed = { from: senders.map(({ id }) => id), deltas: this.#host.relayed() }
+    this.#send({ catchUp: { to, parts: [[outbox.lastNumber, 0, deltas]], asks, logged, relayed } })
   }
 
   #answer(): void {

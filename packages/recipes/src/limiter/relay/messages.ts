@@ -21,6 +21,15 @@ export interface CatchUp {
   readonly asks: Ask[]
   /** Only for a newcomer: the sender's last message in the topic. */
   readonly logged?: Logged
+  /** Only for a newcomer. */
+  readonly relayed?: Relayed
+}
+
+/** The takes that other processes have sent to the sender, and have not logged. */
+export interface Relayed {
+  /** Those processes, unless they have said goodbye. */
+  readonly from: string[]
+  readonly deltas: Delta[]
 }
 
 /** The number of a process's last message in the topic, and whether that may still be on its way. */
@@ -57,7 +66,9 @@ function isBatch({ deltas, asks, decided }: Batch): boolean {
   return isListOf(deltas, isDelta) && isListOf(asks, isAsk) && Array.isArray(decided)
 }
 
-function isCatchUp({ parts, asks, logged = [0, false] }: CatchUp): boolean {
+function isCatchUp({ parts, asks, logged = [0, false], relayed }: CatchUp): boolean {
+  const { from, deltas } = Object(relayed ?? { from: [], deltas: [] }) as Relayed
+  if (!Array.isArray(from) || !isListOf(deltas, isDelta)) return false
   const isPart = (part: unknown): boolean => Array.isArray(part) && isListOf(part[2], isDelta)
   return isListOf(parts, isPart) && isListOf(asks, isAsk) && Array.isArray(logged)
 }
