@@ -2,6 +2,7 @@
  * Keeps the messages of Conclave's errors from visitors: they name the shared storage, keys and the holders of locks.
  * Unlike Express and NestJS, Fastify sends the message of an unhandled error in production too.
  */
+import { env } from 'node:process'
 import { CoordinationError } from '@conclave/core'
 import type { FastifyInstance } from 'fastify'
 
@@ -19,4 +20,13 @@ export function hideErrorMessages(fastify: FastifyInstance): void {
     if (message === undefined || typeof payload !== 'string') return done(null, payload)
     done(null, payload.replace(JSON.stringify(message), JSON.stringify(publicMessage)))
   })
+}
+
+/**
+ * Returns the error for a failed save of a session. \@fastify/session saves again for each error response, and Fastify sends
+ * the last of those errors past all hooks. So in production, only its `cause` has the whole message.
+ */
+export function publicError(error: unknown): unknown {
+  if (env['NODE_ENV'] !== 'production' || !(error instanceof CoordinationError)) return error
+  return Object.assign(new CoordinationError(error.code, publicMessage, { cause: error }), error)
 }

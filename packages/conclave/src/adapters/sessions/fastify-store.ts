@@ -2,6 +2,7 @@
 import { badOption } from '@conclave/runtime'
 import type { App } from '@conclave/recipes'
 import { checkHostVersion, isInstalledFrom } from '../../platform/host-versions.ts'
+import { publicError } from '../fastify-errors.ts'
 import { registerStore } from './destroy-sessions.ts'
 import { localSessionsOf, type LocalSessions } from './local-sessions.ts'
 import { copyOfCookie, generationOf, type Session } from './session-format.ts'
@@ -74,6 +75,8 @@ export function fastifySessionStore(
     if (!(await entries.compareAndSet(id, generation, session))) throw goneError()
   }
   const { answer } = sessions
+  const answerSave = (saving: Promise<void>, done: Callback | undefined): unknown =>
+    answer(saving, done && ((error) => done(publicError(error))))
   const store: FastifySessionStore = {
     get(id, done?: Callback) {
       const known = done && entries.known(id)
@@ -81,7 +84,7 @@ export function fastifySessionStore(
       done(null, load(id, known))
       return undefined
     },
-    set: (id, session, done) => answer(write(id, session), done),
+    set: (id, session, done) => answerSave(write(id, session), done),
     compareAndSet(id, generation, session, done?: Callback) {
       marksLoaded = false
       const waiting = !isRolling(id, generation, session)
@@ -89,7 +92,7 @@ export function fastifySessionStore(
         : local
           ? renewLocally(local, id, generation, session)
           : renew(sessions, id, generation, session)
-      if (waiting || !done) return answer(Promise.resolve(waiting), done)
+      if (waiting || !done) return answerSave(Promise.resolve(waiting), done)
       done(null)
       return undefined
     },
