@@ -201,7 +201,10 @@ export function wireSuite(name: string, servers: () => JoinSource | Promise<Join
 
     test('schedule: each scheduled time runs in one member, and continues after one has left', async () => {
       const address = await servers()
-      const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
+      const apps = await Promise.all([
+        join(address, '/billing', { id: 'a' }),
+        join(address, '/billing', { id: 'b' }),
+      ])
       const times: number[] = []
       const jobs = apps.map((app) =>
         app.schedule('report', { everyMs: 1_000 }, ({ plannedAt }) =>
