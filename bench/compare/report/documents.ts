@@ -1,4 +1,4 @@
-/** Replaces the figures of the comparison in docs/: the chart, and the tables of docs/performance.md. */
+/** Replaces the figures of the comparison in docs/: the chart, and the tables of docs/performance.md and bench/figures.md. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { chartOf } from './chart.ts'
@@ -6,6 +6,7 @@ import type { Comparison, Results } from './rows.ts'
 import { markdownOf } from './table.ts'
 
 const docs = fileURLToPath(new URL('../../../docs/', import.meta.url))
+const figures = fileURLToPath(new URL('../../figures.md', import.meta.url))
 const end = '\n<!-- Until here -->'
 
 export function writeDocuments({
@@ -23,14 +24,15 @@ export function writeDocuments({
   if (recipes !== undefined) replaceTable('<!-- Written by bench compare: recipes -->\n\n', recipes)
   if (backlogs !== undefined)
     replaceTable('<!-- Written by bench compare: backlogs -->\n\n', backlogs)
-  if (scale !== undefined) replaceTable('<!-- Written by bench compare: scale -->\n\n', scale)
+  if (scale !== undefined)
+    replaceTable('<!-- Written by bench compare: scale -->\n\n', scale, figures)
   if (memory !== undefined) replaceTable('<!-- Written by bench compare: memory -->\n\n', memory)
-  if (zones !== undefined) replaceTable('<!-- Written by bench compare: zones -->\n\n', zones)
+  if (zones !== undefined)
+    replaceTable('<!-- Written by bench compare: zones -->\n\n', zones, figures)
   console.log('written to docs')
 }
 
-function replaceTable(begin: string, comparison: Comparison): void {
-  const page = `${docs}performance.md`
+function replaceTable(begin: string, comparison: Comparison, page = `${docs}performance.md`): void {
   const text = readFileSync(page, 'utf8')
   const from = text.indexOf(begin)
   if (from < 0) throw new Error(`${page} has no place for the table: ${begin}`)
