@@ -12,7 +12,8 @@ import type { SharedPeer } from '../peer/api/shared-peer.ts'
 export function isPeerOptions(source: unknown): source is SourceOptions {
   if (!isRecord(source) || 'session' in source) return false
   // Both have defaults. But a promise of a peer, or a pool, must not pass for empty options.
-  return 'dir' in source || 'ensemble' in source || source.constructor?.name === 'Object'
+  const kind = (source.constructor as { readonly name: string } | undefined)?.name
+  return 'dir' in source || 'ensemble' in source || kind === 'Object'
 }
 
 /** Opens a shared peer. Imports lazily, so that clients never load LevelDB. For `due`, see `shareBy`. */

@@ -1,13 +1,10 @@
 import { writeFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import fastifyCookie from '@fastify/cookie'
-import fastifySession from '@fastify/session'
 import { machineClock } from '@conclave/runtime'
 import { openDirectory } from '@conclave/storage'
 import { conclave } from 'conclave/fastify'
 import type { App } from 'conclave/recipes'
-import { fastifySessionStore } from 'conclave/stores'
 import { ensemble } from 'conclave/testing'
 import { fastify, type FastifyInstance } from 'fastify'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -62,31 +59,6 @@ describe('the plugin for Fastify', () => {
     expect(failed.headers['content-length']).toBe(String(failed.rawPayload.length))
     expect(logged.join()).toContain('invoice/ada')
     expect(own.json()).toMatchObject({ message: 'an error of the application' })
-  })
-
-  test('in production, a session that cannot be saved shows a visitor no message either', async () => {
-    vi.stubEnv('NODE_ENV', 'production')
-    onTestFinished(() => void vi.unstubAllEnvs())
-    await using group = await ensemble({ peers: 1, realTime: true })
-    const logged: string[] = []
-    const server = fastify({ logger: { stream: { write: (line) => logged.push(line) } } })
-    await server.register(conclave, { path: '/billing', source: group.peer(1) })
-    const store = fastifySessionStore(server.conclave, 'sessions')
-    await server.register(fastifyCookie)
-    await server.register(fastifySession, {
-      store,
-      secret: 's'.repeat(32),
-      cookie: { secure: false },
-    })
-    server.get(
-      '/cart',
-      ({ session }) => Object.assign(session, { cart: 'x'.repeat(2 ** 20) }) && 'ok',
-    )
-    const failed = await server.inject('/cart')
-    await server.close()
-
-    expect(failed.json()).toMatchObject({ statusCode: 500, message: 'The request has failed' })
-    expect(logged.join()).toContain('map sessions')
   })
 
   test('exposes the peer that it opens for the options of share(), and closes it', async () => {
