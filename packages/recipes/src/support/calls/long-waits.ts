@@ -132,7 +132,7 @@ export class LongWaits {
       waited.problem = undefined
       if (holder === undefined) waited.refusedMs = 0
     } else if (waited.seen.isReported !== true && lastBlockedMs - waited.seen.sinceMs >= stuckMs) {
-      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs. If it was lost with all other replicas, its locks end by themselves within 90 s`
+      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs. If all replicas have crashed, their locks end by themselves within 90 s`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
       if (lastWaitedMs - waited.seen.sinceMs < stuckMs) return
       waited.seen.isReported = true
