@@ -49,7 +49,10 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
   const { pluginTimeout = 0 } = fastify.initialConfig
-  const lifecycle = { closing: closing.signal, close: () => fastify.close() }
+  const lifecycle = {
+    closing: closing.signal,
+    close: () => fastify.close().catch(ignoreClosedServer),
+  }
   const starting = startWithin(pluginTimeout, given as unknown as AdapterOptions, lifecycle)
   // Add the hook before awaiting the start, because Fastify abandons a plugin after its `pluginTimeout`.
   fastify.addHook('onClose', async () => {
@@ -86,6 +89,12 @@ function startWithin(
   return startApp(options, { ...lifecycle, due }).finally(() => {
     for (const cancel of timers) cancel()
   })
+}
+
+/** The drain has already closed the HTTP server, which early versions of Fastify 4 report as a failure. */
+function ignoreClosedServer(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_SERVER_NOT_RUNNING') throw error
+  return undefined
 }
 
 /** That hook runs before Fastify waits for the requests. Versions before 4.16 refuse it. */
