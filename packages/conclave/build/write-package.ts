@@ -91,6 +91,8 @@ const decoder: Plugin = {
       format: 'esm',
       platform: 'node',
       write: false,
+      // Jest's environment for jsdom lacks this global.
+      banner: { js: "import { TextDecoder } from 'node:util'" },
     })
     return { code: outputFiles[0]?.text ?? '', map: { mappings: '' } }
   },
