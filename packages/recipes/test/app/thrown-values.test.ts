@@ -9,6 +9,15 @@ function revoked(): object {
   return proxy
 }
 
+/** Returns a list that grows with the process's warnings, until the test ends. */
+function collectWarnings(): string[] {
+  const warnings: string[] = []
+  const note = ({ message }: Error): unknown => warnings.push(message)
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  return warnings
+}
+
 function refuse(): never {
   throw new Error('unreadable')
 }
@@ -59,10 +68,7 @@ test.each(odd)('all work continues and reports when its function throws %s', asy
 test('the default onError names the work, even if its error cannot be read', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group, { onError: undefined })
-  const warnings: string[] = []
-  const note = ({ message }: Error): unknown => warnings.push(message)
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
+  const warnings = collectWarnings()
   const thrown: unknown = revoked()
   app.lead('a', () => {
     throw thrown
@@ -75,10 +81,7 @@ test('the default onError names the work, even if its error cannot be read', asy
 test('the default onError has one line for the message, and one for each frame of its stack', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group, { onError: undefined })
-  const warnings: string[] = []
-  const note = ({ message }: Error): unknown => warnings.push(message)
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
+  const warnings = collectWarnings()
   app.lead('a', () => {
     throw new Error('no user ada\n    at login')
   })
@@ -92,10 +95,7 @@ test('the default onError has one line for the message, and one for each frame o
 test('the default onError reports the times that a job has missed in one line', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group, { onError: undefined })
-  const warnings: string[] = []
-  const note = ({ message }: Error): unknown => warnings.push(message)
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
+  const warnings = collectWarnings()
   const job = app.schedule('report', '*/5 * * * * *', () => undefined)
   await group.advance(6_000)
   await job.stop()
