@@ -18,7 +18,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   core: [],
   runtime: ['core'],
   ...Object.fromEntries(siblings.map((name) => [name, ['core', 'runtime']])),
-  sim: ['core'],
+  sim: [],
   conclave: ['core', 'runtime', ...siblings],
   cli: ['conclave'],
 }
@@ -135,8 +135,7 @@ describe('packages', () => {
   })
 
   test('the models of the simulator and of the differential import only types from the core', () => {
-    const oracles =
-      /^(packages\/sim\/src\/(model|histories)|test\/simulated\/differential\/model)\//
+    const oracles = /^test\/simulated\/(simulator\/src\/(model|histories)|differential\/model)\//
     const shared = sources
       .filter((file) => oracles.test(file.fileName))
       .flatMap((file) =>
@@ -151,7 +150,7 @@ describe('packages', () => {
     expect(shared.map((one) => one.getText())).toEqual([])
   })
 
-  test('only conclave/testing imports the simulator, and no other source imports conclave/testing', () => {
+  test('only conclave/testing imports @conclave/sim, and no other source imports conclave/testing', () => {
     const isOfKit = (path: string): boolean => /^packages\/conclave\/src\/testing[./]/.test(path)
     const loaders = inPackages
       .filter((file) => packageOf(file.fileName) === 'conclave' && !isOfKit(file.fileName))
@@ -191,23 +190,54 @@ function findCycle(imports: ReadonlyMap<string, ReadonlySet<string>>): readonly 
   return []
 }
 
+/** Returns the folders of an import cycle among these files, or an empty list. */
+function cycleAmong(members: readonly ts.SourceFile[]): readonly string[] {
+  const imports = new Map<string, Set<string>>()
+  for (const file of members) {
+    const folder = posix.dirname(file.fileName)
+    const others = imports.get(folder) ?? new Set()
+    imports.set(folder, others)
+    for (const target of importsOf(file).filter((one) => one.startsWith('.'))) {
+      const other = posix.dirname(posix.join(folder, target))
+      if (other !== folder) others.add(other)
+    }
+  }
+  return findCycle(imports)
+}
+
 describe('folders', () => {
   const names = [...new Set(inPackages.map((file) => packageOf(file.fileName)))]
 
   test.each(names)('no two folders of %s import each other, directly or through others', (name) => {
     const entries = entriesOf(name)
-    const imports = new Map<string, Set<string>>()
-    for (const file of inPackages.filter(({ fileName }) => packageOf(fileName) === name)) {
-      if (entries.includes(file.fileName)) continue
-      const folder = posix.dirname(file.fileName)
-      const others = imports.get(folder) ?? new Set()
-      imports.set(folder, others)
-      for (const target of importsOf(file).filter((one) => one.startsWith('.'))) {
-        const other = posix.dirname(posix.join(folder, target))
-        if (other !== folder) others.add(other)
-      }
-    }
+    const members = inPackages.filter(
+      ({ fileName }) => packageOf(fileName) === name && !entries.includes(fileName),
+    )
 
-    expect(findCycle(imports)).toEqual([])
+    expect(cycleAmong(members)).toEqual([])
+  })
+})
+
+describe('the simulator', () => {
+  const folder = 'test/simulated/simulator/src/'
+  const members = sources.filter(({ fileName }) => fileName.startsWith(folder))
+
+  test('the simulator imports only its own files, the core and @conclave/sim', () => {
+    const strays = members.flatMap((file) =>
+      importsOf(file)
+        .filter((target) =>
+          target.startsWith('.')
+            ? !posix.join(posix.dirname(file.fileName), target).startsWith(folder)
+            : !['core', 'sim'].includes(ownPackage(target) ?? ''),
+        )
+        .map((target) => `${file.fileName} imports ${target}`),
+    )
+
+    expect(strays).toEqual([])
+  })
+
+  test('no two folders of the simulator import each other, directly or through others', () => {
+    expect(members).not.toEqual([])
+    expect(cycleAmong(members)).toEqual([])
   })
 })

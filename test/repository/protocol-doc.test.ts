@@ -40,8 +40,8 @@ describe('messages', () => {
 const invariants = rowsOf(section('Invariants'))
 const places = {
   code: (path: string) => /^packages\/[^/]+\/src\//.test(path) && !places.simulator(path),
-  simulator: (path: string) => path.startsWith('packages/sim/src/'),
-  test: (path: string) => /^(packages\/[^/]+\/)?test\//.test(path),
+  simulator: (path: string) => /^(packages\/sim|test\/simulated\/simulator)\/src\//.test(path),
+  test: (path: string) => /^(packages\/[^/]+\/)?test\//.test(path) && !places.simulator(path),
 }
 
 /** Returns whether the text contains the name as a whole word. */

@@ -7,11 +7,13 @@ import { describe, expect, test } from 'vitest'
 import { listFiles, ownPackage, readManifest, readText, root } from '../support/source-files.ts'
 
 const files = listFiles()
-const inPackages = files.filter((path) => /^packages\/[^/]+\/src\/.+\.ts$/.test(path))
+const sources = files.filter((path) =>
+  /^(packages\/[^/]+|test\/simulated\/simulator)\/src\/.+\.ts$/.test(path),
+)
 
 describe('files', () => {
   test('every source file begins with a doc comment', () => {
-    const silent = inPackages.filter((path) => !/^(#!.*\n)?\/\*\*/.test(readText(path)))
+    const silent = sources.filter((path) => !/^(#!.*\n)?\/\*\*/.test(readText(path)))
 
     expect(silent).toEqual([])
   })
@@ -35,7 +37,9 @@ describe('files', () => {
   test('the map in ARCHITECTURE.md names existing files, each once', () => {
     const [, map = ''] = readText('docs/internals/ARCHITECTURE.md').split('## Map')
     const wrong: string[] = []
-    for (const [, folder = '', table = ''] of map.matchAll(/^### (packages\/\S+)$([^#]*)/gm)) {
+    for (const [, folder = '', table = ''] of map.matchAll(
+      /^### ((?:packages|test)\/\S+)$([^#]*)/gm,
+    )) {
       const named = [...table.matchAll(/`([\w/-]+\.ts|[\w-]+\/)`/g)].map((match) => match[1] ?? '')
       for (const name of named) {
         const path = `${folder}/${name}`

@@ -1,8 +1,8 @@
 /** Compares a scan of the core's tree with the tree that the model had when the scan began. */
 import { TreeScan, type Replica, type WatchDepth } from '@conclave/core/internal'
-import { isBelow, parentPathOf } from '../../../packages/sim/src/model/paths.ts'
-import type { TreeModel } from '../../../packages/sim/src/model/tree-model.ts'
-import { statOf } from '../../../packages/sim/src/model/znode.ts'
+import { isBelow, parentPathOf } from '../simulator/src/model/paths.ts'
+import type { TreeModel } from '../simulator/src/model/tree-model.ts'
+import { statOf } from '../simulator/src/model/znode.ts'
 import { compare, Difference } from './difference.ts'
 
 export class ScanPair {

@@ -1,6 +1,6 @@
 /** Returns the model of a peer that has just started. */
-import { TreeModel } from '../../../packages/sim/src/model/tree-model.ts'
-import { blankZnode } from '../../../packages/sim/src/model/znode.ts'
+import { TreeModel } from '../simulator/src/model/tree-model.ts'
+import { blankZnode } from '../simulator/src/model/znode.ts'
 import { Model } from './model/model.ts'
 import { limits } from './peer.ts'
 import { wornSession, wornTimeMs, wornZnodes, wornZxid } from './worn.ts'

@@ -1,9 +1,9 @@
 /** Compares the whole state of core and model: every znode by its path, every session by its id. */
 import { isDeepStrictEqual } from 'node:util'
 import { statOf, type Replica, type SessionId } from '@conclave/core/internal'
-import { ephemeralsOf } from '../../../packages/sim/src/model/overlay.ts'
-import type { TreeModel } from '../../../packages/sim/src/model/tree-model.ts'
-import { statOf as modelStatOf } from '../../../packages/sim/src/model/znode.ts'
+import { ephemeralsOf } from '../simulator/src/model/overlay.ts'
+import type { TreeModel } from '../simulator/src/model/tree-model.ts'
+import { statOf as modelStatOf } from '../simulator/src/model/znode.ts'
 import { compare } from './difference.ts'
 import { childNamesOf } from './model/reads.ts'
 

@@ -11,7 +11,7 @@ import {
   type WireWatchType,
   type Zxid,
 } from '@conclave/core/internal'
-import type { Znodes } from '../../../packages/sim/src/model/overlay.ts'
+import type { Znodes } from '../simulator/src/model/overlay.ts'
 import { compare } from './difference.ts'
 import { ZooKeeperWatches, type ToldEvent } from './model/zookeeper-watches.ts'
 

@@ -14,7 +14,7 @@ export interface Edit {
 /** The simulator must find the mutant. It tries one seed after the other, within the time that trial.ts allows. */
 export interface InSimulation {
   readonly type: 'simulation'
-  /** `swarm`, or one of packages/sim/src/scenarios/named-scenarios.ts. */
+  /** `swarm`, or one of test/simulated/simulator/src/scenarios/named-scenarios.ts. */
   readonly scenario: string
   /** The virtual time with faults. */
   readonly seconds: number

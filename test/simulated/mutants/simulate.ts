@@ -2,8 +2,8 @@
  * The entry of a test build: simulates one seed after the other, and prints a line of JSON for
  * each. The parent process ends it after enough results.
  */
-import { drawNamedScenario, realMachine, simulate } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
+import { drawNamedScenario, realMachine, simulate } from '../simulator/src/index.ts'
 
 /** The result of one seed. */
 export interface SeedResult {

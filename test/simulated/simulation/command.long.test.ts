@@ -7,10 +7,10 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parseTape } from '@conclave/sim'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findMutant } from '../mutants/all-mutants.ts'
 import { buildProgram, root } from '../mutants/plant.ts'
+import { parseTape } from '../simulator/src/index.ts'
 
 const builds = `${root}node_modules/.cache/sim-command-${process.pid}`
 const folder = mkdtempSync(join(tmpdir(), 'conclave-sim-'))

@@ -12,7 +12,7 @@ import {
   type Machine,
   type Scenario,
   type Shrunk,
-} from '@conclave/sim'
+} from '../simulator/src/index.ts'
 import { failurePage } from './failure-page.ts'
 
 const folder = 'sim-failures'

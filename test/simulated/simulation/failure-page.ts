@@ -2,7 +2,7 @@
  * Formats a shrunk failure for people: the plan, the state of each peer, the messages and the
  * trace.
  */
-import { describeScenario, type Shrunk } from '@conclave/sim'
+import { describeScenario, type Shrunk } from '../simulator/src/index.ts'
 
 export interface PageContent {
   readonly shrunk: Shrunk
@@ -48,9 +48,9 @@ function part(title: string, lines: readonly string[]): readonly string[] {
  */
 function testText(name: string, story: string): string {
   return `import { readFileSync } from 'node:fs'
-import { parseTape, realMachine, simulate } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import { expect, test } from 'vitest'
+import { parseTape, realMachine, simulate } from '../simulator/src/index.ts'
 
 test(${JSON.stringify(story)}, () => {
   const tape = parseTape(readFileSync('test/simulated/simulation/tapes/${name}.json', 'utf8'))

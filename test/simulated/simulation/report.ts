@@ -2,7 +2,7 @@
  * Prints the output of `npm run sim`: progress, each failure with the command that repeats it, and
  * totals.
  */
-import { marks, type Failure, type Mark, type Outcome } from '@conclave/sim'
+import { marks, type Failure, type Mark, type Outcome } from '../simulator/src/index.ts'
 
 /** From this many seeds on, a mark that was never reached is a failure. */
 const provingSeeds = 500

@@ -18,6 +18,8 @@
  */
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { pageCodec } from '@conclave/storage'
+import { startShares, workAsShare } from '../../support/processes/shares.ts'
 import {
   drawNamedScenario,
   parseTape,
@@ -27,9 +29,7 @@ import {
   type Outcome,
   type Scenario,
   type SimulationOptions,
-} from '@conclave/sim'
-import { pageCodec } from '@conclave/storage'
-import { startShares, workAsShare } from '../../support/processes/shares.ts'
+} from '../simulator/src/index.ts'
 import { replayTape, shrinkToFiles, writeTape } from './failure-files.ts'
 import { Report } from './report.ts'
 import { withoutNondeterminism } from './tripwire.ts'

@@ -2,9 +2,9 @@
  * A few whole runs of the simulator with fixed seeds: `npm run sim` for some seconds instead of
  * hours. A failure is kept as a tape (tapes.long.test.ts) or a mutant, never as a seed.
  */
-import { drawScenario, realMachine, simulate, type Outcome } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
+import { drawScenario, realMachine, simulate, type Outcome } from '../simulator/src/index.ts'
 
 function run(seed: number, seconds: number): Outcome {
   return simulate(drawScenario(seed, seconds), { machine: realMachine(pageCodec) })

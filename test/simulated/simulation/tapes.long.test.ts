@@ -1,8 +1,8 @@
 /** Runs every tape of the folder: a shrunk run that once failed, and the story of its bug. */
 import { readdirSync, readFileSync } from 'node:fs'
-import { parseTape, realMachine, simulate } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
+import { parseTape, realMachine, simulate } from '../simulator/src/index.ts'
 
 const folder = new URL('tapes/', import.meta.url)
 const machine = realMachine(pageCodec)

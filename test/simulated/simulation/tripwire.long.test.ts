@@ -1,8 +1,8 @@
 /** During a run of the simulator, clocks, random numbers and timers throw. */
 import { randomBytes } from 'node:crypto'
-import { drawScenario, realMachine, simulate, type Machine } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
+import { drawScenario, realMachine, simulate, type Machine } from '../simulator/src/index.ts'
 import { wires, withoutNondeterminism } from './tripwire.ts'
 
 const sound = realMachine(pageCodec)

@@ -1,5 +1,6 @@
 /** All checks of a round's recorded history and of its final state. */
-import { checkBlackBox, checkReplay, type LoggedTxn } from '@conclave/sim'
+import { checkBlackBox } from '@conclave/sim'
+import { checkReplay, type LoggedTxn } from '../../simulated/simulator/src/index.ts'
 import { checkFinal } from './final-checks.ts'
 import type { Recorded } from './recorder.ts'
 import type { ZnodeRead } from './read-all.ts'

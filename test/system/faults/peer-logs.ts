@@ -8,10 +8,10 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Page, Zxid } from '@conclave/core/internal'
-import type { LoggedTxn } from '@conclave/sim'
 import { pageCodec } from '@conclave/storage'
 import { envelopeBytes, readBody, readEnvelope } from '../../../packages/storage/src/wal/record.ts'
 import { segmentOf } from '../../../packages/storage/src/wal/segment.ts'
+import type { LoggedTxn } from '../../simulated/simulator/src/index.ts'
 
 /**
  * Returns every txn up to `end` from the logs in these directories, or the reason why one is

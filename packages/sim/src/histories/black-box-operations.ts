@@ -16,10 +16,9 @@ import {
 } from './entry.ts'
 import type { SearchOperation } from './order-search.ts'
 import { ancestorsOf, childOf, parentOf, PathGroups, writtenPaths } from './path-groups.ts'
-import { isSystem } from '../model/paths.ts'
-import { configPath } from '../model/tree-model.ts'
 import { readBy } from './read-writes.ts'
 import { callsBySession, earliestOfLocalReads, walkLocalReads } from './session-order.ts'
+import { configPath, isSystem } from './system-paths.ts'
 import { isObservation, reaper, type Action, type ZnodeStates } from './znode-states.ts'
 
 /** An operation on the znodes of a group. */

@@ -1,6 +1,6 @@
 /**
  * Predicts what sessions receive. The model applies one request after the other, in the order of the log. The
- * rules for a single request are the simulator's: packages/sim/src/model. It shares no code with the core.
+ * rules for a single request are the simulator's: test/simulated/simulator/src/model. It shares no code with the core.
  *
  * The leader has some free choices, which the model takes from the log: the order of writes of different sessions,
  * the moment of an expiry or a reaping, and the order in which a subtree or the ephemerals of a session are
@@ -16,11 +16,11 @@ import type {
   WatchDepth,
   Zxid,
 } from '@conclave/core/internal'
-import { mayDo } from '../../../../packages/sim/src/model/access.ts'
-import { decide, type ModelLimits } from '../../../../packages/sim/src/model/decide.ts'
-import { ephemeralsOf } from '../../../../packages/sim/src/model/overlay.ts'
-import { TreeModel } from '../../../../packages/sim/src/model/tree-model.ts'
-import { isDue, statOf, type ModelChange } from '../../../../packages/sim/src/model/znode.ts'
+import { mayDo } from '../../simulator/src/model/access.ts'
+import { decide, type ModelLimits } from '../../simulator/src/model/decide.ts'
+import { ephemeralsOf } from '../../simulator/src/model/overlay.ts'
+import { TreeModel } from '../../simulator/src/model/tree-model.ts'
+import { isDue, statOf, type ModelChange } from '../../simulator/src/model/znode.ts'
 import type { ModelSession, Told, Wish } from './session.ts'
 import { thatSee } from './watches.ts'
 

@@ -1,8 +1,8 @@
 /** What a read must return: a value, or the code of its refusal. */
 import type { AclEntry, Identity, Stat } from '@conclave/core/internal'
-import { mayDo, openList } from '../../../../packages/sim/src/model/access.ts'
-import type { TreeModel } from '../../../../packages/sim/src/model/tree-model.ts'
-import { statOf } from '../../../../packages/sim/src/model/znode.ts'
+import { mayDo, openList } from '../../simulator/src/model/access.ts'
+import type { TreeModel } from '../../simulator/src/model/tree-model.ts'
+import { statOf } from '../../simulator/src/model/znode.ts'
 
 export type Reading =
   | { readonly code: string }

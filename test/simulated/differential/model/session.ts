@@ -1,6 +1,6 @@
 /** A session in the model: its identities, its open calls, and what it receives. */
 import type { Identity, Stat, TreeRequest, WriteResult } from '@conclave/core/internal'
-import type { ModelChange } from '../../../../packages/sim/src/model/znode.ts'
+import type { ModelChange } from '../../simulator/src/model/znode.ts'
 import type { Watch } from './watches.ts'
 
 /** What a session receives. */

@@ -1,6 +1,6 @@
 /** The watches of embedded sessions, written from docs/internals/PROTOCOL.md, W1 to W8. */
 import type { WatchDepth } from '@conclave/core/internal'
-import { isBelow, parentPathOf } from '../../../../packages/sim/src/model/paths.ts'
+import { isBelow, parentPathOf } from '../../simulator/src/model/paths.ts'
 
 export interface Watch {
   readonly watch: number

@@ -1,7 +1,7 @@
 /** The watches of ZooKeeper's clients, as one list that every change searches. Written from ZooKeeper's rules. */
 import type { WireWatchMode, WireWatchRestoration, WireWatchType } from '@conclave/core/internal'
-import type { Znodes } from '../../../../packages/sim/src/model/overlay.ts'
-import { isBelow, parentPathOf } from '../../../../packages/sim/src/model/paths.ts'
+import type { Znodes } from '../../simulator/src/model/overlay.ts'
+import { isBelow, parentPathOf } from '../../simulator/src/model/paths.ts'
 
 type Table = 'data' | 'child'
 

@@ -2,6 +2,7 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const sim = 'packages/sim'
+const simulator = 'test/simulated/simulator'
 
 export const checkerMutants: readonly Mutant[] = [
   {
@@ -11,13 +12,13 @@ export const checkerMutants: readonly Mutant[] = [
     expects: ['C2'],
     edits: [
       {
-        file: `${sim}/src/invariants/calls/c2-linearizable-writes.ts`,
+        file: `${simulator}/src/invariants/calls/c2-linearizable-writes.ts`,
         from: 'answer.zxid > floor,',
         to: 'true,',
       },
     ],
     found: failing(
-      `${sim}/test/invariants/client.test.ts`,
+      `${simulator}/test/invariants/client.test.ts`,
       'finds a write whose zxid is before what was committed',
     ),
   },
@@ -28,12 +29,15 @@ export const checkerMutants: readonly Mutant[] = [
     expects: ['C2'],
     edits: [
       {
-        file: `${sim}/src/histories/placed-writes.ts`,
+        file: `${simulator}/src/histories/placed-writes.ts`,
         from: 'return [...checkRealTime(places), ...checkSessions(places)]',
         to: 'return checkSessions(places)',
       },
     ],
-    found: failing(`${sim}/test/histories/replay.test.ts`, 'C2: finds a write that comes before'),
+    found: failing(
+      `${simulator}/test/histories/replay.test.ts`,
+      'C2: finds a write that comes before',
+    ),
   },
   {
     id: 'CM2',
@@ -70,13 +74,13 @@ export const checkerMutants: readonly Mutant[] = [
     expects: ['W4'],
     edits: [
       {
-        file: `${sim}/src/invariants/watches/w4-event-before-data.ts`,
+        file: `${simulator}/src/invariants/watches/w4-event-before-data.ts`,
         from: 'item.event.zxid > seen,',
         to: 'item.event.zxid >= seen,',
       },
     ],
     found: failing(
-      `${sim}/test/invariants/watch.test.ts`,
+      `${simulator}/test/invariants/watch.test.ts`,
       'finds an event after an answer or a read',
     ),
   },
@@ -87,13 +91,13 @@ export const checkerMutants: readonly Mutant[] = [
     expects: ['W4'],
     edits: [
       {
-        file: `${sim}/src/histories/placed-events.ts`,
+        file: `${simulator}/src/histories/placed-events.ts`,
         from: '!(zxid > seen)',
         to: '!(zxid >= seen)',
       },
     ],
     found: failing(
-      `${sim}/test/histories/replay.test.ts`,
+      `${simulator}/test/histories/replay.test.ts`,
       'a change after the answer that includes it',
     ),
   },
