@@ -38,11 +38,9 @@ interface Store {
 const options = JSON.parse(process.argv[2] ?? '') as ReplicaOptions
 const app = await join(options, '/shop', { closeOnSignals: true })
 const value = 'x'.repeat(100)
-/** Only 0.10.0 needs the option. */
-const read = process.argv[3] === 'released' ? ({ read: 'linearizable' } as const) : undefined
 const map = app.map<string>('prices', { maxKeys: 200_000 })
 const own: Store = {
-  get: (key) => map.get(key, read),
+  get: (key) => map.get(key),
   set: (key, text) => map.set(key, text),
   routes: routeCallsOf(() => ({ limits: {}, sessions: fastifySessionStore(app, 'sessions') })),
 }

@@ -34,7 +34,7 @@ const manyKeys = 100_000
 
 async function replicasOf(version: Version, count: number): Promise<readonly Replica[]> {
   const program = await programOf('bench/calls-replica.ts', version)
-  const shop = await startShop<CallsRequest>(Array<string>(count).fill(program), 0, [version])
+  const shop = await startShop<CallsRequest>(Array<string>(count).fill(program))
   endings.push(() => Promise.resolve(shop[Symbol.asyncDispose]()))
   return shop.replicas
 }

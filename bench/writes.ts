@@ -41,7 +41,7 @@ try {
   for (const version of ['released', 'current'] as const) {
     const program = await programOf('bench/calls-replica.ts', version)
     const url = `${database.address}?conclave.prefix=${version}`
-    shops.push(await startShop<CallsRequest>([program, program], 0, [version], url))
+    shops.push(await startShop<CallsRequest>([program, program], 0, [], url))
   }
   for (const [at, role] of ['leader', 'follower'].entries()) {
     const many = { type: 'rate', callerCount: 96, forMs: 1_000 } as const

@@ -1,4 +1,4 @@
-/** The last release ran with URLs that are now refused. The refusal must name a URL that opens what it has stored. */
+/** 0.10.0 ran with URLs that are now refused. The refusal must name a URL that opens what it has stored. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,8 @@ import { bundled } from '../../support/processes/one-file.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 
 const script = 'test/compat/released/use-bucket.ts'
-const [current, released] = [await bundled(script), fileURLToPath(await releasedProgram(script))]
+const current = await bundled(script)
+const released = fileURLToPath(await releasedProgram(script, '0.10.0'))
 const folder = mkdtempSync(join(tmpdir(), 'conclave-urls-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 const server = await startPostgres({ access: ['host all all 127.0.0.1/32 scram-sha-256'] })

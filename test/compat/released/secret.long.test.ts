@@ -1,4 +1,4 @@
-/** The last release does not encrypt. Its replicas and clients work beside today's, also while the secret changes. */
+/** Replicas and clients of the last release work beside today's over encrypted connections, also while the secret changes. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { pathToFileURL } from 'node:url'
@@ -8,7 +8,7 @@ import { freePorts } from '../../support/processes/free-ports.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 
-const [weak, strong] = ['changeme', 'the next secret of this test']
+const [former, next] = ['the former secret of this test', 'the next secret of this test']
 
 /** Expects that each app reads what the others write, and gets their direct messages. */
 async function expectExchange(apps: readonly App[], step: string): Promise<void> {
@@ -32,7 +32,7 @@ async function expectExchange(apps: readonly App[], step: string): Promise<void>
   }
 }
 
-test('a pair and its clients roll from 0.10.0 with a weak secret to this version with a strong one', async () => {
+test('a pair and its clients roll from the last release to this version, and to another secret', async () => {
   const program = await releasedProgram('test/compat/released/recipes-entry.ts')
   const released = ((await import(program.href)) as { readonly join: typeof join }).join
   const folder = mkdtempSync(`${tmpdir()}/conclave-`)
@@ -51,7 +51,7 @@ test('a pair and its clients roll from 0.10.0 with a weak secret to this version
     else apps.unshift(app)
     return app
   }
-  const replicas = [await start(released, [weak]), await start(released, [weak])]
+  const replicas = [await start(released, [former]), await start(released, [former])]
   const roll = async (secret: string[], clients: readonly App[], name: string): Promise<void> => {
     for (const step of ['during', 'after']) {
       replicas.push(await start(join, secret))
@@ -60,13 +60,13 @@ test('a pair and its clients roll from 0.10.0 with a weak secret to this version
     }
   }
   const [oldClient, client] = [
-    await start(released, [weak], false),
-    await start(join, [strong, weak], false),
+    await start(released, [former], false),
+    await start(join, [next, former], false),
   ]
 
-  await roll([weak, strong], [oldClient, client], 'the-upgrade')
+  await roll([former, next], [oldClient, client], 'the-upgrade')
   await oldClient.close()
-  await roll([strong], [client], 'the-rotation')
+  await roll([next], [client], 'the-rotation')
 
-  await expect(start(released, [weak], false)).rejects.toMatchObject({ code: 'AUTH_FAILED' })
+  await expect(start(released, [former], false)).rejects.toMatchObject({ code: 'AUTH_FAILED' })
 })

@@ -64,9 +64,6 @@ assert.ok(resourceMetrics.scopeMetrics[0].metrics.some((metric) => metric.dataPo
 await peer.close()
 `
 
-/** The exit code and the signal of a process. */
-type End = readonly [number | null, string | null]
-
 /** A process of a service, with everything that it prints. */
 interface Service {
   readonly process: ChildProcess
@@ -80,15 +77,8 @@ export async function checkHosts(project: Project, node: string, read = readText
     await writeExample(project, name, read(`examples/adapters/${name}.ts`))
   }
   project.write('metrics.mjs', ofMetrics)
-  // The examples of earlier versions list their peers.
-  const isListed = read('examples/adapters/peer.ts').includes('PORTS')
-  // With `closeOnSignals`, as in earlier versions, a process exits with 0. NestJS always raises the signal again.
-  const endOf = (name: string): End =>
-    name !== 'nest' && read(`examples/adapters/${name}.ts`).includes('closeOnSignals')
-      ? [0, null]
-      : [null, 'SIGTERM']
   await Promise.all([
-    ...examples.map((name) => checkHost(project, node, name, isListed, endOf(name))),
+    ...examples.map((name) => checkHost(project, node, name)),
     project.runFresh(node, 'metrics.mjs'),
   ])
 }
@@ -140,25 +130,15 @@ async function writeExample(project: Project, name: string, text: string): Promi
   project.write(`${name}.mjs`, code)
 }
 
-async function checkHost(
-  project: Project,
-  node: string,
-  name: string,
-  isListed: boolean,
-  expectedEnd: End,
-): Promise<void> {
+async function checkHost(project: Project, node: string, name: string): Promise<void> {
   const newFolder = (): string => mkdtempSync(join(project.folder, `${name}-`))
   const ports = await freePorts(3)
   const ENSEMBLE = ports.map((port) => `127.0.0.1:${port}`).join()
-  const env = { ENSEMBLE, PORTS: ports.join(), PORT: '0' }
-  const services = ['1', '2'].map((id) =>
-    collect(project.start(node, `${name}.mjs`, { cwd: newFolder(), env: { ...env, PEER: id } })),
+  const env = { ENSEMBLE, PORT: '0' }
+  const services = [1, 2].map(() =>
+    collect(project.start(node, `${name}.mjs`, { cwd: newFolder(), env })),
   )
-  const members = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-  const dir = newFolder()
-  const peer = await open(
-    isListed ? { id: 3, dir, ensemble: members } : { dir, ensemble: ENSEMBLE },
-  )
+  const peer = await open({ dir: newFolder(), ensemble: ENSEMBLE })
   try {
     const session = await peer.session({ timeoutMs: 60_000 })
     const linesOf = (): string[] => services.flatMap((service) => service.lines)
@@ -170,7 +150,7 @@ async function checkHost(
     const errors = services.map((service) => service.errors).join('')
     // On a busy machine, the hosts also warn that a fire is late.
     assert.doesNotMatch(errors, /error/i, `${name} has printed ${errors}`)
-    for (const end of ends) assert.deepEqual(end, expectedEnd)
+    for (const end of ends) assert.deepEqual(end, [null, 'SIGTERM'])
     // Without an orderly end, they would stay until their sessions expire.
     assert.deepEqual(await childrenOf(session, '/billing/members'), [], `${name}: members`)
     checkRuns(name, linesOf(), await childrenOf(session, '/billing/fires'))

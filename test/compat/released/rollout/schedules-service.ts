@@ -1,4 +1,4 @@
-/** A replica for run.ts, which bundles it with this version and with 0.4.0. It sends a notice for each attempt and each report. */
+/** A replica for run.ts, which bundles it with this version and with the last release. It sends a notice for each attempt and each report. */
 import { open, type OpenOptions, type Peer } from 'conclave'
 import { join, type App, type PlanRun } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'

@@ -1,4 +1,4 @@
-/** Rollouts of two replicas from the last release and back, under durable work, with a kill while both versions run. */
+/** Rollouts of two replicas from the last release and back, under work that must happen once, with a kill while both versions run. */
 import assert from 'node:assert/strict'
 import { nowMs } from '../../../support/processes/waiting.ts'
 import { lastRelease } from '../../../support/releases.ts'
@@ -47,7 +47,7 @@ async function rollWithKill(fleet: Fleet, victim: Victim, runningCount: 2 | 3): 
 export function rolloutsWithKill(victim: Victim, runningCount: 2 | 3): StepsOf<unknown> {
   return async (fleet, say) => {
     const [current, released] = [fleet.program, await releasedReplica()]
-    fleet.invoices = 'durable'
+    fleet.invoices = 'plain'
     fleet.pauseMs = pauseMs
     fleet.program = released
     await fleet.start(2)

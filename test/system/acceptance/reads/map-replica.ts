@@ -1,6 +1,6 @@
 /**
  * The replica of ../registry, which also reads and writes a map from its start until its process ends, and records these calls in
- * a file beside its directory. They have no options, except that the variable `READ` makes the reads ask to be linearizable.
+ * a file beside its directory. The calls have no options.
  */
 import type { CallEntry, HistoryOperation, Value } from '@conclave/sim'
 import { sleep } from '../../../support/processes/waiting.ts'
@@ -12,8 +12,6 @@ import { keys, readOf, writeOf } from './map-history.ts'
 export type Request = 'reads-from-memory'
 
 const map = app.map<string>('recorded')
-const readOptions =
-  process.env['READ'] === undefined ? undefined : ({ read: 'linearizable' } as const)
 const recorder = new Recorder(`../${process.pid}.calls`)
 const random = new Random(process.pid)
 let valueCount = 0
@@ -33,8 +31,8 @@ async function record(operation: HistoryOperation, call: () => Promise<unknown>)
 
 function read(key: string): Promise<void> {
   return random.chance(0.8)
-    ? record(readOf('get', key), async () => (await map.get(key, readOptions)) ?? null)
-    : record(readOf('has', key), async () => String(await map.has(key, readOptions)))
+    ? record(readOf('get', key), async () => (await map.get(key)) ?? null)
+    : record(readOf('has', key), async () => String(await map.has(key)))
 }
 
 /** Records a write that also tells the previous value as a write and a read with the same duration. */

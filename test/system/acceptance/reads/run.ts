@@ -124,14 +124,11 @@ function few(replicaCount: 1 | 2): StepsOf<unknown> {
 /** They are upgraded from the last release before the faults, and rolled out again afterwards. */
 const three: StepsOf<unknown> = async (fleet, say) => {
   const random = seeded(say)
-  const [{ variables }, current] = [fleet, await bundled(replica)]
-  // The default read of 0.10.0 is local.
-  fleet.variables = { ...variables, READ: 'linearizable' }
+  const current = await bundled(replica)
   fleet.program = await releasedReplica(replica)
   await fleet.start(3)
   await fleet.settled()
 
-  fleet.variables = variables
   fleet.program = current
   const duringUpgrade = plan(random, silences, longMs).slice(0, 2)
   for (const id of fleet.ids) {

@@ -61,13 +61,13 @@ export class Fleet {
   }
   secret = 'a'.repeat(64)
   program = currentReplica
-  /** Whether they also do the work of invoices.ts, and how. Beside the last release, only durable work is safe. */
+  /** Whether they also do the work of invoices.ts, and how. */
   invoices: 'plain' | 'durable' | undefined
   /** Their pause between two calls. */
   pauseMs = 1_000
   /** Called before a replica starts, and after it has stopped. */
   onChange: ((id: number, isUp: boolean) => Promise<void>) | undefined
-  /** The time whose writes an operator has discarded, or a replica of the last release may have lost. */
+  /** The time whose writes an operator has discarded. */
   mayLose: readonly [fromMs: number, toMs: number] = [0, 0]
   readonly #replicas = new Map<number, ServiceProcess<Request>>()
   readonly #launches = new Map<number, Launch>()

@@ -94,8 +94,7 @@ function isolatedVoters(
     await sleep(5_000)
     const voters = await fleet.settled()
     const survivor = voters.pop()!
-    // The survivor has all writes up to its own last one.
-    const sharedMs = await fleet.written([survivor])
+    await fleet.written([survivor])
     await sleep(100)
     for (const id of voters) subnet[fault](id)
     const cutMs = nowMs()
@@ -104,9 +103,7 @@ function isolatedVoters(
       history.of('leadership', cutMs).some(({ id }) => id === survivor)
     await until('the survivor leads', isLeading, patienceMs)
     await sleep(5_000)
-    // A leader of the last release answers writes until its lease ends.
-    if (released === 'first') fleet.mayLose = [sharedMs + 1, resumedMs]
-    else history.assertNoWrite(voters, cutMs)
+    history.assertNoWrite(voters, cutMs)
 
     const lastMsOf = (type: 'count' | 'leadership'): number =>
       history.of(type).findLast(({ id }) => id !== survivor)!.atMs - cutMs
