@@ -28,7 +28,9 @@ export interface Task {
   readonly isKilled?: boolean
 }
 
-interface Written {
+export interface Written {
+  /** The zxid of the first of the writes that come right before the writer's end. */
+  readonly lastWritesZxid: number
   readonly tree: readonly string[]
   readonly facts: Readonly<Record<string, unknown>>
 }
@@ -43,6 +45,10 @@ const all: Record<string, Sample> = {
 }
 const samples = Object.entries(all).filter(([, { since }]) => isAtLeast(version, since))
 
+/** Written last, so that after a kill only the tail of the shared storage has them. `treeOf` omits them, as they have no data. */
+const lastWrites = '/last-writes'
+const lastNames = ['a', 'b', 'c'] as const
+
 const peer = await open(task.options)
 await peer.ready({ timeoutMs: 120_000 })
 const session = await peer.session({ sessionTimeoutMs: 40_000 })
@@ -53,7 +59,11 @@ await peer.close()
 
 async function write(): Promise<void> {
   const facts = await forEachSample((one, context) => one.write(context))
-  const written: Written = { facts, tree: await treeOf(session) }
+  const tree = await treeOf(session)
+  await session.create(lastWrites)
+  for (const name of lastNames) await session.create(`${lastWrites}/${name}`)
+  const lastWritesZxid = (await session.get(`${lastWrites}/${lastNames[0]}`)).stat.czxid
+  const written: Written = { facts, tree, lastWritesZxid }
   if (task.backupFile !== undefined) await writeFile(task.backupFile, peer.backup())
   writeFileSync(task.factsFile, serialize(written))
 }
@@ -61,6 +71,7 @@ async function write(): Promise<void> {
 async function check(): Promise<void> {
   const { facts, tree } = deserialize(readFileSync(task.factsFile)) as Written
   assert.deepEqual(await treeOf(session), tree)
+  assert.deepEqual((await session.children(lastWrites)).toSorted(), lastNames)
   await forEachSample((one, context, name) => one.check(context, facts[name]))
   process.stdout.write(`${samples.length} samples, ${tree.length} znodes`)
 }

@@ -2,17 +2,20 @@
  * `npm run test:stored-data -- [--short] [VERSION…]`: checks that the stored data of every release opens whole.
  *
  * The real code of a release writes all samples that it knows into each storage that it has. Today's code then compares
- * the tree, and uses each sample. `--short` takes all storages of the last release, and the directories of three older
- * ones. Needs Debian's PostgreSQL. It continues after a failure, so that one run shows all that is broken.
+ * the tree, and uses each sample. `--short` takes a choice of ten, among them the tails that the last release
+ * leaves after a kill. Needs Debian's PostgreSQL. It continues after a failure, so that one run shows all that is broken.
  */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { createReadStream, existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { createReadStream, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { deserialize } from 'node:v8'
 import { restore } from 'conclave/backup'
+import { openArchive } from '../../../../packages/conclave/src/archive/open-archive.ts'
+import { archiveOption } from '../../../../packages/conclave/src/archive/url/archive-options.ts'
 import { startPostgres } from '../../../support/postgres/postgres-server.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { bundled } from '../../../support/processes/one-file.ts'
@@ -25,7 +28,7 @@ import {
 } from '../../../support/releases.ts'
 import { answerHelp } from '../../../support/usage.ts'
 import { releasedProgram } from '../../../system/acceptance/released-program.ts'
-import type { Task } from './program.ts'
+import type { Task, Written } from './program.ts'
 
 answerHelp(new URL(import.meta.url))
 
@@ -35,7 +38,7 @@ interface Trial {
   readonly write: (
     options: Task['options'],
     more?: Pick<Task, 'backupFile' | 'isKilled'>,
-  ) => Promise<void>
+  ) => Promise<Written>
   /** Returns a summary. */
   readonly check: (options: Task['options']) => Promise<string>
 }
@@ -63,16 +66,42 @@ async function asBackup({ newFolder, write, check }: Trial, backup: string): Pro
   return check({ ...standalone(newFolder()), backup })
 }
 
+async function replicaOf({ newFolder }: Trial, ensemble: string): Promise<Task['options']> {
+  const [port = 0] = await freePorts(1)
+  return { dir: newFolder(), ensemble, secret, listen: { host: '127.0.0.1', port } }
+}
+
 /** The same where the shared storage is also the registry, in which today's replica finds the entry of the old one. */
-async function asEnsemble({ newFolder, write, check }: Trial, ensemble: string): Promise<string> {
-  const [before, after] = (await freePorts(2)).map((port) => ({
-    dir: newFolder(),
-    ensemble,
-    secret,
-    listen: { host: '127.0.0.1', port },
-  }))
-  await write(before!)
-  return check(after!)
+async function asEnsemble(trial: Trial, ensemble: string): Promise<string> {
+  await trial.write(await replicaOf(trial, ensemble))
+  return trial.check(await replicaOf(trial, ensemble))
+}
+
+/** Returns the zxids up to which the head names the log, and up to which the storage has it. Writes nothing. */
+async function endsAt(url: string): Promise<{ head: number; tail: number }> {
+  const archive = openArchive(archiveOption(url)!)
+  try {
+    const reading = await archive.readHead()
+    const { head } = await archive.withTail(reading)
+    return { head: reading.head?.chain?.end.last ?? 0, tail: head?.chain?.end.last ?? 0 }
+  } finally {
+    archive.place.close()
+  }
+}
+
+/** The writer is killed, so its last answered writes exist only in the tail: the runs beyond the end that the head names. */
+async function withTail(trial: Trial, newUrl: () => Promise<string> | string): Promise<string> {
+  // The writer renews the head at intervals, and can do so between its last writes and the kill.
+  for (let attempt = 1; attempt <= 3; attempt += 1) {
+    const url = await newUrl()
+    const { lastWritesZxid } = await trial.write(await replicaOf(trial, url), { isKilled: true })
+    const { head, tail } = await endsAt(url)
+    assert.ok(tail >= lastWritesZxid, `the tail ends at ${tail}, before ${lastWritesZxid}`)
+    if (head >= lastWritesZxid) continue
+    const summary = await trial.check(await replicaOf(trial, url))
+    return `${summary}, ${tail - head} transactions only in the tail`
+  }
+  assert.fail('in each attempt, the head names the last writes')
 }
 
 const newBucket = ({ newFolder }: Trial): string => pathToFileURL(newFolder()).href
@@ -92,19 +121,46 @@ const storages: readonly [name: string, since: Version, (trial: Trial) => Promis
   ['a bucket as the ensemble', '0.7.0', (trial) => asEnsemble(trial, newBucket(trial))],
   ['PostgreSQL as the backup', '0.9.0', async (trial) => asBackup(trial, await newDatabase())],
   ['PostgreSQL as the ensemble', '0.9.0', async (trial) => asEnsemble(trial, await newDatabase())],
+  ['a bucket with a tail', '0.11.0', (trial) => withTail(trial, () => newBucket(trial))],
+  ['PostgreSQL with a tail', '0.11.0', (trial) => withTail(trial, newDatabase)],
 ]
+
+/** The storages that `--short` takes of each release. */
+const short: Partial<Record<Version, readonly string[]>> = {
+  preview: ['a directory'],
+  '0.2.0': ['a directory'],
+  '0.5.0': ['a directory'],
+  '0.10.0': ['a bucket as the ensemble', 'PostgreSQL as the backup'],
+  [lastRelease]: [
+    'a directory after a kill',
+    'a backup file',
+    'a bucket as the backup',
+    'a bucket with a tail',
+    'PostgreSQL with a tail',
+  ],
+}
+
+/** A trial with shared storage spends most of its time waiting for a lease to end. */
+const maxConcurrentTrials = 2
 
 const source = 'test/compat/released/stored-data/program.ts'
 
 /** Returns what the program has printed. */
-function runProgram(file: string, task: Task): string {
+async function runProgram(file: string, task: Task): Promise<string> {
   const args = ['--enable-source-maps', '--no-warnings', file, JSON.stringify(task)]
   // Some dates of the stored schedules have no zone.
   const env = { ...process.env, TZ: 'UTC' }
-  const ended = spawnSync(process.execPath, args, { env, encoding: 'utf8', timeout: 300_000 })
-  const isDone = task.isKilled === true ? existsSync(task.factsFile) : ended.status === 0
-  assert.ok(isDone, `the program that must ${task.role} the data has failed:\n${ended.stderr}`)
-  return ended.stdout
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, args, { env, timeout: 300_000 }, (error, stdout, stderr) => {
+      if (
+        task.isKilled === true
+          ? error?.signal === 'SIGKILL' && existsSync(task.factsFile)
+          : error === null
+      )
+        resolve(stdout)
+      else reject(new Error(`the program that must ${task.role} the data has failed:\n${stderr}`))
+    })
+  })
 }
 
 function trialOf(version: Version, folder: string): Trial {
@@ -113,7 +169,8 @@ function trialOf(version: Version, folder: string): Trial {
     newFolder: () => mkdtempSync(join(folder, 'data-')),
     async write(options, more) {
       const program = fileURLToPath(await releasedProgram(source, version))
-      runProgram(program, { ...common, ...more, role: 'write', options })
+      await runProgram(program, { ...common, ...more, role: 'write', options })
+      return deserialize(readFileSync(common.factsFile)) as Written
     },
     check: async (options) =>
       runProgram(await bundled(source), { ...common, role: 'check', options }),
@@ -129,24 +186,31 @@ for (const name of positionals)
 
 function isChosen(version: Version, storage: string): boolean {
   if (positionals.length > 0 && !positionals.includes(version)) return false
-  if (values.short !== true || version === lastRelease) return true
-  return storage === 'a directory' && ['preview', '0.2.0', '0.5.0'].includes(version)
+  return values.short !== true || short[version]?.includes(storage) === true
+}
+
+/** The newest come first, because they take longest. */
+const waiting = versions
+  .flatMap((version) => storages.map(([storage, since, run]) => ({ version, storage, since, run })))
+  .filter(({ version, storage, since }) => isAtLeast(version, since) && isChosen(version, storage))
+  .toReversed()
+
+async function runWaiting(): Promise<void> {
+  for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+    const { version, storage, run } = next
+    const folder = mkdtempSync(join(tmpdir(), 'conclave-stored-'))
+    const outcome = await run(trialOf(version, folder)).catch((error: unknown) => {
+      process.exitCode = 1
+      return `FAILED: ${(error as Error).message}`
+    })
+    rmSync(folder, { recursive: true, force: true })
+    console.log(`${version}, ${storage}: ${outcome}`)
+  }
 }
 
 const postgres = await startPostgres()
 try {
-  for (const version of versions) {
-    for (const [storage, since, run] of storages) {
-      if (!isAtLeast(version, since) || !isChosen(version, storage)) continue
-      const folder = mkdtempSync(join(tmpdir(), 'conclave-stored-'))
-      const outcome = await run(trialOf(version, folder)).catch((error: unknown) => {
-        process.exitCode = 1
-        return `FAILED: ${(error as Error).message}`
-      })
-      rmSync(folder, { recursive: true, force: true })
-      console.log(`${version}, ${storage}: ${outcome}`)
-    }
-  }
+  await Promise.all(Array.from({ length: maxConcurrentTrials }, runWaiting))
 } finally {
   await postgres.close()
 }

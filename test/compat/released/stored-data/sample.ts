@@ -34,6 +34,17 @@ export const json = {
   nested: { empty: {}, list: [[], null, true], '': 'no name', type: 'Buffer', data: [1] },
 }
 
+/** Values that JSON would change. Since 0.11.0, every recipe but `value` keeps them. */
+export const beyondJson = {
+  date: new Date(1_700_000_000_123),
+  bigints: [-(2n ** 63n), 2n ** 63n - 1n],
+  bytes: Buffer.from([0, 128, 255]),
+  numbers: [NaN, Infinity, -Infinity],
+  absent: undefined,
+  texts: ['\ufeffa byte order mark', 'a lone surrogate \ud83d'],
+  odd: JSON.parse('{ "__proto__": 1 }') as unknown,
+}
+
 export const dayMs = 86_400_000
 
 /** Returns the first result other than `undefined`. program.ts ends a sample that waits for ever. */

@@ -1,7 +1,8 @@
-/** Samples of the recipes that store values: values, counters, maps, topics, channels and limiters. */
+/** Samples of the recipes that store values: values, counters, maps, direct maps, topics, channels and limiters. */
 import assert from 'node:assert/strict'
+import type { Session } from 'conclave'
 import { isAtLeast } from '../../../support/releases.ts'
-import { dayMs, eventually, json, sample } from './sample.ts'
+import { beyondJson, dayMs, eventually, json, sample } from './sample.ts'
 
 /** What maps and topics keep, beyond JSON. */
 const messages = [
@@ -17,7 +18,21 @@ const keys = ['plain', 'a/b%2F.', 'Grüße 😀', 'ada:1', 'ada:2', '..', 'long'
 const bytes = [0, 128, 255]
 /** Needs several znodes. */
 const routes = Array.from({ length: 100_000 }, (_, at) => `route ü ${at}`)
+/** A limiter gives up after 4 s by default, which the samples beside it can take on a busy machine. */
+const patient = { timeoutMs: 60_000 }
 const rate = { limit: 10, perMs: 30 * dayMs }
+
+/** Their takes fill more than the 2 MiB of messages after which a limiter stores a checkpoint. */
+const crowd = Array.from({ length: 17_000 }, (_, at) => `${at}`.padEnd(96, 'x'))
+
+/** The entry that a limiter writes when a checkpoint is complete. */
+const checkpointHead = '/shop/limiters/crowded/checkpoint/keys/170/head'
+
+async function deleteSubtree(session: Session, path: string): Promise<void> {
+  const names = await session.children(path)
+  await Promise.all(names.map((name) => deleteSubtree(session, `${path}/${name}`)))
+  await session.delete(path)
+}
 
 export const sharedDataSamples = {
   values: sample({
@@ -96,6 +111,45 @@ export const sharedDataSamples = {
     },
   }),
 
+  // The values have ended with their process. The keys are stored, and so is the kind of the map.
+  'direct maps': sample({
+    since: '0.11.0',
+    async write({ join }) {
+      const pages = (await join()).map('pages', { direct: true, ttlMs: dayMs })
+      for (const key of [...keys, 'deleted']) await pages.set(key, json)
+      await pages.delete('deleted')
+    },
+    async check({ join }) {
+      const [app, other] = [await join(), await join()]
+      const pages = app.map('pages', { direct: true })
+      assert.deepEqual((await pages.keys()).toSorted(), keys.toSorted())
+      assert.equal(await pages.get('plain'), undefined)
+      await pages.set('plain', 'new')
+      assert.equal(await other.map('pages', { direct: true }).get('plain'), 'new')
+      assert.equal(await pages.delete('ada:1'), true)
+      assert.ok((await app.stores()).some(({ kind }) => kind === 'direct-map'))
+      const third = await join()
+      await assert.rejects(async () => third.map('pages').set('plain', 1), /direct/)
+    },
+  }),
+
+  'values beyond JSON in maps and topics': sample({
+    since: '0.11.0',
+    async write({ join }) {
+      const app = await join()
+      await app.map('exact').set('all', beyondJson)
+      await app.topic('exact', { maxAgeMs: dayMs }).publish(beyondJson)
+    },
+    async check({ join }) {
+      const app = await join()
+      assert.deepEqual(await app.map('exact').get('all'), beyondJson)
+      const subscription = await app.topic('exact').subscribe({ since: 'oldest' })
+      const { value } = await subscription.next()
+      assert.deepEqual(value?.type === 'message' && value.message, beyondJson)
+      await subscription.return()
+    },
+  }),
+
   topics: sample({
     since: '0.3.0',
     async write({ join }) {
@@ -156,14 +210,35 @@ export const sharedDataSamples = {
     async write({ join }) {
       const options = { ...rate, exact: false }
       const [own, other] = [await join(), await join()].map((app) => app.limiter('local', options))
-      await Promise.all([own!.ready(), other!.ready()])
+      await Promise.all([own!.ready(patient), other!.ready(patient)])
       await own!.take('ada', { cost: 3 })
       await eventually(async () => (await other!.peek('ada')).remaining === 7 || undefined)
     },
     async check({ join }) {
       const limiter = (await join()).limiter('local', { ...rate, exact: false })
-      await limiter.ready()
+      await limiter.ready(patient)
       assert.equal((await limiter.peek('ada')).remaining, 7)
+    },
+  }),
+
+  'checkpoints of limiters': sample({
+    since: '0.11.0',
+    async write({ join, session }) {
+      const limiter = (await join()).limiter('crowded', { ...rate, exact: false })
+      await limiter.ready(patient)
+      await limiter.take('ada', { cost: 3 })
+      for (let at = 0; at < crowd.length; at += 1_000)
+        await Promise.all(crowd.slice(at, at + 1_000).map((key) => limiter.take(key)))
+      await eventually(() => session.exists(checkpointHead))
+    },
+    async check({ join, session }) {
+      const app = await join()
+      // Without the messages, which the topic drops in time, only the checkpoint has the counts.
+      await deleteSubtree(session, app.topic('limiter:crowded').path)
+      const limiter = app.limiter('crowded', { ...rate, exact: false })
+      await limiter.ready(patient)
+      assert.equal((await limiter.peek('ada')).remaining, 7)
+      assert.equal((await limiter.peek(crowd[0]!)).remaining, 9)
     },
   }),
 }

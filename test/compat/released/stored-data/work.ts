@@ -1,8 +1,8 @@
 /** Samples of the recipes that run work: tokens, `once`, jobs, stored schedules and checkpoints. */
 import assert from 'node:assert/strict'
 import type { App, Clock, JobRecord, When } from 'conclave/recipes'
-import { isAtLeast } from '../../../support/releases.ts'
-import { dayMs, eventually, json, sample } from './sample.ts'
+import { isAtLeast, type Version } from '../../../support/releases.ts'
+import { beyondJson, dayMs, eventually, json, sample } from './sample.ts'
 
 const yearly = '0 0 1 1 *'
 const never = (): unknown => assert.fail('the function has run again')
@@ -41,6 +41,17 @@ function spellingsOf(due: Date): Record<string, readonly [When | Date, string?]>
     // ICU takes this for Bangladesh.
     'abbreviated zone': [`${second} ${minute} ${(hour + 6) % 24} * * *`, 'BST'],
   }
+}
+
+/** The first release that refuses a spelling for a new schedule. */
+const refusedSince: Readonly<Record<string, Version>> = {
+  'month first': '0.3.0',
+  http: '0.11.0',
+  'name of the month': '0.11.0',
+  slashes: '0.11.0',
+  'question mark': '0.11.0',
+  'empty zone': '0.11.0',
+  'abbreviated zone': '0.11.0',
 }
 
 /** A clock that shows this time now. */
@@ -139,7 +150,8 @@ export const workSamples = {
       const plans = (await join()).schedules('reminders')
       const keys: string[] = []
       for (const [key, [when, timeZone]] of Object.entries(spellingsOf(due))) {
-        if (key === 'month first' && isAtLeast(version, '0.3.0')) continue
+        const refusing = refusedSince[key]
+        if (refusing !== undefined && isAtLeast(version, refusing)) continue
         await plans.set(key, when, { timeZone, data: json })
         keys.push(key)
       }
@@ -186,6 +198,35 @@ export const workSamples = {
         const expected = { checkpoint: { partition, json }, hasRisen: true }
         assert.deepEqual(await eventually(() => found[partition]), expected)
       }
+    },
+  }),
+
+  // These recipes store JSON, and an exact copy beside it.
+  'values beyond JSON in once, schedules and checkpoints': sample({
+    since: '0.11.0',
+    async write({ join }) {
+      const app = await join()
+      await app.once('exact', () => beyondJson)
+      await app.schedules('exact').set('rare', { everyMs: 3_000 * dayMs }, { data: beyondJson })
+      await new Promise<void>((resolve, reject) => {
+        app.partitions('exact', { count: 1 }, async ({ commit, signal }) => {
+          await commit(beyondJson).then(resolve, reject)
+          await untilAborted(signal)
+        })
+      })
+    },
+    async check({ join }) {
+      const app = await join()
+      assert.deepEqual(await app.once('exact', never), beyondJson)
+      const { when, data } = (await app.schedules('exact').get('rare'))!
+      assert.deepEqual({ when, data }, { when: { everyMs: 3_000 * dayMs }, data: beyondJson })
+      const found = await new Promise((resolve) => {
+        app.partitions('exact', { count: 1 }, async ({ checkpoint, signal }) => {
+          resolve(checkpoint)
+          await untilAborted(signal)
+        })
+      })
+      assert.deepEqual(found, beyondJson)
     },
   }),
 }
