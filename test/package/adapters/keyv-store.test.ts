@@ -74,6 +74,17 @@ test('a refused value removes the old one, but not a later one', async () => {
   expect(errors).toMatchObject(Array.from({ length: 4 }, () => ({ code: 'LIMIT_EXCEEDED' })))
 })
 
+test('a read behind a set that will be refused misses, instead of returning the old value', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const store = await storeAt(group, 1, { maxBytes: 200 })
+  for (const size of [300, 600_000]) {
+    await store.set('k', 'old')
+    const refused = store.set('k', 'x'.repeat(size)).catch(() => false)
+
+    expect(await Promise.all([refused, store.get('k')])).toEqual([false, undefined])
+  }
+})
+
 test('each call ends after timeoutMs, and Keyv emits its error once', async () => {
   await using group = await ensemble()
   const keyv = new Keyv({ store: await storeAt(group, 1, { timeoutMs: 200 }) })

@@ -54,6 +54,7 @@ export class KeyvConclave {
   readonly #options: Omit<KeyvOptions, 'read' | 'timeoutMs'>
   readonly #call: Call
   readonly #readOptions: ReadOptions
+  /** The calls of `set` in flight. One whose value is refused continues with a deletion. */
   readonly #pending = new PendingWrites()
   /** The latest `clear()` in progress of each namespace. */
   readonly #clears = new Map<string | undefined, RunningClear>()
@@ -128,7 +129,7 @@ export class KeyvConclave {
     const writing: Promise<void> = stored.catch(async (error: unknown) => {
       // A direct map has deleted the key itself.
       if (this.#options.direct === true) throw error
-      // Skip the deletion if a later write of the key is in flight, because that replaces the old value.
+      // Skip the deletion if a later `set` of the key is in flight, because that replaces the old value.
       if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
         await map.delete(key, this.#call).catch((failure: unknown) => {
           if (codeOf(failure) !== codeOf(error)) this.#notify(failure)
@@ -156,10 +157,7 @@ export class KeyvConclave {
   /** Removes a key. Returns false if it was absent. */
   async delete(key: string): Promise<boolean> {
     const map = this.#map
-    return this.#pending.track(
-      key,
-      this.#write(key, undefined, () => map.delete(key, this.#call)),
-    )
+    return this.#write(key, undefined, () => map.delete(key, this.#call))
   }
 
   /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */

@@ -1,4 +1,8 @@
-/** Orders the reads of a store after its writes in flight, as one connection to Redis does. */
+/**
+ * Orders the reads of a store after its writes in flight, as one connection to Redis does. A map does that itself for the
+ * calls that it has been given. So this is only for a write that takes several calls in a row, and for reads that bypass
+ * the map.
+ */
 import type { CoordinationError } from '@conclave/core'
 
 export class PendingWrites {

@@ -62,6 +62,7 @@ export class Sessions {
   readonly #ttlMs: number
   readonly #call: { readonly timeoutMs: number | undefined }
   readonly #hashesKeys: boolean
+  /** The calls of `#revise` in flight, which can take two attempts. The map orders reads after all other writes. */
   readonly #pending = new PendingWrites()
 
   /** `what` names the public function, for error messages. */
@@ -147,23 +148,20 @@ export class Sessions {
    */
   async write(id: string, session: Session): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.ttlOf(session.cookie)]
-    const store = async (): Promise<number> => {
-      const [key, other] = this.keysOf(id)
-      if (key === undefined || other === undefined) {
-        const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
-        throw new CoordinationError('BAD_ARGUMENT', message)
-      }
-      const next = { value: storedText(text, key, id), ttlMs }
-      const [expiresMs] = await Promise.all([
-        this.#map.revise(key, (_, nowMs) => ({ next, result: nowMs + ttlMs }), {
-          ...this.#call,
-          read: 'linearizable',
-        }),
-        this.#map.revise(other, () => ({ next: { ...next, ttlMs: 0 }, result: 0 }), this.#call),
-      ])
-      return expiresMs
+    const [key, other] = this.keysOf(id)
+    if (key === undefined || other === undefined) {
+      const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
+      throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    return this.#pending.track(id, store())
+    const next = { value: storedText(text, key, id), ttlMs }
+    const [expiresMs] = await Promise.all([
+      this.#map.revise(key, (_, nowMs) => ({ next, result: nowMs + ttlMs }), {
+        ...this.#call,
+        read: 'linearizable',
+      }),
+      this.#map.revise(other, () => ({ next: { ...next, ttlMs: 0 }, result: 0 }), this.#call),
+    ])
+    return expiresMs
   }
 
   /**
@@ -239,7 +237,7 @@ export class Sessions {
 
   async remove(id: string): Promise<void> {
     const keys = isDigest(id) ? [id] : this.keysOf(id)
-    await this.#pending.track(id, Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
+    await Promise.all(keys.map((key) => this.#map.delete(key, this.#call)))
   }
 
   async all(): Promise<object[]> {
