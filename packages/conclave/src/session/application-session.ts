@@ -95,10 +95,6 @@ export class ApplicationSession implements Session {
     return this.#backend.life.certain()
   }
 
-  spread(): Promise<void> | undefined {
-    return this.#backend.propagation.spread()
-  }
-
   keepOpen(): () => void {
     return this.#backend.life.keepOpen()
   }

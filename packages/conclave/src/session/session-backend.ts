@@ -19,7 +19,6 @@ import type {
   Watch,
 } from '@conclave/core'
 import type { CheckedWatch } from '../options/watch-options.ts'
-import type { Propagation } from './propagation.ts'
 import type { SessionLife } from './session-life.ts'
 
 /** The reads, named after the methods of `Session`, with their answers. */
@@ -75,7 +74,6 @@ export interface SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
-  readonly propagation: Propagation
   /** See `Session.storageFailure`. Only the process of the peer knows it. */
   readonly storageFailure?: string | undefined
   readonly unordered: UnorderedReads

@@ -10,7 +10,6 @@ import type { CallResult } from '@conclave/sim'
 import type { LocalSession } from '../session/local/local-session.ts'
 import type { CheckedWatch } from '../options/watch-options.ts'
 import { attempt } from '../session/attempt.ts'
-import type { Propagation } from '../session/propagation.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session/session-backend.ts'
 import type { SessionLife } from '../session/session-life.ts'
 import { entryOperations, entryStat, entryValue } from './entry-values.ts'
@@ -26,7 +25,6 @@ export class RecordedSession implements SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
-  readonly propagation: Propagation
   readonly unordered: UnorderedReads
   /** The wrapped session and its peer, for `TestEnsemble`. */
   readonly local: LocalSession
@@ -41,12 +39,6 @@ export class RecordedSession implements SessionBackend {
     this.readOnly = local.readOnly
     this.limits = local.limits
     this.life = local.life
-    this.propagation = {
-      spread: () => {
-        const spreading = local.propagation.spread()
-        return spreading && time.whileAwaited(`a write of session ${this.id}`, spreading)
-      },
-    }
     this.unordered = {
       known: (path) => local.unordered.known(path),
       find: (path, read) => time.whileAwaited(null, local.unordered.find(path, read)),

@@ -33,7 +33,6 @@ export class ScriptedHost implements SessionHost {
   replica = Replica.empty()
   recent = new RecentChanges(defaultLimits, makeZxid(1, 1))
   readonly state = new ReplicaState(this)
-  readonly propagation = { spread: () => undefined }
   submitted: SessionEvent[] = []
   deadline = this.clock.nowMs() + 9_000
   readonly local = new LocalSession(this, sessionId, timeoutMs)

@@ -289,8 +289,6 @@ export interface Session extends AsyncDisposable {
   peek(path: string): ReadResult | undefined
   /** @internal */
   readonly unordered?: UnorderedReads | undefined
-  /** @internal Waits until the other replicas have received this session's writes. Returns `undefined` if they have. */
-  spread?(): Promise<void> | undefined
   /** @internal Why the session's peer waits for the shared storage, for the text of a `TIMEOUT`. It continues after the session has ended. */
   readonly storageFailure?: string | undefined
   /**

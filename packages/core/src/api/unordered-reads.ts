@@ -7,7 +7,7 @@ export interface UnorderedReads {
   known(path: string): { readonly value: ReadResult | undefined } | undefined
   /**
    * Like `Session.find`, but it cannot be cancelled, and never rejects. After `unavailable`, use that method, which waits or
-   * says what is wrong. Apache ZooKeeper and peers of 0.10.0 answer no such reads.
+   * says what is wrong. Apache ZooKeeper answers no such reads.
    */
   find(path: string, read: Consistency): Promise<ReadResult | undefined | 'unavailable'>
 }

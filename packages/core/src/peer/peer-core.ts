@@ -17,12 +17,7 @@ import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import {
-  isSaveMessage,
-  leaseProtocolVersion,
-  isSpreadMessage,
-  type SaveMessage,
-} from '../step/messages.ts'
+import { isSaveMessage, leaseProtocolVersion, type SaveMessage } from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -33,7 +28,6 @@ import type { LostSession } from '../state/lost-sessions.ts'
 import type { RecentChanges } from '../session/recent-changes.ts'
 import type { WireWatches } from '../session/wire-watches.ts'
 import { Checkpoints } from '../zab/checkpoints.ts'
-import { Spread } from '../zab/spread.ts'
 import { ZabState } from '../zab/state.ts'
 import { Zab } from '../zab/zab.ts'
 import type { Zxid } from '../zxid.ts'
@@ -78,7 +72,6 @@ export class PeerCore {
   readonly #state: ZabState
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
-  readonly #spread: Spread
   readonly #formation: Formation | null
   readonly #archiver: Archiver | null
   #status: CoreStatus | null = null
@@ -93,7 +86,6 @@ export class PeerCore {
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
     this.reads = new CurrentReads(this.#state, (page) => this.#router.preview(page))
-    this.#spread = new Spread(this.#state, this.#zab)
     const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
     const archiver =
       archive &&
@@ -132,11 +124,6 @@ export class PeerCore {
   /** The state for local reads. Changes only during `step`. */
   get replica(): Replica {
     return this.#router.replica
-  }
-
-  /** Every peer of 0.10.0 in contact with the leader has received the log up to here; `undefined` until `spread-requested`. */
-  get spreadUpTo(): Zxid | undefined {
-    return this.#spread.isWanted ? this.#spread.upTo : undefined
   }
 
   /** The last zxid that the snapshot on disk contains. */
@@ -215,7 +202,6 @@ export class PeerCore {
     this.#router.flush()
     this.#zab.endStep()
     this.#archiver?.endStep()
-    this.#spread.endStep()
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
@@ -277,7 +263,6 @@ export class PeerCore {
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':
         if (isSaveMessage(event.message)) return this.#onSaveMessage(event.from, event.message)
-        if (isSpreadMessage(event.message)) return this.#spread.onMessage(event.from, event.message)
         return this.#zab.onMessage(event.from, event.message)
       case 'log-synced':
         return this.#zab.onSynced(event.seq)
@@ -314,9 +299,6 @@ export class PeerCore {
         return
       case 'snapshot-failed':
         return this.#zab.onSnapshotFailed(event.transfer, event.reason)
-      case 'spread-requested':
-        this.#spread.isWanted = true
-        return
       case 'lease-wanted':
         return this.#state.heldLease.want()
       case 'process-exiting':

@@ -201,8 +201,6 @@ export type Event =
       readonly withinMs?: number
       readonly overtimeMs?: number
     }
-  /** A session wants to know how far the log has spread, from now on. */
-  | { readonly type: 'spread-requested' }
   /** A session has made a linearizable read, so this peer should hold a read lease for a while. */
   | { readonly type: 'lease-wanted' }
   /** The process ends by an uncaught exception or `process.exit()`. */

@@ -269,16 +269,12 @@ export function isSaveMessage(message: Message): message is SaveMessage {
   return saveTypes.has(message.type)
 }
 
-/** The messages of zab/spread.ts. They use the data lane. */
-export type SpreadMessage =
-  /** Learner to leader: send me `spread` from now on. */
+/** A learner of 0.11.0 delays each save of a web session until it has this answer. Both use the data lane. */
+type SpreadMessage =
+  /** Learner to leader: how far have the peers without read leases received the log? */
   | { readonly type: 'spread-request' }
-  /** Leader to learner, whenever it changes: every peer of 0.10.0 in contact with me has received the log up to `upTo`. */
+  /** The answer. There are no such peers, so `upTo` is the highest zxid. */
   | { readonly type: 'spread'; readonly upTo: Zxid }
-
-export function isSpreadMessage(message: Message): message is SpreadMessage {
-  return message.type === 'spread' || message.type === 'spread-request'
-}
 
 export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage
 

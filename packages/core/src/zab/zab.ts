@@ -20,7 +20,7 @@ import { Following } from './following.ts'
 import type { FollowerInfo, Learner } from './learner.ts'
 import type { LearnerSync } from './learner-sync.ts'
 import { Leading } from './leading.ts'
-import { isSaveMessage, isSpreadMessage, type Message, type Role } from '../step/messages.ts'
+import { isSaveMessage, type Message, type Role } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
@@ -201,7 +201,9 @@ export class Zab implements Agreement {
   onMessage(from: PeerId, message: Message): void {
     // Ignore messages from a link that this peer has already broken.
     if (!this.#state.isLinked(from) || message.type === 'report' || isSaveMessage(message)) return
-    if (isSpreadMessage(message)) return
+    if (message.type === 'spread') return
+    if (message.type === 'spread-request')
+      return this.#state.send(from, { type: 'spread', upTo: Number.MAX_SAFE_INTEGER as Zxid })
     if (message.type === 'exiting') return void this.#state.exitedMs.set(from, this.#state.nowMs)
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)

@@ -187,11 +187,6 @@ export class Client implements ConnectionListener {
     return this.#inquire(xids.syncPing, readUnorderedSync)
   }
 
-  /** Sends a spread ping, and resolves with its answer or with the end of the connection. Await it before the next one. */
-  async spread(): Promise<void> {
-    await this.#inquire(xids.spreadPing, () => undefined)
-  }
-
   #inquire<T>(xid: number, read: InquiryReader<T>, path?: string): Promise<T | undefined> {
     const connection = this.isConnected ? this.#connection : undefined
     return connection?.inquire(xid, read, path) ?? Promise.resolve(undefined)

@@ -331,7 +331,6 @@ export class ServerConnection implements WireListener {
         break
       case xids.readPing:
       case xids.syncPing:
-      case xids.spreadPing:
         this.#onInquiryAnswer(header, reader)
         return
       case xids.savePing:
@@ -372,7 +371,7 @@ export class ServerConnection implements WireListener {
     else this.#listener.onSaveAnswer(readSaveProgress(body))
   }
 
-  /** A peer of 0.10.0 answers a ping that it does not know with its xid, but without a record. */
+  /** An answer without a record means that the server does not know the ping. It is then read like ZooKeeper. */
   #onInquiryAnswer({ xid, error }: ReplyHeader, body: JuteReader): void {
     if (body.remaining === 0) this.#unknownInquiries.add(xid)
     // The ping stays until its answer is read, so that a malformed one ends it with the connection.

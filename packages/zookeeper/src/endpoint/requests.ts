@@ -38,7 +38,6 @@ import type { PeerRequest } from './open-requests.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
 import { answerSavePing } from './save-pings.ts'
-import { answerPendingPing, answerSpreadPing } from './spread-pings.ts'
 import {
   createOperationOf,
   operationOf,
@@ -65,8 +64,6 @@ export function handleRequest(
     if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
     else if (xid === xids.readPing) session.readPings.onReadPing(connection, reader.string() ?? '')
     else if (xid === xids.syncPing) session.readPings.onSyncPing(connection, session.sessionId)
-    else if (xid === xids.pendingPing) answerPendingPing(session, connection, reader.string() ?? '')
-    else if (xid === xids.spreadPing) answerSpreadPing(session, connection)
     else answerPing(session, connection, xid)
     return
   }

@@ -32,10 +32,7 @@ export const xids = {
   savePing: -102,
   /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
   announcement: -103,
-  /** From a client of 0.10.0: a ping with a path. The reply has a bool: whether a read of it could miss a commit. */
-  pendingPing: -110,
-  /** A ping that is answered once all that the peer has applied has reached the peers of 0.10.0. Its reply has a bool. */
-  spreadPing: -111,
+  // -110 and -111 are taken. A client of 0.11.0 still sends -111, and is content with the empty answer to an unknown ping.
   /**
    * A ping with a path, which is read at once, whatever requests of the session are open. The reply has the error of that
    * read, a bool that says whether it is current (C12), the applied zxid as a long, and then the record of `getData`.

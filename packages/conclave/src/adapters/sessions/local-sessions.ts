@@ -4,7 +4,6 @@
  *
  * Invariants:
  * - Only a quorum says that a session does not exist.
- * - A save or a removal is answered only once it has spread to the replicas of 0.10.0, which hold no read leases.
  * - No read is more than `maxStaleMs` behind the ensemble.
  * - A renewal changes only the expiry and the cookie of the entry that exists at its commit.
  */
@@ -107,12 +106,10 @@ export class LocalSessions {
       id,
       removing.finally(() => this.#onRemoved(id)),
     )
-    await this.#replica.spread()
   }
 
   async clear(): Promise<void> {
     await this.#sessions.clear().finally(() => this.#onRemoved())
-    await this.#replica.spread()
   }
 
   /**
@@ -206,7 +203,6 @@ export class LocalSessions {
     const isCurrent = isStored(result) && removalCount === this.#copies.removalCount
     if (isCurrent) this.#copies.set(id, copy)
     else this.#copies.drop(id)
-    await this.#replica.spread()
     return result
   }
 
@@ -227,7 +223,7 @@ export class LocalSessions {
   }
 
   async #awaitRenewal(renewing: Promise<void>): Promise<void> {
-    if ((await this.#view.briefly(renewing)) !== 'unanswered') await this.#replica.spread()
+    await this.#view.briefly(renewing)
   }
 
   #startRenewal(id: string, cookie: Cookie | undefined, loaded: Loaded | undefined): Promise<void> {

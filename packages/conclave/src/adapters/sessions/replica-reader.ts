@@ -74,13 +74,6 @@ export class ReplicaReader {
     return 'unanswered'
   }
 
-  /** Waits briefly until the replicas of 0.10.0 have received this process's writes. Never rejects. */
-  async spread(): Promise<void> {
-    const session = this.#readOnly?.alive.aborted === false ? this.#readOnly : this.#view.session
-    const spreading = session?.spread?.()
-    if (spreading !== undefined) await this.#view.briefly(spreading, ofPeer.timeoutMs)
-  }
-
   async #query(path: string): Promise<Znode | undefined | 'unanswered'> {
     const zxid = this.#view.confirmedZxid ?? Infinity
     const answer = await this.#host?.inspect({ about: 'znode', path })

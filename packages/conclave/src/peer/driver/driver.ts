@@ -39,7 +39,6 @@ import { FlightRecorder } from './flight-recorder.ts'
 import type { FormationWork, Warn } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
-import { PeerPropagation } from './peer-propagation.ts'
 import { PeerReads } from './peer-reads.ts'
 import { SaveRequests } from './save-requests.ts'
 import { SessionRegistry } from './session-registry.ts'
@@ -72,7 +71,6 @@ export class Driver implements SessionHost {
   readonly #recorder = new FlightRecorder()
   readonly measured = new Measurements()
   readonly saves: SaveRequests = new SaveRequests(this, (event) => this.#enqueue(event))
-  readonly propagation: PeerPropagation = new PeerPropagation(this, (event) => this.#enqueue(event))
   readonly reads: PeerReads = new PeerReads(this, (event) => this.#enqueue(event))
   #world: DriverWorld | undefined
   #snapshot: SnapshotRepair | undefined
@@ -287,7 +285,6 @@ export class Driver implements SessionHost {
     this.#sessions.endAll(error, unsent)
     this.#guests?.onGone(error, unsent)
     this.saves.stop()
-    this.propagation.stop()
     this.#onHandedOver?.()
   }
 
@@ -407,7 +404,6 @@ export class Driver implements SessionHost {
    * Performs a step's effects. Replies go first, so that an application in another thread need not wait for the I/O.
    */
   #perform(effects: readonly Effect[]): void {
-    this.propagation.onStepped()
     this.#guests?.onStepped()
     // A step can open a session and already deliver to it.
     for (const effect of effects)

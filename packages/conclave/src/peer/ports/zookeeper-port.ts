@@ -130,7 +130,6 @@ function hostOf(
     ensembleText: (needsAuth) => (needsAuth ? alarmsText : ensembleText)(peer.status()),
     save: (request) => driver.save(request),
     isCurrent: (path) => driver.isCurrent(path),
-    propagation: driver.propagation,
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && backend.coreStatus?.role === 'leader'

@@ -31,7 +31,6 @@ import type {
 } from '@conclave/core'
 import type { CheckedWatch } from '../../options/watch-options.ts'
 import { attempt } from '../attempt.ts'
-import type { Propagation } from '../propagation.ts'
 import { describeWrite, readOnlyError } from '../refusals.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
 import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
@@ -93,10 +92,6 @@ export class LocalSession implements SessionBackend, SessionListener {
 
   get storageFailure(): string | undefined {
     return this.#host.storageFailure
-  }
-
-  get propagation(): Propagation {
-    return this.#host.propagation
   }
 
   get readOnly(): boolean {

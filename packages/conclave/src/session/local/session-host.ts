@@ -17,14 +17,12 @@ import type { CoordinationError } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
 import type { AppliedState } from './applied-state.ts'
-import type { Propagation } from '../propagation.ts'
 import type { UnseenEvents } from '../session-life.ts'
 
 export interface SessionHost {
   readonly limits: Limits
   readonly clock: Clock
   readonly state: AppliedState
-  readonly propagation: Propagation
   /** Why commits wait for the shared storage, such as "cannot use URL: cause". */
   readonly storageFailure: string | undefined
   /**

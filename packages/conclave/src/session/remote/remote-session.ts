@@ -21,7 +21,6 @@ import { SessionUnorderedReads } from '../unordered-reads.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
 import { RemoteCredentials } from './remote-credentials.ts'
-import { RemotePropagation } from './remote-propagation.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
 import { RemoteReadSource, type NearbyHost } from './remote-read-source.ts'
 import { RemoteReads } from './remote-reads.ts'
@@ -48,7 +47,6 @@ export class RemoteSession implements SessionBackend {
   readonly readOnly = false
   readonly limits: Limits
   readonly life: SessionLife
-  readonly propagation: RemotePropagation
   readonly unordered: SessionUnorderedReads
   readonly #client: Client
   readonly #nearby: NearbyHost | undefined
@@ -85,7 +83,6 @@ export class RemoteSession implements SessionBackend {
     this.#writes = new RemoteWrites(calls, chroot)
     this.#quotas = new RemoteQuotas(calls, chroot)
     this.#saves = new SessionSaves(new RemoteSaves(client, calls), this.life, clock)
-    this.propagation = new RemotePropagation(client, clock)
     this.unordered = new SessionUnorderedReads(
       new RemoteReadSource(client, chroot, this.life, options.nearby),
     )

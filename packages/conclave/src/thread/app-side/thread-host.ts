@@ -16,7 +16,6 @@ import type { UnseenEvents } from '../../session/session-life.ts'
 import { pulseMs, SharedSessionState } from '../messages/shared-state.ts'
 import { costOf } from '../messages/messages.ts'
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
-import { ThreadPropagation } from './thread-propagation.ts'
 import { ThreadState } from './thread-state.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
@@ -24,7 +23,6 @@ export class ThreadHost implements SessionHost {
   readonly limits: Limits
   readonly clock: Clock
   readonly state: AppliedState
-  readonly propagation: ThreadPropagation
   storageFailure: string | undefined
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
@@ -41,7 +39,6 @@ export class ThreadHost implements SessionHost {
     this.limits = limits
     this.clock = clock
     this.state = new ThreadState(thread)
-    this.propagation = new ThreadPropagation(thread)
     this.#thread = thread
     this.#onBeat = onBeat
     this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))

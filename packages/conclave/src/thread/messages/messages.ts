@@ -35,7 +35,6 @@ export type WorkerRequest =
   | { readonly type: 'reconfigure'; readonly options: unknown }
   | { readonly type: 'close'; readonly withinMs: number; readonly overtimeMs: number }
   | { readonly type: 'save'; readonly upTo: Zxid; readonly waits: boolean }
-  | { readonly type: 'spread' }
   | { readonly type: 'announceStop' }
   | { readonly type: 'inspect'; readonly query: Query }
   /** Asks for the next bytes of a backup, and begins it with the first request. */

@@ -13,7 +13,7 @@ export const pulseMs = 100
 const roles: readonly Role[] = ['looking', 'leader', 'follower', 'observer']
 
 /** Indexes of the 32-bit values, at the start of the memory. */
-const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4, isSpread: 5 } as const
+const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4 } as const
 /** Indexes of the 64-bit values, after them. */
 const long = { appSeen: 0, wallAhead: 1, lastApplied: 2 } as const
 const wordBytes = 24
@@ -52,15 +52,6 @@ export class SharedPeerState {
 
   set id(id: number) {
     Atomics.store(this.#words, word.id, id)
-  }
-
-  /** See `Propagation`. The peer sets it before the replies of a step, so it covers every write that has been answered. */
-  get isSpread(): boolean {
-    return Atomics.load(this.#words, word.isSpread) === 1
-  }
-
-  set isSpread(isSpread: boolean) {
-    Atomics.store(this.#words, word.isSpread, Number(isSpread))
   }
 
   get lastApplied(): Zxid {

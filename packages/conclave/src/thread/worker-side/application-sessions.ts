@@ -164,11 +164,10 @@ export class ApplicationSessions implements GuestSessions {
   /** Publishes the read lease and what the peer has received, before it tells anybody of that (C12). */
   onStepped(): void {
     if (this.#driver === undefined) return
-    const { core, propagation, storageFailure: failure } = this.#driver
+    const { core, storageFailure: failure } = this.#driver
     if (failure !== this.#storageFailure) this.#outbox.add({ type: 'storage-failure', failure })
     this.#storageFailure = failure
     const { lease } = this.#sharedState
-    this.#sharedState.isSpread = propagation.isSpread
     // Marks cost time for every write, and only a lease needs them.
     const { reads } = core
     for (const page of reads.leaseEnd === noLease ? [] : reads.pendingPages) {

@@ -178,8 +178,6 @@ class PeerService {
         return peer.close(new CloseBudget({ ...request, signal }, machineClock))
       case 'save':
         return this.#started.driver.save(request)
-      case 'spread':
-        return Promise.resolve(this.#started.driver.propagation.spread())
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':

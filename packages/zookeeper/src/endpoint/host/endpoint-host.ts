@@ -110,8 +110,6 @@ export interface EndpointHost {
   save(request: SaveRequest): Promise<SaveProgress | null>
   /** Returns true if a read of this znode, or of the whole tree, is linearizable without a `sync` (C12). */
   isCurrent(path?: string): boolean
-  /** Answers `spreadPing`. `spread` resolves within a second, and never rejects. */
-  readonly propagation: { spread(): Promise<void> | undefined }
   diskUse(): Promise<DiskUse>
   /** Returns `null` unless this peer leads an ensemble. */
   leaderFigures(): LeaderFigures | null

@@ -30,7 +30,7 @@ test('a held sync ping delays no answer to a read ping', async () => {
 
 test.each([
   ['ZooKeeper', xids.ping],
-  ['a peer of 0.10.0', xids.readPing],
+  ['a server that only echoes the xid', xids.readPing],
 ])('%s gets only one read ping, and keeps the connection', async (_, xid) => {
   const { client, wire } = upWorld()
   const first = client.readUnordered('/a')
@@ -54,9 +54,9 @@ test.each([xids.leasePing, xids.savePing])(
 
 test('a broken connection ends the waits without a result', async () => {
   const { client, wire } = upWorld()
-  const waits = Promise.all([client.readUnordered('/a'), client.syncUnordered(), client.spread()])
+  const waits = Promise.all([client.readUnordered('/a'), client.syncUnordered()])
   wire.break()
 
-  expect(await waits).toEqual([undefined, undefined, undefined])
+  expect(await waits).toEqual([undefined, undefined])
   expect(await client.readUnordered('/a')).toBeUndefined()
 })
