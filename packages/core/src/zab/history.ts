@@ -197,11 +197,6 @@ export class History {
     return this.#archive.pagesAfter(after)?.concat(this.#window)
   }
 
-  /** Returns the page after `after`. It is always in memory if it is not applied yet. */
-  pageAfter(after: Zxid): Page | undefined {
-    return this.pagesAfter(after)?.[0]
-  }
-
   /**
    * Archives the applied pages, and drops the oldest of them from memory, down to `maxBytes`. To drop in bulk, waits
    * until the window exceeds that size by an eighth.

@@ -33,8 +33,6 @@ export interface Member extends MemberDetails {
 }
 
 const maxWeight = 1_000_000
-/** A process of 0.10.0 ignores `hashKeys`, and stores session ids in plain text, unless every member announces this. */
-const format = 2
 /** The limit is the most that a znode can ever hold. */
 const dataDestination = {
   what: 'the data of a member',
@@ -66,7 +64,6 @@ export function encodeMember(details: MemberDetails): string {
     weight: checkWeight(weight),
     data,
     exactData,
-    format,
   })
 }
 

@@ -21,15 +21,6 @@ describe('Group', () => {
     expect(await new Group(first, path).members()).toMatchObject([{ name: 'c' }, {}])
   })
 
-  test('announces the format without which a process of 0.10.0 ignores hashKeys', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const session = await group.peer(1).session()
-    const { id } = await new Group(session, path).join()
-
-    const { data } = await session.get(`${path}/${id}`)
-    expect(JSON.parse(new TextDecoder().decode(data))).toMatchObject({ format: 2 })
-  })
-
   test('has no members before the first one joins, and ignores znodes that are none', async () => {
     await using group = await ensemble({ peers: 1 })
     const session = await group.peer(1).session()

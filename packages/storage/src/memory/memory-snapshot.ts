@@ -34,8 +34,7 @@ export class MemorySnapshot<T> {
   readonly #databases = new Map<string, Entries>([['1', new Map()]])
   /** Incremented by each crash. The writes of a handle from an earlier generation never complete. */
   #generation = 0
-  /** Resumes the writes that `holdWrites` has paused; `null` while writes are not held. */
-  #heldWrites: (() => void)[] | null = null
+  #areWritesHeld = false
   #failure: Error | null = null
 
   constructor(createSink: () => SnapshotSink<T>) {
@@ -50,9 +49,8 @@ export class MemorySnapshot<T> {
     return new OpenMemorySnapshot(name, this.#createSink, {
       find: (wanted) => this.#databases.get(wanted),
       keep: async (wanted, entries) => {
-        if (this.#heldWrites !== null)
-          await new Promise<void>((resolve) => this.#heldWrites?.push(resolve))
-        if (generation !== this.#generation) await new Promise(() => undefined)
+        if (this.#areWritesHeld || generation !== this.#generation)
+          await new Promise(() => undefined)
         if (this.#failure !== null) throw this.#failure
         this.#databases.set(wanted, entries)
       },
@@ -63,19 +61,13 @@ export class MemorySnapshot<T> {
   /** Simulates a crash: drops unsynced writes, and detaches the open snapshot. */
   crash(): void {
     this.#generation += 1
-    this.#heldWrites = null
+    this.#areWritesHeld = false
     this.#failure = null
   }
 
-  /** Stops writing until `releaseWrites`. */
+  /** Leaves every write pending, until the next crash. */
   holdWrites(): void {
-    this.#heldWrites ??= []
-  }
-
-  releaseWrites(): void {
-    const waiting = this.#heldWrites ?? []
-    this.#heldWrites = null
-    for (const go of waiting) go()
+    this.#areWritesHeld = true
   }
 
   /** Makes every write fail from now on. */
