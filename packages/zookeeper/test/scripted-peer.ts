@@ -143,7 +143,7 @@ export class ScriptedClient {
         onHeard: () => session.heard(),
         onClosed: (connection) => session.detach(connection),
         onMalformed: ignore,
-        onUnauthenticated: ignore,
+        onRefused: ignore,
       },
       null,
     )

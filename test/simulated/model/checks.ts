@@ -180,7 +180,6 @@ const ofReadLeases = checksOf('read-leases.pml', {
     'leases-of-a-pair': { FIRST_VOTERS: 3 },
     'leases-of-a-pair-that-ends': { FIRST_VOTERS: 3, NEXT_VOTERS: 2, ENTRIES: 2, READERS: 1 },
     'leases-and-new-voters': { FIRST_VOTERS: 1, NEXT_VOTERS: 2, ENTRIES: 2 },
-    'leases-beside-an-older-peer': { OLDER: 2 },
   },
   admitted: {},
   rules: {
@@ -200,8 +199,6 @@ const ofReadLeases = checksOf('read-leases.pml', {
     RESTART_NOTES_ALL: ['leases-and-a-restart', 'C12'],
     JOINED_AFTER_QUORUM: ['leases', 'C12'],
     CLOSE_WAITS: ['leases-and-a-closed-head', 'C12'],
-    NONE_BESIDE_OLDER: ['leases-beside-an-older-peer', 'C12'],
-    NO_PROMISE_TO_OLDER: ['leases-beside-an-older-peer', 'C12'],
   },
 })
 

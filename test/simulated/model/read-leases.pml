@@ -38,9 +38,6 @@
 #ifndef READERS         /* The set of peers that want a lease. */
 #define READERS 5
 #endif
-#ifndef OLDER           /* The set of peers that know no leases. */
-#define OLDER 0
-#endif
 #ifndef WITHOUT         /* The rule that is left out. */
 #define WITHOUT 0
 #endif
@@ -49,8 +46,7 @@
 mtype = {
   PENDING_WRITES, QUORUM_NOTES, FROM_REQUEST, RECEIVE_FIRST, MARGIN, WALL_CLOCK,
   COMMIT_WAITS, EARLY_COMMIT_WAITS, OUTLASTS_LINK, DROP_ON_LEAVING, DROP_ON_VOTERS,
-  NEW_LEADER_WAITS, OWN_NOTES, RESTART_NOTES_ALL, JOINED_AFTER_QUORUM, CLOSE_WAITS,
-  NONE_BESIDE_OLDER, NO_PROMISE_TO_OLDER
+  NEW_LEADER_WAITS, OWN_NOTES, RESTART_NOTES_ALL, JOINED_AFTER_QUORUM, CLOSE_WAITS
 }
 #define KEEPS(rule) (WITHOUT != rule)
 
@@ -117,7 +113,7 @@ inline leave(q) {
 }
 
 inline ask() {
-  isServed && has(READERS, p) && me.asked == 0 && mine.role != CLOSING && !has(OLDER, me.leader) ->
+  isServed && has(READERS, p) && me.asked == 0 && mine.role != CLOSING ->
   printf("peer %d asks peer %d for a lease\n", p, me.leader)
   me.asked = HELD + 1; me.echoes = bit(me.leader); mine.noted[p] = NOTED
 }
@@ -127,15 +123,15 @@ inline echo() {
   isServed && me.leader != p ->
   printf("peer %d echoes a ping of peer %d\n", p, me.leader)
   for (i : 0 .. 2) {
-    me.noted[i] = (mine.noted[i] > 0 && !has(OLDER, p) -> NOTED : 0)
+    me.noted[i] = (mine.noted[i] > 0 -> NOTED : 0)
     if :: peers[i].echoes != 0 && peers[i].leader == me.leader && peers[i].grant == 0 -> peers[i].echoes = peers[i].echoes | bit(p) :: else fi
   }
 }
 
-/* QUORUM_NOTES: a later leader must hear of the lease. NONE_BESIDE_OLDER: the echo of an older peer notes nothing. */
+/* QUORUM_NOTES: a later leader must hear of the lease. */
 inline grantLease() {
   me.echoes != 0 && me.grant == 0 && isServed && mine.role != CLOSING && !isReconfiguring(me.leader) &&
-    (isQuorum(me.echoes, me.leader) || !KEEPS(QUORUM_NOTES)) && ((me.echoes & OLDER) == 0 || !KEEPS(NONE_BESIDE_OLDER)) ->
+    (isQuorum(me.echoes, me.leader) || !KEEPS(QUORUM_NOTES)) ->
   printf("peer %d grants peer %d a lease\n", me.leader, p)
   me.grant = committed + 1; me.echoes = 0
 }
@@ -175,17 +171,16 @@ inline elect() {
   if :: !KEEPS(OWN_NOTES) -> for (i : 0 .. 2) { me.noted[i] = 0 } :: else fi
 }
 
-/* NO_PROMISE_TO_OLDER: an older leader waits for no lease, so its voters do. */
 #define recency(q) (10 * peers[q].current + peers[q].received)
 inline promise(n) {
   me.leader == NOBODY && peers[n].role != IDLE && me.promised <= peers[n].promised &&
-    (recency(p) <= recency(n) || peers[n].role != ELECTED) && (!has(OLDER, n) || notesNone(p) || !KEEPS(NO_PROMISE_TO_OLDER)) ->
+    (recency(p) <= recency(n) || peers[n].role != ELECTED) ->
   printf("peer %d promises the epoch of peer %d\n", p, n)
   me.promised = peers[n].promised; me.leader = n
   if
   :: peers[n].role == ELECTED ->
     peers[n].promises = peers[n].promises | bit(p)
-    for (i : 0 .. 2) { if :: me.noted[i] > peers[n].noted[i] && !has(OLDER, n) -> peers[n].noted[i] = me.noted[i] :: else fi }
+    for (i : 0 .. 2) { if :: me.noted[i] > peers[n].noted[i] -> peers[n].noted[i] = me.noted[i] :: else fi }
   :: else
   fi
 }

@@ -3,7 +3,7 @@
  * Messages are plain objects with a `type`; subscribers must not change them.
  *
  *   conclave:peer      opened, refused (a link), unreachable (another peer), closing, closed, failed;
- *                      client-refused: a ZooKeeper client's connection exceeded a limit, or failed to authenticate
+ *                      client-refused: a ZooKeeper client's connection exceeded a limit, failed to authenticate, or is too old
  *   conclave:election  role: the peer's role, phase, leader or epoch has changed
  *   conclave:session   opened, ended
  *   conclave:quota     exceeded, kept: a subtree is over its soft limit, or within it again

@@ -13,7 +13,7 @@ import {
   settingsPath,
   type ServiceSettings,
 } from '../peer/ports/service-settings.ts'
-import { dialLocalRelay, tooOldHost } from '../platform/relay-socket.ts'
+import { tooOldHost } from '../platform/relay-socket.ts'
 
 const maxWaitMs = 5_000
 /** Outlasts the wait for a write of the leader. */
@@ -39,11 +39,7 @@ export async function checkSameService(options: PeerOptions, begunMs: number): P
     host.json({ what: `share ${dir}`, path, isUrgent: true }, within(maxWaitMs))
   const running = (await ask(settingsPath).catch(refuseIfTooOld)) as ServiceSettings | undefined
   if (running === undefined) return
-  if (running.protocolVersion === undefined) {
-    // Of the releases that tell no version, only 0.10.0 has a relay.
-    const dialling = dialLocalRelay(dir, AbortSignal.timeout(within(maxWaitMs).timeoutMs))
-    await dialling.then((stream) => stream.destroy(), refuseIfTooOld)
-  }
+  if (running.protocolVersion === undefined) throw tooOldHost(dir)
   const own = settingsOf(options)
   let difference = differenceBetween(own, running)
   const hasOtherUrl = differs(own.bucket, running.bucket) || differs(own.route, running.route)

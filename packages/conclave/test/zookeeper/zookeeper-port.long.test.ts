@@ -6,6 +6,7 @@ import {
   readStat,
   wireErrors,
   writeMultiReadRequest,
+  xids,
 } from '@conclave/zookeeper'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
@@ -14,6 +15,29 @@ import { networkInterfaces } from 'node:os'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WireClient, type Reply } from './wire-client.ts'
 import { create, exists, get, patience, served, set, word } from './wire-requests.ts'
+
+describe('the pings of earlier releases', () => {
+  test('the ping that a client of 0.11.0 sends after a save gets an empty answer', async () => {
+    const { client } = await WireClient.open((await served()).port)
+    const { error, body } = await client.ask(opcodes.ping, undefined, -111)
+
+    expect([error, body.remaining]).toEqual([0, 0])
+  })
+
+  test('a client of 0.10.0 is refused at a local read, and the peer reports the upgrade step', async () => {
+    const reports: unknown[] = []
+    const note = (message: unknown): void => void reports.push(message)
+    subscribe('conclave:peer', note)
+    onTestFinished(() => void unsubscribe('conclave:peer', note))
+    const { client } = await WireClient.open((await served()).port)
+    void client.ask(opcodes.ping, (writer) => writer.string('/a'), xids.pendingPing)
+    await client.closed
+
+    const reason: unknown = expect.stringContaining('before 0.11.0; upgrade it to 0.11.0 first')
+    const report = { type: 'client-refused', id: 1, address: '127.0.0.1', reason }
+    await vi.waitFor(() => expect(reports).toContainEqual(report), patience)
+  })
+})
 
 describe('the handshake', () => {
   test('the response has the form of the request, with a password of 16 bytes', async () => {

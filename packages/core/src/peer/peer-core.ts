@@ -10,14 +10,14 @@ import type { Effect, CoreStatus } from '../step/effects.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { ArchiveEvent, SaveEvent } from '../step/archive.ts'
-import type { Event, FormationEvent, WatchDeleted } from '../step/events.ts'
+import type { Event, FormationEvent } from '../step/events.ts'
 import type { SessionEvent } from '../host/hosting.ts'
 import type { Announcement } from '../step/announcement.ts'
 import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
-import { isSaveMessage, leaseProtocolVersion, type SaveMessage } from '../step/messages.ts'
+import { isSaveMessage, type SaveMessage } from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -99,7 +99,6 @@ export class PeerCore {
     if (archiver !== undefined) {
       this.#router.isPaused = this.#state.isPaused = () => archiver.pause !== null
       this.#router.keepsSessions = () => archiver.keepsSessions
-      this.#state.mayEcho = () => archiver.mayEcho()
     }
     this.#router.pausesReads = archive?.replacesData === true
     this.#archiver = archiver ?? null
@@ -258,7 +257,7 @@ export class PeerCore {
         this.#archiver?.tick(event.wallMs, event.skippedMs)
         return
       case 'link-up':
-        return this.#zab.onLinkUp(event.peer, event.directoryId, event.protocolVersion)
+        return this.#zab.onLinkUp(event.peer, event.directoryId)
       case 'link-down':
         return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':
@@ -313,7 +312,7 @@ export class PeerCore {
   }
 
   /** Handles the events that are not for Zab or the store. */
-  #onOther(event: ArchiveEvent | SaveEvent | WatchDeleted | FormationEvent | SessionEvent): void {
+  #onOther(event: ArchiveEvent | SaveEvent | FormationEvent | SessionEvent): void {
     switch (event.type) {
       case 'head-accessed':
       case 'snapshot-uploaded':
@@ -321,8 +320,6 @@ export class PeerCore {
       case 'chain-checked':
       case 'restore-prepared':
         return this.#archiver?.handle(event)
-      case 'watch-deleted':
-        return this.#archiver?.onWatchDeleted()
       case 'save-requested':
         return this.#archiver?.saves.request(event.upTo)
       case 'discovered':
@@ -349,9 +346,7 @@ export class PeerCore {
 
   #announceExit(): void {
     const state = this.#state
-    for (const peer of state.links)
-      if (state.protocolVersionOf(peer) >= leaseProtocolVersion)
-        state.send(peer, { type: 'exiting' })
+    for (const peer of state.links) state.send(peer, { type: 'exiting' })
   }
 
   #onSaveMessage(from: PeerId, message: SaveMessage): void {

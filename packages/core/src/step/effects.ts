@@ -197,7 +197,7 @@ export type FormationEffect =
    * Answered by `registry-consulted`.
    */
   | { readonly type: 'consult-registry'; readonly use: RegistryUse }
-  /** Delete what `persist-watch` has stored, durably. Answered by `watch-deleted`. */
+  /** Delete what `persist-watch` has stored, durably. */
   | { readonly type: 'delete-watch' }
   /** Exchange announcements with the peer at this address. Answered by `probed`. */
   | { readonly type: 'probe'; readonly address: MemberAddress }

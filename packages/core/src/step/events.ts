@@ -47,8 +47,6 @@ export type Event =
       readonly type: 'link-up'
       readonly peer: PeerId
       readonly directoryId?: DirectoryId | undefined
-      /** The version of the protocol on this link. Default: the newest. */
-      readonly protocolVersion?: number
     }
   /** A link is closed. No more answers will arrive on it. */
   | { readonly type: 'link-down'; readonly peer: PeerId; readonly reason: string }
@@ -208,12 +206,6 @@ export type Event =
   | FormationEvent
   | ArchiveEvent
   | SaveEvent
-  | WatchDeleted
-
-/** Answers `delete-watch`. */
-export interface WatchDeleted {
-  readonly type: 'watch-deleted'
-}
 
 /** The events of a peer with discovery. */
 export type FormationEvent =

@@ -128,9 +128,6 @@ export type LeaseMessage =
 /** A read lease that may last for this long after the message was sent. The holder 0 stands for every member. */
 export type LeaseNote = readonly [holder: PeerId, leftMs: number]
 
-/** Peers of 0.10.0 have an earlier version, and know neither read leases nor commits that wait for a save. They get no message and no field about them. */
-export const leaseProtocolVersion = 10
-
 /**
  * The sessions of a peer that were alive, each with the age of its heartbeat when the list was
  * sent.

@@ -25,7 +25,7 @@ import { formatZxid, type Zxid } from '../zxid.ts'
 import type { Elected } from './election.ts'
 import { IncomingHistory } from './incoming-history.ts'
 import type { Received } from './learner.ts'
-import { leaseProtocolVersion, type Message, type ZabMessage } from '../step/messages.ts'
+import type { Message, ZabMessage } from '../step/messages.ts'
 import type { ZabState } from './state.ts'
 
 /** A function to call once an append is durable. */
@@ -51,8 +51,6 @@ export class Following {
   #hasHeardOfUnsaved = false
   /** The commit that UPTODATE named. The peer is synced once it has applied that. */
   #upToDateAt: Zxid | null = null
-  /** True from when the promise is durable until ACKEPOCH is sent. */
-  #owesAckEpoch = false
   #lastAcked = 0
   /** The zxid of the last RECEIVED. */
   #lastReceipt = 0
@@ -146,9 +144,8 @@ export class Following {
   }
 
   endStep(): void {
-    if (this.#owesAckEpoch) this.#ackEpoch()
     this.#maybeSynced()
-    if (this.#phase === 'broadcast' && this.#hasLeases) this.#stepLease()
+    if (this.#phase === 'broadcast') this.#stepLease()
   }
 
   /** Notes that the store is reading or writing for this peer: a slow disk is not a dead one. */
@@ -265,8 +262,7 @@ export class Following {
       this.#state.notedLeases.replace(ping.holders ?? [])
       machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
       const proofs = machine.takeSessionHeartbeats()
-      const round = this.#state.mayEcho() ? ping.round : 0
-      this.#send({ type: 'pong', epoch: this.#epoch, round, proofs, progress: 0 })
+      this.#send({ type: 'pong', epoch: this.#epoch, round: ping.round, proofs, progress: 0 })
       return
     }
     if (ping.progress > this.#leaderProgress) {
@@ -275,11 +271,6 @@ export class Following {
     }
     const progress = this.#ownProgress
     this.#send({ type: 'pong', epoch: this.#epoch, round: 0, proofs: null, progress })
-  }
-
-  /** False if the leader knows no read leases. */
-  get #hasLeases(): boolean {
-    return this.#state.protocolVersionOf(this.leader) >= leaseProtocolVersion
   }
 
   /** Renews or returns the read lease, and tells the leader what its commits wait for. */
@@ -334,9 +325,6 @@ export class Following {
   /** Sends ACKEPOCH. Z2: call this only once the promise is durable. */
   #ackEpoch(): void {
     const { currentEpoch, history, notedLeases } = this.#state
-    // C12: a leader that knows no read leases would not wait for them.
-    this.#owesAckEpoch = !this.#hasLeases && !notedLeases.isEmpty
-    if (this.#owesAckEpoch) return
     const { last, crc } = history.durable
     this.#phase = 'synchronization'
     this.#send({

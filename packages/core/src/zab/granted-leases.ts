@@ -9,7 +9,7 @@
  */
 import type { PeerId } from '../ids.ts'
 import { readLeaseMs } from '../limits.ts'
-import { leaseProtocolVersion, type LeaseMessage, type LeaseNote } from '../step/messages.ts'
+import type { LeaseMessage, LeaseNote } from '../step/messages.ts'
 import type { Zxid } from '../zxid.ts'
 import type { Heartbeat } from './heartbeat.ts'
 import type { Learner } from './learner.ts'
@@ -164,10 +164,6 @@ export class GrantedLeases {
   #mayHold(holder: PeerId): boolean {
     const state = this.#state
     if (!this.#isGranting || state.isPaused() || state.configurations.before !== null) return false
-    // The echo of an older peer notes nothing.
-    for (const peer of this.#learners.keys()) {
-      if (state.protocolVersionOf(peer) < leaseProtocolVersion) return false
-    }
     // `anyMember` covers nobody else.
     return state.members.some(({ id, hasLeft }) => id === holder && hasLeft === undefined)
   }

@@ -11,7 +11,6 @@
  * the leader's, does not abort the synchronization.
  */
 import type { PeerId } from '../ids.ts'
-import { leaseProtocolVersion } from '../step/messages.ts'
 import { countedIn, type Learner, type Received } from './learner.ts'
 import { Rounds } from './rounds.ts'
 import type { ZabState } from './state.ts'
@@ -121,7 +120,6 @@ export class Heartbeat {
     const { machine, history, notedLeases } = this.#state
     const holders = round === 0 || notedLeases.isEmpty ? undefined : [...notedLeases.holders]
     for (const { peer } of this.#learners.values()) {
-      const knowsLeases = this.#state.protocolVersionOf(peer) >= leaseProtocolVersion
       this.#state.send(peer, {
         type: 'ping',
         epoch,
@@ -129,7 +127,7 @@ export class Heartbeat {
         proofsAcknowledged: machine.proofsAcknowledged(peer),
         proposed: history.end.last,
         progress: this.#progress,
-        ...(holders !== undefined && knowsLeases && { holders }),
+        ...(holders !== undefined && { holders }),
       })
     }
   }

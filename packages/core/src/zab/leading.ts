@@ -330,7 +330,7 @@ export class Leading {
 
   /**
    * Returns true if this learner's read index request needs no round (C7). The learner sent it in this epoch, after the read
-   * began, so it is as good as an echo. A learner that withholds its echoes (U9) confirms nothing.
+   * began, so it is as good as an echo. A learner confirms nothing before its first echo.
    */
   #confirmsAlone({ peer, round }: Learner): boolean {
     const { id, quorum } = this.#state

@@ -90,8 +90,6 @@ export class ZabState {
   claimedEpoch = 0
   /** True if this peer may have committed pages that the shared storage lacks (B15). */
   hasUnsavedCommits = false
-  /** Asks the archiver whether this peer can keep the promise of an echoed round: that no hold has begun (U9). */
-  mayEcho: () => boolean = () => true
   /** Asks the archiver whether the ensemble must not serve. */
   isPaused: () => boolean = () => false
 
@@ -108,7 +106,6 @@ export class ZabState {
   readonly #links = new Set<PeerId>()
   /** The directories that linked peers have named in their handshakes. */
   readonly #directories = new Map<PeerId, DirectoryId | undefined>()
-  readonly #protocolVersions = new Map<PeerId, number>()
   /** The append of the last committed configuration. */
   #configurationSeq = 0
   readonly #openAppends: OpenAppend[] = []
@@ -384,16 +381,10 @@ export class ZabState {
     )
   }
 
-  linkUp(peer: PeerId, directoryId?: DirectoryId, protocolVersion = Infinity): void {
+  linkUp(peer: PeerId, directoryId?: DirectoryId): void {
     this.#links.add(peer)
     this.#directories.set(peer, directoryId)
-    this.#protocolVersions.set(peer, protocolVersion)
     this.outbox.welcome(peer)
-  }
-
-  /** Returns the version of the protocol on the last link to the peer, or 0 if there has been none. */
-  protocolVersionOf(peer: PeerId): number {
-    return this.#protocolVersions.get(peer) ?? 0
   }
 
   /** Removes a link that is gone, or that this peer will no longer use. */

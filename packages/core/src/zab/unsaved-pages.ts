@@ -8,7 +8,6 @@ import type { PeerId } from '../ids.ts'
 import { markerPath } from '../state/archive-marker.ts'
 import type { Page } from '../state/page.ts'
 import type { Txn } from '../state/txn.ts'
-import { leaseProtocolVersion } from '../step/messages.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { ZabState } from './state.ts'
 
@@ -60,9 +59,7 @@ export class UnsavedPages {
     const state = this.#state
     if (!state.hasUnsavedCommits || upTo < this.#abandonedUpTo) return
     state.hasUnsavedCommits = false
-    for (const peer of this.#learners.keys())
-      if (state.protocolVersionOf(peer) >= leaseProtocolVersion)
-        state.send(peer, { type: 'saved-commits' })
+    for (const peer of this.#learners.keys()) state.send(peer, { type: 'saved-commits' })
   }
 
   /** Lets the waiting pages commit without a save, at the price of all sessions. Nothing behind them could commit otherwise. */
@@ -77,8 +74,7 @@ export class UnsavedPages {
 
 /** Call this before a learner gets a commit or a snapshot. */
 export function warnOfUnsavedCommits(state: ZabState, peer: PeerId): void {
-  if (state.hasUnsavedCommits && state.protocolVersionOf(peer) >= leaseProtocolVersion)
-    state.send(peer, { type: 'unsaved-commits' })
+  if (state.hasUnsavedCommits) state.send(peer, { type: 'unsaved-commits' })
 }
 
 /** A leader that may not serve must still commit configurations and the marker. */

@@ -213,40 +213,16 @@ describe('a new leader', () => {
   })
 })
 
-describe('beside a peer of 0.10.0', () => {
-  function withOlder(peer: TestPeer, older: TestPeer): void {
-    const versionOf = peer.state.protocolVersionOf.bind(peer.state)
-    peer.state.protocolVersionOf = (id) => (id === older.id ? 9 : versionOf(id))
-  }
-
-  test('nobody gets a lease, and it hears of none', () => {
-    const holders: unknown[] = []
-    let olderId = 0
-    const { group, leader, reader, other } = withReader(3, {
-      witness: {
-        onSend: (_, to, message) => {
-          if (to === olderId && message.type === 'ping') holders.push(message.holders)
-        },
+test('a learner of 0.11.0 that asks how far the log has spread need not wait', () => {
+  const answers: unknown[] = []
+  const { group, leader, reader } = withReader(3, {
+    witness: {
+      onSend: (_, to, message) => {
+        if (message.type === 'spread') answers.push([to, message.upTo])
       },
-    })
-    olderId = other.id
-    withOlder(leader, other)
-
-    expect(holds(group.run(readLeaseMs), reader)).toBe(false)
-    expect(new Set(holders)).toEqual(new Set([undefined]))
+    },
   })
+  group.step(leader, () => leader.zab.onMessage(reader.id, { type: 'spread-request' }))
 
-  test('a voter promises it no epoch while a lease may last', () => {
-    const { group, leader, reader, other } = withReader()
-    want(group, leader)
-    const { end } = leader.state.heldLease
-    const [voter, older] = reader.id < other.id ? [reader, other] : [other, reader]
-    withOlder(voter, older)
-    group.crash(leader.id)
-    const before = group.sent('ack-epoch').length
-    group.run(5_000, () => group.sent('ack-epoch').length > before)
-
-    expect(group.nowMs).toBeGreaterThan(end.nowMs)
-    expect(group.ready().leader()).toBe(older)
-  })
+  expect(answers).toEqual([[reader.id, Number.MAX_SAFE_INTEGER]])
 })

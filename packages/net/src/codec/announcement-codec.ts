@@ -66,7 +66,7 @@ function optionalFields({
 
 function ownershipFields(one: Ownership): unknown[] {
   const { isHeadFailing = false, wantedVote, relayed, wantedClaim, relayedClaim } = one
-  // The last one is `isByHead`, which only 0.10.0 reads. Without it, such a leader writes the head itself if it needs that.
+  // The last one is unused, and keeps the positions of the later fields.
   const fields = [one.leaseMs, one.sessionMs, one.hasLostClaim, false]
   const hasClaim = wantedClaim !== undefined || relayedClaim !== undefined
   if (wantedVote === undefined && relayed === undefined && !hasClaim)

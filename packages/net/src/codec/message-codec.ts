@@ -274,7 +274,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'save-request': {
       number: 34,
-      // The last field of this message and the next is about the exit of a peer of 0.10.0, which never has to wait.
+      // The last field of this message and the next is unused, but a peer of 0.11.0 expects it.
       write: (m) => [m.upTo, false],
       read: (tuple) => {
         const upTo = tuple.zxid('upTo')

@@ -17,8 +17,8 @@
  * The last two proofs never travel in plain text. So they show that both ends of this TLS have made this hello and
  * challenge: nobody can continue an overheard handshake, or swap two connections.
  *
- * Without a secret, beside 0.10.0, and with the option `tls`, the acceptor's first proof is its WELCOME. Each side
- * decides that from its own settings and from the versions, never from the other's frame. With that option, all of
+ * Without a secret, and with the option `tls`, the acceptor's first proof is its WELCOME. Each side
+ * decides that from its own settings, never from the other's frame. With that option, all of
  * this is inside TLS, and the certificate is checked before the first proof is sent.
  *
  * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME.
@@ -41,10 +41,7 @@ import type { RefusalCode, RefusalFacts, VersionRange } from '../refusal.ts'
 import type { Identity } from '../transport.ts'
 
 /** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
-export const protocolVersions: VersionRange = { min: 9, max: 10 }
-
-/** From this version on, a secret encrypts. */
-const encryptingVersion = 10
+export const protocolVersions: VersionRange = { min: 10, max: 10 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {
@@ -129,7 +126,7 @@ export class DiallerHandshake {
       return frame.name === 'challenge' ? this.#onChallenge(frame.body) : this.#refuse('NOT_A_PEER')
     }
     const { remote, proofs } = this.#challenge
-    const isTlsDue = !this.#isInTls && encrypts(this.#self, remote.version)
+    const isTlsDue = !this.#isInTls && encrypts(this.#self)
     if (frame.name !== (isTlsDue ? 'start-tls' : 'welcome')) return this.#refuse('NOT_A_PEER')
     const expected = proofs.of(this.#isInTls ? 'acceptor in tls' : 'acceptor')
     if (!equal(frame.body, expected)) return this.#refuse('WRONG_SECRET')
@@ -213,7 +210,7 @@ export class AcceptorHandshake {
     }
     const proofs = accepted.find((one) => equal(frame.body, one.of('dialler')))
     if (proofs === undefined) return this.#refuse('WRONG_SECRET', hello)
-    if (!encrypts(this.#self, remote.version)) return welcome(remote, proofs.of('acceptor'))
+    if (!encrypts(this.#self)) return welcome(remote, proofs.of('acceptor'))
     this.#inTls = proofs
     const start: Frame = { name: 'start-tls', body: proofs.of('acceptor') }
     return { type: 'start-tls', frame: start, secret: proofs.secret }
@@ -287,9 +284,9 @@ function membershipFaultOf(own: Identity, hello: Hello): RefusalCode | null {
   return isBoundToOther(own.configuration, hello.from, hello.directoryId) ? 'REPLACED' : null
 }
 
-/** Returns true if a connection in this version must start TLS. A list of secrets has no empty one. */
-function encrypts({ needsTls, secret }: HandshakeSelf, version: number): boolean {
-  return needsTls && secret.length > 0 && version >= encryptingVersion
+/** Returns true if a connection must start TLS. A list of secrets has no empty one. */
+function encrypts({ needsTls, secret }: HandshakeSelf): boolean {
+  return needsTls && secret.length > 0
 }
 
 function welcome(remote: RemoteHello, proof: Uint8Array): HandshakeStep {

@@ -6,6 +6,7 @@ import {
   AcceptorHandshake,
   agreeOnVersion,
   DiallerHandshake,
+  protocolVersions,
   type HandshakeSelf,
   type HandshakeStep,
 } from '../../src/handshake/handshake.ts'
@@ -115,8 +116,6 @@ describe('the start of TLS', () => {
     { ...current, needsTls: false },
   ]
   test.each<[string, Meeting]>([
-    ['if the dialler is of 0.10.0', { dialler: { versions: [1, 9] } }],
-    ['if the acceptor is of 0.10.0', { acceptor: { versions: [1, 9] } }],
     ['without a secret', { dialler: withoutSecret, acceptor: withoutSecret }],
     ['with the option tls', { dialler: withTls, acceptor: withTls }],
   ])('is left out %s', (_, meeting) => {
@@ -167,7 +166,14 @@ describe('the handshake', () => {
   test('two peers with the same secret accept each other', () => {
     const { dialler, acceptor, frames } = meet({ dialler: { ensembleId: 0 } })
 
-    expect(frames.map(({ name }) => name)).toEqual(['hello', 'challenge', 'proof', 'welcome'])
+    expect(frames.map(({ name }) => name)).toEqual([
+      'hello',
+      'challenge',
+      'proof',
+      'start-tls',
+      'proof',
+      'welcome',
+    ])
     if (dialler.type !== 'done' || acceptor.type !== 'done') expect.fail('both are done')
     expect(dialler.remote).toMatchObject({
       version: 1,
@@ -293,6 +299,13 @@ describe('the handshake', () => {
     expect(agreeOnVersion({ min: 3, max: 4 }, { min: 1, max: 2 })).toBeNull()
   })
 
+  test.each(['dialler', 'acceptor'])('a %s of 0.10.0 is refused', (side) => {
+    const current = { versions: [protocolVersions.min, protocolVersions.max] } as const
+    const outcome = meet({ dialler: current, acceptor: current, [side]: { versions: [1, 9] } })
+
+    expect(endOf(outcome)).toEqual(['VERSION_MISMATCH by them', 'VERSION_MISMATCH by us'])
+  })
+
   test('the reason on each side names the versions of both', () => {
     const { dialler, acceptor } = meet({ dialler: { versions: [2, 3] } })
     const words = [dialler, acceptor].map((step) =>
@@ -300,7 +313,7 @@ describe('the handshake', () => {
     )
 
     expect(words[0]).toMatch(
-      /before 0.10.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.10.0 first/,
+      /before 0.11.0, which speaks version 1 of the protocol, we speak versions 2 to 3; upgrade it to 0.11.0 first/,
     )
     expect(words[1]).toMatch(/speaks versions 2 to 3 of the protocol, we speak version 1; upgrade/)
   })
@@ -445,7 +458,9 @@ describe.each<[Purpose, Meeting]>([
         secrets,
         secrets,
         fc.array(secrets, { maxLength: 2 }),
-        (given, secret, otherSecrets) => {
+        (given, secret, others) => {
+          // The options refuse a list with an empty secret.
+          const otherSecrets = secret === '' ? [] : others.filter((one) => one !== '')
           const outcome = meet({
             ...meeting,
             dialler: { secret: given },

@@ -41,7 +41,8 @@ async function openEcho(
     near.on('data', (chunk: Buffer) => onChunk(chunk, 'client')).pipe(far)
     far.on('data', (chunk: Buffer) => onChunk(chunk, 'peer')).pipe(near)
   })
-  const { socket } = (await new Prober({ secret }).enter(proxy)) as { socket: Socket }
+  const prober = new Prober({ secret: options.secret === '' ? '' : secret })
+  const { socket } = (await prober.enter(proxy)) as { socket: Socket }
   return socket.resume()
 }
 
@@ -88,8 +89,8 @@ test('a connection uses TLS 1.3, with whichever secret of a list the dialler has
   expect(recording).not.toContain('private')
 })
 
-test('a connection to a peer of 0.10.0 stays in plain text', async () => {
-  const { recording } = await recordEcho({ versions: { min: 1, max: 9 } })
+test('a connection without a secret stays in plain text', async () => {
+  const { recording } = await recordEcho({ secret: '' })
 
   expect(recording).toContain('a private text')
 })

@@ -104,7 +104,7 @@ export class TableReader {
         this.#readSize(session, capacity, (one) => (one === path && own ? own : session.find(one))),
       ])
       const dependencies = this.dependenciesOf(session)
-      // A process of 0.10.0, or one that begins at the same moment, can still make a map with a direct map's name.
+      // A process that begins at the same moment can still make a map with a direct map's name.
       if (keys === undefined || (path === undefined && isDirectMap(this.layout.root)))
         await refuseOtherKind(session, this.name, this.layout.root)
       if (keys === undefined) await ensureZnode(dependencies, this.layout.keys)

@@ -7,7 +7,7 @@ function appOf(group: TestEnsemble, id = 1): Promise<App> {
   return join(group.peer(id), '/shop', { clock: group.clock })
 }
 
-/** Returns an app without a relay, which hears of takes only through the topic, as one of 0.10.0 does. */
+/** Returns an app without a relay, which hears of takes only through the topic, as one on `zk://` does. */
 function topicAppOf(group: TestEnsemble, id = 1): Promise<App> {
   return join(() => group.peer(id).session(), '/shop', { clock: group.clock })
 }

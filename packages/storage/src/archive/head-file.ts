@@ -33,7 +33,7 @@ export function decodeHead(bytes: Uint8Array, version: string): Head {
     throw new CorruptHead(version)
   }
   const { format, ...head } = (parsed ?? {}) as Head & { format?: unknown; finalAt?: unknown }
-  // 0.10.0 writes it, and it must not outlast the head's version.
+  // A stored head of 0.10.0 may have it, and it must not outlast the head's version.
   delete head.finalAt
   if (typeof format === 'number' && format > headFormat) {
     throw new Error(

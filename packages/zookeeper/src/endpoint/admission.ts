@@ -56,8 +56,8 @@ export class Admission {
     return true
   }
 
-  /** Reports a client that has failed to authenticate. */
-  reportUnauthenticated(address: string, reason: string): void {
+  /** Reports a client that has failed to authenticate, or is too old. */
+  reportRefused(address: string, reason: string): void {
     this.#report(`${address} ${reason}`, address, `${reason} (from ${address})`)
   }
 

@@ -40,8 +40,8 @@ export interface ConnectionListener {
   onMalformed(connection: ClientConnection, error: MalformedError): void
   /** A frame caused an error in our own code. The connection is closed, and the peer must stop. */
   onDefect(error: unknown): void
-  /** The client has failed to authenticate. `reason` is for the operator. */
-  onUnauthenticated(connection: ClientConnection, reason: string): void
+  /** The client has failed to authenticate, or is too old. `reason` is for the operator. */
+  onRefused(connection: ClientConnection, reason: string): void
   onClosed(connection: ClientConnection): void
 }
 
@@ -297,7 +297,13 @@ export class ClientConnection implements OutputOwner {
 
   noteAuthFailure(reason: string): void {
     this.#endpointStatistics.authFailureCount += 1
-    this.#listener.onUnauthenticated(this, reason)
+    this.#listener.onRefused(this, reason)
+  }
+
+  /** Closes the connection, and reports why. */
+  refuse(reason: string): void {
+    this.#listener.onRefused(this, reason)
+    this.finish()
   }
 
   /** Begins a frame. The caller writes it, then calls `end`. */

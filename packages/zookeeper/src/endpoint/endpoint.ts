@@ -262,8 +262,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#host.fail(error)
   }
 
-  onUnauthenticated({ address }: ClientConnection, reason: string): void {
-    this.#admission.reportUnauthenticated(address, reason)
+  onRefused({ address }: ClientConnection, reason: string): void {
+    this.#admission.reportRefused(address, reason)
   }
 
   onClosed(connection: ClientConnection): void {

@@ -9,6 +9,7 @@ import type {
   WriteRequest,
   Zxid,
 } from '@conclave/core/internal'
+import { tooOld } from '@conclave/runtime'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import {
@@ -64,6 +65,7 @@ export function handleRequest(
     if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
     else if (xid === xids.readPing) session.readPings.onReadPing(connection, reader.string() ?? '')
     else if (xid === xids.syncPing) session.readPings.onSyncPing(connection, session.sessionId)
+    else if (xid === xids.pendingPing) connection.refuse(`it ${tooOld.fact}; ${tooOld.remedy}`)
     else answerPing(session, connection, xid)
     return
   }

@@ -32,7 +32,9 @@ export const xids = {
   savePing: -102,
   /** Sent without a request to clients on the peers' port: a buffer in which the peer names the current replicas. */
   announcement: -103,
-  // -110 and -111 are taken. A client of 0.11.0 still sends -111, and is content with the empty answer to an unknown ping.
+  /** Only a client of 0.10.0 sends it, and is refused: it would take an empty answer to mean that its local read is current. */
+  pendingPing: -110,
+  // -111 is taken: a client of 0.11.0 sends it after a save, and needs only the empty answer to an unknown ping.
   /**
    * A ping with a path, which is read at once, whatever requests of the session are open. The reply has the error of that
    * read, a bool that says whether it is current (C12), the applied zxid as a long, and then the record of `getData`.

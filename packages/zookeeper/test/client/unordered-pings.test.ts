@@ -48,7 +48,7 @@ test.each([xids.leasePing, xids.savePing])(
     wire.reply(xid, 1)
 
     expect(wire.isClosed).toBe(true)
-    expect(client.trouble).toContain('before 0.10.0; upgrade it to 0.10.0 first')
+    expect(client.trouble).toContain('before 0.11.0; upgrade it to 0.11.0 first')
   },
 )
 

@@ -46,39 +46,34 @@ describe('the hold of a survivor', () => {
     expect(await service.timeToWrite(40_000)).toBeGreaterThan(30_000)
   })
 
-  test.each(['quick', 'slow'])(
-    '%s disk: no power failure brings it back after an echo',
-    async (disk) => {
-      const deployment = await deployedWithObserver()
-      const { service, world, pods } = deployment
-      service.adapt = (_, given) => ({
-        ...given,
-        openStore: async (...all) => {
-          const store = await given.openStore(...all)
-          return {
-            ...store,
-            // The records that end a hold are the unsynced ones that get lost.
-            noteWatch: (record) => {
-              if (record.unchangedMs > 0) store.noteWatch(record)
-            },
-            deleteWatch: () =>
-              disk === 'slow' ? new Promise(() => undefined) : store.deleteWatch(),
-          }
-        },
-      })
-      deployment.denyBucket([pods[0]!], 'refuses')
-      deployment.cutOff([pods[0]!])
-      await deployment.restart(pods[1]!)
-      await world.advance(28_000)
-      world.heal()
-      await world.advance(5_000)
-      deployment.cutOff([pods[0]!])
-      await deployment.restart(pods[1]!)
-      await replaced(deployment)
+  test('is not brought back by a power failure once the member has followed a leader', async () => {
+    const deployment = await deployedWithObserver()
+    const { service, world, pods } = deployment
+    service.adapt = (_, given) => ({
+      ...given,
+      openStore: async (...all) => {
+        const store = await given.openStore(...all)
+        return {
+          ...store,
+          // The records that end a hold are the unsynced ones that get lost.
+          noteWatch: (record) => {
+            if (record.unchangedMs > 0) store.noteWatch(record)
+          },
+        }
+      },
+    })
+    deployment.denyBucket([pods[0]!], 'refuses')
+    deployment.cutOff([pods[0]!])
+    await deployment.restart(pods[1]!)
+    await world.advance(28_000)
+    world.heal()
+    await world.advance(5_000)
+    deployment.cutOff([pods[0]!])
+    await deployment.restart(pods[1]!)
+    await replaced(deployment)
 
-      expect(waitOf(pods[0]!)).toContain('cannot write to')
-    },
-  )
+    expect(waitOf(pods[0]!)).toContain('cannot write to')
+  })
 })
 
 describe('a worker behind a firewall', () => {

@@ -72,16 +72,7 @@ const rows: readonly Row[] = [
     'store.deleteWatch()',
     'Promise.resolve()',
     'waits',
-    'quick disk: no power failure',
-  ],
-  [
-    'U9',
-    'a ping is echoed before the deletion',
-    'core/src/zab/following',
-    'this.#state.mayEcho()',
-    'true',
-    'waits',
-    'slow disk: no power failure',
+    'not brought back by a power failure',
   ],
   [
     'U10',

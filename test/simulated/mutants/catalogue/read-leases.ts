@@ -175,22 +175,6 @@ export const readLeaseMutants: readonly Mutant[] = [
     inZab('while the ensemble is paused'),
   ),
   mutant(
-    'X2221',
-    'leases are granted beside a peer of 0.10.0',
-    [
-      `${zab}/granted-leases.ts`,
-      'if (state.protocolVersionOf(peer) < leaseProtocolVersion) return false',
-      '',
-    ],
-    inZab('nobody gets a lease'),
-  ),
-  mutant(
-    'X2222',
-    'a voter promises an epoch to a peer of 0.10.0 while a lease lasts',
-    [`${zab}/following.ts`, '!this.#hasLeases && !notedLeases.isEmpty', 'false'],
-    inZab('promises it no epoch'),
-  ),
-  mutant(
     'X2223',
     'a holder whose pages are stuck is renewed for ever',
     [`${zab}/granted-leases.ts`, '!this.#keepsUp(holder) || ', ''],

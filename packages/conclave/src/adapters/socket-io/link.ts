@@ -56,7 +56,7 @@ export interface Address {
 /** Hears why a message was not sent. */
 export type OnFailed = (error: unknown) => void
 
-/** The first letter of a server's id tells the others its carrier. The ids of 0.10.0 begin with neither. */
+/** The first letter of a server's id tells the others its carrier. */
 const idLetters = { direct: 'x', topic: 't' }
 
 /** A message, as it was read from the topic. */

@@ -46,7 +46,7 @@ interface Absence {
   readonly data: { readonly requestId: string }
 }
 
-/** Says why a server cannot reply. One of 0.10.0 ignores it, and waits for its timeout. */
+/** Says why a server cannot reply. */
 interface Refusal {
   readonly type: 'failed'
   readonly data: { readonly requestId: string; readonly reason: string }

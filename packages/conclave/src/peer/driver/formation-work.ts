@@ -70,7 +70,7 @@ export function formationWork({
         await store.deleteWatch().catch((error: unknown) => {
           throw storageError('head-watch', error)
         })
-        return { type: 'watch-deleted' }
+        return null
       case 'persist-leader-time':
         store.noteLed(effect.wallMs)
         return null

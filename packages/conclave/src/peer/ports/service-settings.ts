@@ -5,7 +5,6 @@ import { protocolVersions } from '@conclave/net'
 import { routeOf } from '../../archive/origin.ts'
 import { endpointOf } from '../../archive/url/archive-options.ts'
 import type { PeerOptions } from '../../options/options.ts'
-import { fingerprinter } from '../archive/fingerprints.ts'
 
 /** Served only on the socket file. */
 export const settingsPath = '/v1/settings'
@@ -17,18 +16,15 @@ export interface ServiceSettings {
   readonly name: string | null
   /** The bucket and prefix, with the server if one is named. */
   readonly bucket: string | null
-  /** As in a head. Version 0.10.0 tells neither. */
+  /** As in a head. */
   readonly route?: string | undefined
   readonly applicationSchema?: string | undefined
-  /** A process of 0.10.0 fails without these. */
-  readonly fingerprints: readonly string[]
-  /** The highest version of the peers' protocol. Version 0.10.0 does not say. */
+  /** The highest version of the peers' protocol. A peer that does not tell it is too old. */
   readonly protocolVersion?: number
 }
 
 export function settingsOf(options: PeerOptions): ServiceSettings {
-  const { discovery, network, ignoredSecrets, archive } = options
-  const secrets = network?.secret ?? (archive && ignoredSecrets) ?? []
+  const { discovery, archive } = options
   const endpoint = archive === null ? undefined : endpointOf(archive.place)
   const server = endpoint === undefined ? '' : ` at ${new URL(endpoint).host}`
   return {
@@ -37,7 +33,6 @@ export function settingsOf(options: PeerOptions): ServiceSettings {
     bucket: archive && archive.label.replace(/\/+$/, '') + server,
     route: archive === null ? undefined : routeOf(archive),
     applicationSchema: archive?.applicationSchema,
-    fingerprints: fingerprinter(secrets)(0),
     protocolVersion: protocolVersions.max,
   }
 }

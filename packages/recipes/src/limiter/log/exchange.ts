@@ -33,7 +33,7 @@ import { compact } from './compaction.ts'
 
 /** The pause after a message. */
 export const pause = { minMs: 20, perKeyMs: 0.1, besideRelayMs: 10_000 }
-/** A process without a relay, such as one of 0.10.0, is taken to run for this long after its last message. */
+/** A process without a relay, such as one on `zk://`, is taken to run for this long after its last message. */
 const topicOnlyMs = 600_000
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 /** The timeouts of the final messages at shutdown and of reading the topic for a checkpoint, and the default one of `ready`. */

@@ -122,7 +122,7 @@ export interface EndpointHost {
   requestSession(timeoutMs: number, password: Uint8Array, asker: SessionAsker): void
   /** Moves a session to this peer. The move fails unless `replaces` is still the zxid of its last move. */
   moveSession(session: SessionId, replaces: Zxid, asker: SessionAsker): void
-  /** Reports a connection that exceeded a limit or failed to authenticate. The same cause is reported once a minute. */
+  /** Reports a connection that exceeded a limit, failed to authenticate, or is too old. The same cause is reported once a minute. */
   onClientRefused(address: string, reason: string): void
   /** Stops the peer after an internal error. */
   fail(cause: unknown): void

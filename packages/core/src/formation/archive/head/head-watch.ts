@@ -5,12 +5,11 @@
  * Only the time between two successive reads of one run counts, so no wall clock is involved.
  *
  * Invariants: B3 the time of the hold is that of one version of the head, without an outage; B9 restarts cause no
- * endless wait; U9 no stored hold outlasts an echo, by which a leader of 0.10.0 renews its lease.
+ * endless wait; U9 a restart or a single failure only pauses the hold.
  */
 import type { EnsembleId } from '../../../ids.ts'
 import type { Head, HeadReading, WatchRecord } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
-import { assertMayEcho } from '../support/invariants.ts'
 import { ownerOf } from './own-data.ts'
 import { maxPollGapMs, outageMs } from '../support/timing.ts'
 import type { WatchFile } from './watch-file.ts'
@@ -63,13 +62,6 @@ export class HeadWatch {
     return claimant !== 0 && this.head?.claimant === claimant
   }
 
-  /** With a registry, an echoed ping promises that this peer's hold begins later. Returns false until it can keep that. */
-  mayEcho(): boolean {
-    if (this.#file.mayHaveHold) return false
-    assertMayEcho(this.#record)
-    return true
-  }
-
   /** Forgets everything, because the peer follows a leader. */
   clear(): void {
     this.head = undefined
@@ -87,7 +79,7 @@ export class HeadWatch {
     this.#note({ ...this.#record, unchangedMs: 0, failedAfterMs: undefined })
   }
 
-  /** Forgets that and the own claim. No power failure brings the hold back once `mayEcho` returns true. */
+  /** Forgets that and the own claim. The stored hold is deleted durably. */
   discardHold(): void {
     this.restartHold()
     if (this.#record.claimant !== 0) this.#note({ ...this.#record, claimant: 0 })

@@ -191,12 +191,10 @@ export class Claim {
 
   /** Returns how long the head must stay unchanged. */
   #holdMsOf(head: Head, claimant: Claimant): number {
-    const { state, options } = this.#parts
+    const { options } = this.#parts
     const { holdMs, graceMs = 0 } = profileOf(head) ?? {}
     const keepsSessions = mayKeepSessions(head, claimant)
-    // In a later epoch, this peer's echo may have renewed the lease of a leader of 0.10.0.
-    const isCurrent = head.claimant === 0 && state.acceptedEpoch <= head.epoch
-    if (holdMs !== undefined && keepsSessions && isCurrent) return holdMs
+    if (holdMs !== undefined && keepsSessions && head.claimant === 0) return holdMs
     const lateMs = keepsSessions ? 0 : graceMs
     const sessionsMs = head.sessionMs === 0 ? 0 : head.sessionMs + lateMs + sessionMarginMs
     if (head.isClosed && head.claimant === 0) return sessionsMs

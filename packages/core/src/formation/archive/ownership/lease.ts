@@ -14,7 +14,6 @@ import type { ZabState } from '../../../zab/state.ts'
 import type { Zab } from '../../../zab/zab.ts'
 import type { HeadAccess } from '../head/head-access.ts'
 import { ownerOf, profileOf } from '../head/own-data.ts'
-import { hasOlderMember } from './roster.ts'
 import { maxClockJumpMs, paceOf, usualSessionMs } from '../support/timing.ts'
 
 interface LeaseParts {
@@ -58,11 +57,11 @@ export class Lease {
     return this.leftMs > 0 && this.#coversSessions
   }
 
-  /** True during the grace, which a claimant of 0.10.0 would not know. */
+  /** True during the grace. */
   get keepsSessions(): boolean {
     const { state } = this.#parts
     const isInTime = state.nowMs < this.#endMs + this.#graceMs
-    return isInTime && this.#coversSessions && !hasOlderMember(state)
+    return isInTime && this.#coversSessions
   }
 
   /** True on a follower whose leader has said that it has no lease. */

@@ -6,20 +6,11 @@
  */
 import { memberWith, type Member } from '../../../ensemble/configuration.ts'
 import type { DirectoryId } from '../../../ids.ts'
-import { leaseProtocolVersion } from '../../../step/messages.ts'
 import type { Registration } from '../../../step/registry.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { RollCall } from '../../membership/reconciler.ts'
 import { unreachedMs } from '../../support/timing.ts'
 import type { HeadAccess } from '../head/head-access.ts'
-
-/** Returns true if a member may run 0.10.0, whose claim would ignore the tail and the grace. */
-export function hasOlderMember(state: ZabState): boolean {
-  return state.members.some(
-    ({ id, hasLeft }) =>
-      id !== state.id && hasLeft !== true && state.protocolVersionOf(id) < leaseProtocolVersion,
-  )
-}
 
 export class Roster {
   readonly #state: ZabState

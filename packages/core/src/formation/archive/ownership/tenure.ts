@@ -50,7 +50,7 @@ import {
   type OwnData,
 } from '../head/own-data.ts'
 import type { ArchiveBlocker } from '../support/reasons.ts'
-import { hasOlderMember, type Roster } from './roster.ts'
+import type { Roster } from './roster.ts'
 import { SaveRequests } from '../saving/save-requests.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
 import {
@@ -149,12 +149,9 @@ export class Tenure {
     return saved.last >= replica().lastApplied ? 0 : Math.max(0, wallMs() - saved.upToMs)
   }
 
-  /** The last write that every successor would have. A claimant of 0.10.0 ignores the tail. */
+  /** The last write that every successor would have. */
   get savedUpTo(): Zxid {
-    const unsaved = this.#unsaved
-    return unsaved === null || hasOlderMember(this.#parts.state)
-      ? this.#namedUpTo
-      : unsaved.savedUpTo
+    return this.#unsaved?.savedUpTo ?? this.#namedUpTo
   }
 
   /** `isPaused` is true if the leader does not serve now. */
@@ -556,14 +553,14 @@ export class Tenure {
   #renewed(head: Head, data: OwnData, isClosed: boolean): Head {
     const { state, roster, options, lease, wallMs } = this.#parts
     const { sessionMs = 0 } = data
-    const isUpgraded = lease !== null && !hasOlderMember(state)
+    const hasLease = lease !== null
     const replicaCount = state.members.filter(({ hasLeft }) => hasLeft === undefined).length
-    const hasGrace = isUpgraded && replicaCount > 1 && !isClosed
+    const hasGrace = hasLease && replicaCount > 1 && !isClosed
     const graceMs = hasGrace ? sessionGraceMs : this.#inheritedGraceMs
     const profile = {
       epoch: this.epoch,
       replicaCount,
-      ...(isUpgraded && this.#hasEveryLock(head, data) && { holdMs: paceOf(options).holdMs }),
+      ...(hasLease && this.#hasEveryLock(head, data) && { holdMs: paceOf(options).holdMs }),
       ...(graceMs > 0 && { graceMs }),
       fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
       applicationSchema: options.applicationSchema,

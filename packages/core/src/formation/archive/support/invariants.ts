@@ -3,8 +3,7 @@
  * owners apart. Each states what must hold when the peer acts, apart from the code that decides when.
  *
  * Invariants: B3 a claim follows the hold; B12 a saved write is in the ensemble's own head; U1 a leader serves only under a
- * lease, which every claimant outwaits; U9 an echo follows no hold;
- * U12 a version has one holder of the casting vote; U13 that vote is from the pair's own head.
+ * lease, which every claimant outwaits; U12 a version has one holder of the casting vote; U13 that vote is from the pair's own head.
  */
 import { assert } from '../../../assert.ts'
 import type { Configurations } from '../../../ensemble/configurations.ts'
@@ -42,11 +41,6 @@ export function assertMayServe(
 ): void {
   assert(lease.leftMs > 0, 'U1: a leader serves only under a lease')
   assert(sessionMs <= lease.sessionMs, 'U1: the lease covers every session')
-}
-
-/** For a peer that echoes a round of pings. */
-export function assertMayEcho({ unchangedMs }: WatchRecord): void {
-  assert(unchangedMs === 0, 'U9: a peer echoes a ping only without a hold')
 }
 
 /** For a swap that would replace the record in the head by `vote`. */
