@@ -5,7 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The proofs run every Sunday, and on request.
+  # The long groups run every Sunday, and on request.
   schedule:
     - cron: '17 3 * * 0'
   workflow_dispatch:
@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v5
       - id: list
         env:
-          KIND: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'proofs' || 'checks' }}
+          KIND: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'long' || 'checks' }}
         run: echo "names=$(.ci/run --list "$KIND" | jq --raw-input --null-input --compact-output '[inputs]')" >> "$GITHUB_OUTPUT"
 
   check:

@@ -1,4 +1,7 @@
-/** CI runs only a sample for each commit. These tests show that every check is in that sample, or in a long group. */
+/**
+ * CI runs only a sample for each commit. These tests show that every check is in that sample or in a long group,
+ * and that `.ci/run hour` has a part of each group.
+ */
 import { execFileSync } from 'node:child_process'
 import { dirname, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -19,8 +22,8 @@ const scripts = readManifest('package.json').scripts ?? {}
 const scriptCall = /\bnpm (?:run )?(test(?!:)|start|(?<=run )[\w:-]+)(?: --(?= |$))?/g
 
 /** Returns the commands of these groups, without the names of the groups. */
-const commandsOf = (groups: string): string[] =>
-  output(`.ci/run --commands ${groups}`)
+const commandsOf = (groups: string, seed = 1): string[] =>
+  output(`.ci/run --commands ${groups}`, { SEED: String(seed) })
     .split('\n')
     .map((line) => line.replace(/^\S+ /, ''))
 
@@ -41,8 +44,9 @@ const expanded = (command: string): string =>
     )
 
 const ofCommits = commandsOf('checks')
-const ofLongGroups = commandsOf('proofs')
-const commands = [...ofCommits, ...ofLongGroups]
+const ofLongGroups = commandsOf('long')
+const ofHour = commandsOf('hour')
+const commands = [...ofHour, ...ofLongGroups]
 const files = listFiles()
 
 describe('scripts and programs', () => {
@@ -77,12 +81,17 @@ describe('scripts and programs', () => {
     expect(named.filter((path) => !files.includes(path))).toEqual([])
   })
 
-  test('a long group runs every suite of npm run acceptance', () => {
-    const lines = ofLongGroups.map(expanded)
-    const unrun = [...suites].filter(([, path]) => !lines.some((line) => line.includes(path)))
+  const unrunIn = (group: string[]): string[] => {
+    const lines = group.map(expanded)
+    return [...suites.keys()].filter(
+      (name) => !lines.some((one) => one.includes(suites.get(name)!)),
+    )
+  }
 
+  test('each commit runs a sample of every suite of npm run acceptance, except that of the option backup', () => {
     expect(suites.size).toBeGreaterThan(0)
-    expect(unrun).toEqual([])
+    expect(unrunIn(ofCommits)).toEqual(['bucket'])
+    expect(unrunIn(ofHour)).toEqual([])
   })
 
   const withNames = files.filter(
@@ -99,6 +108,26 @@ describe('scripts and programs', () => {
 
     expect(listed).not.toEqual([])
     expect(skipped).toEqual([])
+  })
+
+  /** No group picks from more names. */
+  const ofAllSeeds = Array.from({ length: 40 }, (_, at) => commandsOf('hour', at + 1)).flat()
+
+  test.each(withNames)('every program that a seed picks from %s exists', (path) => {
+    const lines = ofAllSeeds.map(expanded).filter((line) => line.includes(path))
+    const words = lines.flatMap((line) =>
+      line
+        .slice(line.indexOf(path) + path.length)
+        .replace(/ --(?!short|registry)\S+ \S+/g, '')
+        .split(' '),
+    )
+    // Some programs exist only with a database, or only without one.
+    const program = `tsx --conditions=@conclave/source ${path} --list`
+    const listed = output(`${program}; CLOUD=postgres ${program}`).split(/\s/)
+
+    expect(
+      [...new Set(words)].filter((word) => /^\w/.test(word) && !listed.includes(word)),
+    ).toEqual([])
   })
 
   test('a command that a long group divides runs in all its parts', () => {
@@ -120,8 +149,7 @@ describe('scripts and programs', () => {
     /^npm run mutants -- --fixed --part/,
     /^npm run crash-states$/,
     /^npm run test:install$/,
-    /^npm run test:manual$/,
-    /npm run faults$/,
+    /npm run faults -- --seed \d+$/,
     /npm run faults -- --soak /,
     /^npm run fuzz -- --scenarios$/,
     /npm run test:stored-data$/,
@@ -148,16 +176,20 @@ describe('test files', () => {
   const fileOf = (test: string): string => test.replace(/^\S+ /, '')
   const callsIn = (lines: string[]): string[] =>
     lines.map(expanded).filter((line) => line.includes('vitest run'))
-  const filtersOf = (line: string): string[] => line.match(/(?<= )(packages|test)\/\S+/g) ?? []
+  const filtersOf = (line: string): string[] =>
+    line.match(/(?<= )((packages|test)\/\S+|\.deferred\.)/g) ?? []
 
-  /** Returns the tests that these commands run without a filter of files. */
+  /** Returns the tests that these commands run, apart from those with a shard. */
   const testsOf = (lines: string[]): string[] =>
     callsIn(lines)
-      .filter((line) => filtersOf(line).length === 0)
+      .filter((line) => !line.includes('--shard'))
       .flatMap((line) =>
-        (line.includes('CONCLAVE_TEST_SAMPLE=true') ? sample : all).filter((one) =>
-          `${line} `.includes(`--project ${one.split(' ')[0]} `),
-        ),
+        (line.includes('CONCLAVE_TEST_SAMPLE=true') ? sample : all)
+          .filter((one) => `${line} `.includes(`--project ${one.split(' ')[0]} `))
+          .filter(
+            (one) =>
+              filtersOf(line).length === 0 || filtersOf(line).some((part) => one.includes(part)),
+          ),
       )
 
   test('a group runs every test file, in each of its projects', () => {
@@ -170,12 +202,18 @@ describe('test files', () => {
     expect(all.filter((one) => !run.has(one))).toEqual([])
   })
 
-  test('each commit runs all files but long ones, and at least one file of every folder', () => {
+  test('the hour runs every test file', () => {
+    const run = new Set(testsOf(ofHour).map(fileOf))
+
+    expect(all.map(fileOf).filter((path) => !run.has(path))).toEqual([])
+  })
+
+  test('each commit runs all files but deferred ones, and at least one file of every folder', () => {
     const run = testsOf(ofCommits).map(fileOf)
     const folders = new Set(run.map((path) => dirname(path)))
     const deferred = all.map(fileOf).filter((path) => !run.includes(path))
 
-    expect(deferred.filter((path) => !path.endsWith('.long.test.ts'))).toEqual([])
+    expect(deferred.filter((path) => !path.endsWith('.deferred.test.ts'))).toEqual([])
     expect(deferred.filter((path) => !folders.has(dirname(path)))).toEqual([])
   })
 
@@ -187,19 +225,29 @@ describe('test files', () => {
 })
 
 describe('groups', () => {
-  test('every check has a budget, and their sum is at most 2,800 s of CPU time', () => {
-    const budgets = [...readText('.ci/run').matchAll(/\[([\w-]+)\]=(\d+)/g)]
-    const groups = ['setup', ...output('.ci/run --list checks').split('\n')]
+  const listOf = (groups: string): string[] => output(`.ci/run --list ${groups}`).split('\n')
+
+  test.each([
+    ['checks.sh', ['setup', ...listOf('checks')], 2_000],
+    ['long-groups.sh', listOf('hour long'), 4_200],
+  ])('every group of %s has a budget, and their sum fits two cores', (file, groups, maxSeconds) => {
+    const table = /_budgets=\((.*?)\)/s.exec(readText(`.ci/${file}`))![1]!
+    const budgets = [...table.matchAll(/\[([\w-]+)\]=(\d+)/g)]
 
     expect(budgets.map(([, group]) => group).sort()).toEqual(groups.sort())
     expect(budgets.reduce((sum, [, , seconds]) => sum + Number(seconds), 0)).toBeLessThanOrEqual(
-      2_800,
+      maxSeconds,
     )
+  })
+
+  test('another commit gets other seeds in the long groups, and the same checks', () => {
+    expect(commandsOf('hour long', 2)).not.toEqual(commandsOf('hour long', 1))
+    expect(commandsOf('checks', 2)).toEqual(ofCommits)
   })
 
   test('CONTRIBUTING.md says when to run each long group', () => {
     const page = readText('CONTRIBUTING.md')
-    const groups = output('.ci/run --list proofs').replace(/-\d+$/gm, '').split('\n')
+    const groups = listOf('hour long')
 
     expect(groups.filter((group) => !page.includes(`\`${group}\``))).toEqual([])
   })

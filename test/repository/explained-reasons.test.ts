@@ -1,4 +1,4 @@
-/** What the package `conclave` tells an application about the core's reasons. waits.test.ts has those of Zab. */
+/** What the package `conclave` tells an application about the core's reasons. waits.long.test.ts has those of Zab. */
 import { expect, test } from 'vitest'
 import { explainedReason } from '../../packages/conclave/src/peer/monitoring/explained-reason.ts'
 import { reasonOfBlocker } from '../../packages/core/src/formation/archive/support/reasons.ts'

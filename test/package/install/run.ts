@@ -2,9 +2,11 @@
  * `npm run test:install`: what people get who install Conclave. Packs the repository, installs it as a tarball, by
  * its git URL and as a folder into empty projects, and uses it there as they do: on the oldest and the newest
  * Node, with `import`, `require`, TypeScript, Jest, Vitest and esbuild, and as `npx conclave serve`.
+ *
+ * `npm run test:install -- NAME…` runs only these of the checks at the end of this file.
  */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, posix } from 'node:path'
 import { nowMs } from '../../support/processes/waiting.ts'
@@ -24,8 +26,6 @@ import { checkStacks } from './stacks.ts'
 import { checkWithoutSdk } from './without-sdk.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
-/** With `--short`, the tarball is installed into one project: without the oldest hosts, other tools, and the other ways to install. */
-const isShort = process.argv.includes('--short')
 const begunMs = nowMs()
 /** By their names in the npm registry, which has Node for Linux as packages. */
 const nodeVersions = { oldest: '20.19.0', newest: '26.10.0' }
@@ -176,27 +176,34 @@ async function checkInstalled(name: string, what: string, nodes: readonly string
   say(`${name}: works`)
 }
 
+type Check = (tarball: string, nodes: readonly string[]) => Promise<void>
+
+/** The checks of one lane run one after the other. The git URL needs as much of the machine as all else. */
+const lanes: readonly Readonly<Record<string, Check>>[] = [
+  { tarball: (...args) => checkTarball(...args).then(checkBuiltPackages), keyv: checkKeyv },
+  {
+    guide: (tarball) =>
+      checkGuide(join(scratch, 'guide'), tarball).then(() => say('tarball: the guide works')),
+    'fresh-clone': checkFreshPack,
+  },
+  { tools: checkWithTools },
+  {
+    git: (_, nodes) => checkInstalled('git', `git+file://${root}`, nodes),
+    folder: (_, nodes) => checkInstalled('folder', root, nodes),
+  },
+]
+
 try {
-  mkdirSync(scratch, { recursive: true })
+  const names = lanes.flatMap((lane) => Object.keys(lane))
+  const wanted = process.argv.slice(2)
+  const unknown = wanted.find((name) => !names.includes(name))
+  assert.equal(unknown, undefined, `there is no check ${unknown}: choose ${names.join(', ')}`)
   const [tarball, nodes] = await Promise.all([pack(), getNodes()])
-  const installed = checkTarball(tarball, nodes).then(checkBuiltPackages)
-  const guide = checkGuide(join(scratch, 'guide'), tarball).then(() =>
-    say('tarball: the guide works'),
-  )
-  const checks = await Promise.allSettled(
-    isShort
-      ? [installed, guide]
-      : [
-          installed.then(() => checkKeyv(tarball)),
-          guide.then(checkFreshPack),
-          checkWithTools(tarball, nodes),
-          // One after the other: the git URL needs as much of the machine as all else.
-          checkInstalled('git', `git+file://${root}`, nodes).then(() =>
-            checkInstalled('folder', root, nodes),
-          ),
-        ],
-  )
-  for (const check of checks) if (check.status === 'rejected') throw check.reason
+  const runs = lanes.map(async (lane) => {
+    for (const [name, check] of Object.entries(lane))
+      if (wanted.length === 0 || wanted.includes(name)) await check(tarball, nodes)
+  })
+  for (const one of await Promise.allSettled(runs)) if (one.status === 'rejected') throw one.reason
 } finally {
   rmSync(scratch, { recursive: true, force: true, maxRetries: 5 })
 }

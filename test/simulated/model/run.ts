@@ -4,12 +4,15 @@
  *   npm run model                        every setting with all rules, and then without each rule
  *   npm run model -- HOLD second-owner   only these, with their counterexamples step by step
  *   npm run model -- --deep              the pair with longer logs, in some minutes
+ *   npm run model -- --part 2/3          about a third of the searches
  *   npm run model -- --list              only names the searches
  *
  * Exits with 1 if a model breaks an invariant, or if it keeps one although a rule is left out.
  */
 import { availableParallelism } from 'node:os'
+import { parseArgs } from 'node:util'
 import { printList } from '../../support/list.ts'
+import { partOf } from '../../support/part.ts'
 import { answerHelp } from '../../support/usage.ts'
 import { checks, deepChecks, type Check } from './checks.ts'
 import { search } from './spin.ts'
@@ -32,15 +35,25 @@ async function check(
 }
 
 answerHelp(new URL(import.meta.url))
-const names = process.argv.slice(2).filter((one) => one !== '--deep' && one !== '--list')
-const known = process.argv.includes('--deep') ? deepChecks : checks
+const { values, positionals: names } = parseArgs({
+  allowPositionals: true,
+  options: {
+    deep: { type: 'boolean', default: false },
+    list: { type: 'boolean', default: false },
+    part: { type: 'string', default: '1/1' },
+  },
+})
+const part = partOf(values.part)
+const known = values.deep ? deepChecks : checks
 const unknown = names.find((name) => !known.some((one) => one.name === name))
 if (unknown !== undefined)
   throw new Error(
     `there is no check ${unknown}: choose ${known.map(({ name }) => name).join(', ')}`,
   )
-const queue = known.filter(({ name }) => names.length === 0 || names.includes(name))
-if (process.argv.includes('--list')) {
+const queue = known.filter(
+  ({ name }, at) => part.has(at) && (names.length === 0 || names.includes(name)),
+)
+if (values.list) {
   const nameOf = (one: Check): string => (deepChecks.includes(one) ? `deep-${one.name}` : one.name)
   printList([...checks, ...deepChecks].map(nameOf), queue.map(nameOf))
 }

@@ -15,8 +15,8 @@ function mutant(id: string, files: readonly string[], found: Mutant['found']): M
 
 const mutants = [
   mutant('X1', [link], swarm()),
-  mutant('X2', [claim], failing('rules.test.ts', 'one')),
-  mutant('X3', [link, claim], failing('rules.test.ts', 'another')),
+  mutant('X2', [claim], failing('rules', 'one')),
+  mutant('X3', [link, claim], failing('rules', 'another')),
 ]
 
 test.each([
@@ -35,8 +35,5 @@ test('a path that does not exist is refused', () => {
 })
 
 test('each test is listed once with its mutants, the one with the most first', () => {
-  expect(testsOf(mutants)).toEqual([
-    'rules.test.ts  (X2 X3)',
-    "the simulator's scenario swarm  (X1)",
-  ])
+  expect(testsOf(mutants)).toEqual(['rules  (X2 X3)', "the simulator's scenario swarm  (X1)"])
 })

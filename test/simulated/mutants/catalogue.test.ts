@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { allMutants } from './all-mutants.ts'
-import { plant, root } from './plant.ts'
+import { plant, root, testFileOf } from './plant.ts'
 
 const protocol = readFileSync(`${root}docs/internals/PROTOCOL.md`, 'utf8')
 
@@ -47,7 +47,7 @@ describe('the catalogue of mutants', () => {
   test('the tests that must find mutants exist', () => {
     const lost = allMutants.filter(({ found }) => {
       if (found.type !== 'tests') return false
-      const text = readFileSync(root + found.file, 'utf8')
+      const text = readFileSync(root + testFileOf(found), 'utf8')
       // The first word can be the case of a `test.each`.
       return ![found.test, found.test.replace(/^\S+/, '%s')].some((name) => text.includes(name))
     })

@@ -23,6 +23,7 @@ export interface InSimulation {
 /** A test of the repository must find the mutant. */
 export interface InTests {
   readonly type: 'tests'
+  /** The path from the root of the repository, without `.test.ts` and the suffix of its kind, so that a file can change its kind. */
   readonly file: string
   /** A part of the test's full name. */
   readonly test: string

@@ -2,7 +2,7 @@
  * Plants a mutant in the sources while they are loaded: by esbuild for the simulator, by vite for
  * tests. An edit that does not fit is an error: the mutant is outdated.
  */
-import { mkdirSync, readFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build as bundle, type Plugin } from 'esbuild'
@@ -11,9 +11,17 @@ import {
   withWorkerScript,
   writeWorker,
 } from '../../../packages/conclave/build/bundle-worker.ts'
-import type { Edit } from './mutant.ts'
+import type { Edit, InTests } from './mutant.ts'
 
 export const root = fileURLToPath(new URL('../../../', import.meta.url))
+
+/** Returns the path of the test file from the root of the repository. */
+export function testFileOf({ file }: InTests): string {
+  const paths = ['', '.long', '.deferred'].map((kind) => `${file}${kind}.test.ts`)
+  const path = paths.find((one) => existsSync(root + one))
+  if (path === undefined) throw new Error(`there is no test file ${file}`)
+  return path
+}
 
 /** Returns the changed text of each edited file, by absolute path. */
 export function plant(edits: readonly Edit[]): ReadonlyMap<string, string> {

@@ -6,7 +6,7 @@
 import { createVitest } from 'vitest/node'
 import { findMutant } from './all-mutants.ts'
 import type { InTests } from './mutant.ts'
-import { plant, root } from './plant.ts'
+import { plant, root, testFileOf } from './plant.ts'
 import type { TestedMutant } from './test-runner.ts'
 
 // Mutants are planted in this process, but not in the threads of peers.
@@ -46,10 +46,10 @@ function replant(next: ReadonlyMap<string, string>): void {
   for (const path of touched) vitest.invalidateFile(path)
 }
 
-async function run(id: string, { file, test }: InTests): Promise<TestedMutant> {
+async function run(id: string, found: InTests): Promise<TestedMutant> {
   replant(plant(findMutant(id).edits))
-  vitest.setGlobalTestNamePattern(patternOf(test))
-  const path = root + file
+  vitest.setGlobalTestNamePattern(patternOf(found.test))
+  const path = root + testFileOf(found)
   const specifications = await vitest.globTestSpecifications([path])
   const { testModules } = await vitest.runTestSpecifications(specifications)
   // vitest still returns the modules of earlier mutants.

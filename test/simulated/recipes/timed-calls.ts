@@ -1,4 +1,4 @@
-/** Every public call that takes a `timeoutMs`, for time-limits.long.test.ts. Only `followTopic` needs the real clock. */
+/** Every public call that takes a `timeoutMs`, for time-limits.deferred.test.ts. Only `followTopic` needs the real clock. */
 import type { Call, Session } from 'conclave'
 import { openMap } from '../../../packages/conclave/src/internal.ts'
 import {

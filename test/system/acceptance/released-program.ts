@@ -3,19 +3,17 @@
  * peers, and any for its stored data.
  */
 import { readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
 import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
-import { buildProgram } from '../../simulated/mutants/plant.ts'
+import { bundled } from '../../support/processes/one-file.ts'
 import { lastRelease, releaseFolder, type Version } from '../../support/releases.ts'
 
 interface Manifest {
   readonly name: string
   readonly exports: Readonly<Record<string, { readonly '@conclave/source'?: string }>>
 }
-
-const bundles = new Map<string, Promise<URL>>()
 
 /**
  * Resolves imports of our packages to the release instead of this checkout. A program for several releases can `import()`
@@ -68,25 +66,12 @@ const releasedWorker = (directory: string): Plugin =>
     return `{ file: ${JSON.stringify(file)} }`
   })
 
-/** Returns the plugins with which a program is bundled with the sources of the release. */
-function releasePlugins(release: Version): Plugin[] {
-  const directory = releaseFolder(release)
-  return [releasedPackages(directory), releasedThread(directory), releasedWorker(directory)]
-}
-
-/** Each process bundles a program once: a second build would rewrite the file while another test starts it. */
-export function releasedProgram(
+/** Returns the bundle of a program of the repository with the sources of the release. */
+export async function releasedProgram(
   program = 'test/system/acceptance/service.ts',
   release: Version = lastRelease,
 ): Promise<URL> {
-  const key = `${release} ${program}`
-  const file = bundles.get(key) ?? bundle(program, release)
-  bundles.set(key, file)
-  return file
-}
-
-async function bundle(program: string, release: Version): Promise<URL> {
-  const outfile = join(releaseFolder(release), basename(program).replace('.ts', '.mjs'))
-  await buildProgram([], outfile, program, releasePlugins(release))
-  return pathToFileURL(outfile)
+  const directory = releaseFolder(release)
+  const plugins = [releasedPackages, releasedThread, releasedWorker].map((make) => make(directory))
+  return pathToFileURL(await bundled(program, { name: release, plugins }))
 }

@@ -68,7 +68,7 @@ const longOnly = [
   'stateful-set',
   'topic-flood',
 ]
-/** The same for those whose event a short run has anyway: in `npm run faults -- --smoke`, in the crash states, or in `upgrade`. */
+/** The same for those whose event a short run has anyway: in `npm run faults`, in the crash states, or in `upgrade`. */
 const repeating = [
   'damaged-log',
   'ensemble-kills',

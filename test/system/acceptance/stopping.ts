@@ -1,27 +1,38 @@
 /**
- * `npm run acceptance -- stopping [names]`: stops the README's program, with the built package, as platforms do. It takes about ten
- * minutes, and needs a build and the right to use `unshare`.
+ * `npm run acceptance -- stopping [--short] [names]`: stops the README's program, with the built package, as platforms do. It takes
+ * about ten minutes, and needs a build and the right to use `unshare`.
  *
  * - `moments`: as process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
  *   to a running job. It must end in time, by that signal, and the other replicas must continue.
  * - `slow`: with a function of 9 s and a stale address in discovery, it must end within 30 s. With nothing running, within 2 s.
  * - `interrupt`: Ctrl-C ends a script within a second, or it says what it waits for.
- * - `idle`: prints how long an idle replica takes to stop. With `BASELINE`, the folder of another built checkout, that one takes
- *   turns, with `closeOnSignals`.
+ *
+ * The short form takes five of the moments, which `SEED` chooses, and judges only the deadlines of platforms.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { asProcessOne, processOneOf } from '../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../support/processes/service-process.ts'
 import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
 import { readCode, root } from '../../support/source-files.ts'
+import { seed } from '../../support/seed.ts'
+import { Runner, type ProgramOf } from './runner.ts'
+
+interface Extent {
+  /** Only one in so many moments is tried. */
+  readonly stride: number
+  /** Whether the times of one and two seconds are limits. The short form shares the machine with other tests. */
+  readonly checksTime: boolean
+}
+
+type Program = ProgramOf<Extent>
 
 const deadlineMs = 28_000
 const folder = mkdtempSync(join(tmpdir(), 'conclave-stopping-'))
+const started: ServiceProcess[] = []
 const readme = (readCode('README.md', 'ts')[0] ?? '').replace('*/5', '*')
 /** Printed when the program first awaits, which is in its call of `join`. Before that call, process 1 ignores every signal. */
 const firstLine = `queueMicrotask(() => console.log('first line'))`
@@ -32,19 +43,16 @@ await app.lock(String(process.pid), async () => {
   console.log('paid')
 })`
 
-function start(
-  program: string,
-  ensemble: string,
-  prefix: readonly string[] = [],
-  checkout = root,
-): ServiceProcess {
+function start(program: string, ensemble: string, prefix: readonly string[] = []): ServiceProcess {
   const cwd = mkdtempSync(join(folder, 'replica-'))
   mkdirSync(join(cwd, 'node_modules'))
-  symlinkSync(checkout, join(cwd, 'node_modules/conclave'))
+  symlinkSync(root, join(cwd, 'node_modules/conclave'))
   writeFileSync(join(cwd, 'job.mjs'), `${firstLine}\n${program}`)
   const env = { ...process.env, ENSEMBLE: ensemble, SECRET: 'only for this test, and long enough' }
   const command = [...prefix, process.execPath, 'job.mjs']
-  return new ServiceProcess({ command, channel: 'text', cwd, env })
+  const service = new ServiceProcess({ command, channel: 'text', cwd, env })
+  started.push(service)
+  return service
 }
 
 async function newEnsemble(count: number): Promise<string> {
@@ -84,33 +92,33 @@ async function stopAt(ensemble: string, afterMs: number, signal: NodeJS.Signals)
   return tookMs
 }
 
-async function stopAtManyMoments(): Promise<void> {
+const stopAtManyMoments: Program = async ({ stride, checksTime }, say) => {
   const signalOf = (at: number): NodeJS.Signals => (at % 2 === 0 ? 'SIGTERM' : 'SIGINT')
   const times: number[] = []
-  for (let at = 0; at < 10; at += 1)
+  for (let at = seed % stride; at < 10; at += stride)
     times.push(await stopAt(await newEnsemble(3), 60 * at ** 2, signalOf(at)))
-  console.log(`without a quorum, 10 stops took at most ${Math.max(...times.splice(0))} ms`)
+  say(`without a quorum, a stop took at most ${Math.max(...times.splice(0))} ms`)
   const ensemble = await newEnsemble(3)
   const [third, ...staying] = [1, 2, 3].map(() => start(readme, ensemble))
   await untilReport(staying)
   await untilReport([third!])
   const idleMs = await stop(third!, 'SIGTERM')
-  console.log(`with nothing running and others staying, the stop took ${idleMs} ms`)
-  assert.ok(idleMs < 2_000)
-  for (let at = 0; at < 40; at += 1) {
+  say(`with nothing running and others staying, the stop took ${idleMs} ms`)
+  if (checksTime) assert.ok(idleMs < 2_000)
+  for (let at = seed % stride; at < 40; at += stride) {
     times.push(await stopAt(ensemble, 3 * at ** 2, signalOf(at)))
     await untilReport(staying)
   }
-  console.log(
-    `beside two replicas, 40 stops took at most ${Math.max(...times)} ms; the job continued after each`,
+  say(
+    `beside two replicas, ${times.length} stops took at most ${Math.max(...times)} ms; the job continued after each`,
   )
-  console.log(
+  say(
     `those two have printed: ${staying.flatMap(({ text }) => text.match(/\[CONCLAVE_\w+\]/g) ?? []).join(' ')}`,
   )
   await Promise.all(staying.map((one) => one.kill()))
 }
 
-async function stopWithSlowFunction(): Promise<void> {
+const stopWithSlowFunction: Program = async (_, say) => {
   const ports = await freePorts(4)
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
   // After the start, discovery also lists an address at which nothing listens.
@@ -127,7 +135,7 @@ async function stopWithSlowFunction(): Promise<void> {
   await until('all pay', () => replicas.every(({ text }) => text.includes('paying')))
   await sleep(6_000)
   const times = await Promise.all(replicas.map((one) => stop(one, 'SIGTERM')))
-  console.log(`with a function of 9 s and a stale address, three stops took ${times.join(', ')} ms`)
+  say(`with a function of 9 s and a stale address, three stops took ${times.join(', ')} ms`)
   assert.ok(Math.max(...times) < 30_000 && replicas.every(({ text }) => text.includes('paid')))
 }
 
@@ -139,78 +147,39 @@ const scripts = {
   'ignores the signal of its lock': "await app.lock('import', () => sleep(3_000))",
 }
 
-async function interruptScripts(): Promise<void> {
+const interruptScripts: Program = async ({ checksTime }, say) => {
   const joining = readme.slice(0, readme.indexOf('app.schedule'))
   for (const [name, work] of Object.entries(scripts)) {
     const program = `import { setTimeout as sleep } from 'node:timers/promises'\n${joining}setTimeout(console.log, 200, 'works')\n${work}`
     const script = start(program, 'standalone')
     await until('it works', () => script.text.includes('works'))
     const stopped = stop(script, 'SIGINT')
-    await Promise.race([stopped, sleep(1_000)])
+    await Promise.race([stopped, sleep(checksTime ? 1_000 : 10_000)])
     const said = /CONCLAVE_STOPPING.*(waits for.*)/.exec(script.text)?.[1]
     assert.ok(
       !script.isUp || said !== undefined,
       `a script that ${name} is silent:\n${script.text}`,
     )
-    console.log(
+    say(
       `Ctrl-C ends a script that ${name} in ${await stopped} ms${said === undefined ? '' : `; it ${said}`}`,
     )
   }
 }
 
-/** Returns the time in which an idle replica with a web server stops, alone or beside another one. */
-async function stopIdle(checkout: string, replicaCount: number): Promise<number> {
-  const server =
-    "import { createServer } from 'node:http'\ncreateServer().listen(0, '127.0.0.1', () => console.log('serves'))"
-  const option = checkout === root ? "'/shop')" : "'/shop', { closeOnSignals: true })"
-  const ensemble = pathToFileURL(mkdtempSync(join(folder, 'storage-'))).href
-  const replicas: ServiceProcess[] = []
-  for (const port of await freePorts(replicaCount)) {
-    const more = `dir: '.conclave', listen: { host: '127.0.0.1', port: ${port} }, secret:`
-    const program = readme
-      .slice(0, readme.indexOf('app.schedule'))
-      .replace("'/shop')", option)
-      .replace('secret:', more)
-      // The baseline may be a version whose root lacks `join`.
-      .replace("'conclave'", "'conclave/recipes'")
-    const replica = start(program + server, ensemble, [], checkout)
-    replicas.push(replica)
-    await until('it serves', () => replica.text.includes('serves'))
-  }
-  await sleep(3_000)
-  const beganMs = nowMs()
-  replicas[0]!.signal('SIGTERM')
-  assert.equal(await replicas[0]!.ended, checkout === root ? 'SIGTERM' : 0, replicas[0]!.text)
-  const tookMs = Math.round(nowMs() - beganMs)
-  await Promise.all(replicas.map((one) => one.kill()))
-  return tookMs
-}
-
-async function measureIdleStops(): Promise<void> {
-  const checkouts = [root, process.env['BASELINE'] ?? []].flat()
-  for (const replicaCount of [1, 2]) {
-    const times = checkouts.map((): number[] => [])
-    for (let turn = 0; turn < 5; turn += 1) {
-      for (const [at, checkout] of checkouts.entries())
-        times[at]!.push(await stopIdle(checkout, replicaCount))
-    }
-    for (const [at, checkout] of checkouts.entries())
-      console.log(
-        `one idle replica of ${replicaCount} stops in ${times[at]!.sort((a, b) => a - b).join(', ')} ms: ${checkout}`,
-      )
-  }
-}
-
-const checks: Record<string, () => Promise<void>> = {
+const programs = {
   interrupt: interruptScripts,
-  idle: measureIdleStops,
   slow: stopWithSlowFunction,
   moments: stopAtManyMoments,
 }
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
 try {
-  for (const name of names)
-    await (checks[name] ?? assert.fail(`${name} is none of ${Object.keys(checks).join(', ')}`))()
+  const runner = new Runner<Extent>(
+    programs,
+    { stride: 1, checksTime: true },
+    { stride: 10, checksTime: false },
+  )
+  await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
+  runner.finish()
 } finally {
+  await Promise.all(started.map((one) => one.kill()))
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
 }

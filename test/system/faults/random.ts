@@ -30,4 +30,10 @@ export class Random {
     if (picked === undefined) throw new RangeError('pick: the list is empty')
     return picked
   }
+
+  /** Returns the items in a random order. */
+  shuffled<T>(list: readonly T[]): T[] {
+    const placed = list.map((item) => ({ item, place: this.unit() }))
+    return placed.sort((a, b) => a.place - b.place).map(({ item }) => item)
+  }
 }

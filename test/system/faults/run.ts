@@ -1,20 +1,21 @@
 /**
- * `npm run faults -- [--smoke] [--soak 15m] [--seed n] [--unprivileged] [--share] [scenarios]`: runs three
+ * `npm run faults -- [--part N/M] [--soak 15m] [--seed n] [--unprivileged] [--share] [scenarios]`: runs three
  * peers as processes on real disks and sockets, causes faults, and checks every history.
  */
 import { parseArgs } from 'node:util'
+import { partOf } from '../../support/part.ts'
 import { asOneFile } from '../../support/processes/one-file.ts'
 import { endEnsembles } from './ensemble.ts'
 import { lackingFor } from './privileges.ts'
 import { Random } from './random.ts'
 import { runRound } from './round.ts'
-import { isSmoke, scenarios, type Scenario } from './scenarios.ts'
+import { scenarios, type Scenario } from './scenarios.ts'
 import { drawEnsemble, drawFaults } from './soak.ts'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    smoke: { type: 'boolean', default: false },
+    part: { type: 'string', default: '1/1' },
     share: { type: 'boolean', default: false },
     soak: { type: 'string' },
     seed: { type: 'string' },
@@ -44,10 +45,10 @@ const isExcused = values.unprivileged && process.env['CI'] === undefined
 process.exitCode = failed.length > 0 || (leftOut.length > 0 && !isExcused) ? 1 : 0
 
 async function runScenarios(): Promise<void> {
-  const chosen = scenarios.filter((scenario) => {
-    if (positionals.length > 0) return positionals.some((name) => scenario.name.includes(name))
-    return !values.smoke || isSmoke(scenario)
-  })
+  const part = partOf(values.part)
+  const isNamed = ({ name }: Scenario): boolean =>
+    positionals.length === 0 || positionals.some((one) => name.includes(one))
+  const chosen = scenarios.filter((scenario, at) => part.has(at) && isNamed(scenario))
   if (chosen.length === 0)
     throw new Error(`no scenario has ${positionals.join(' or ')} in its name`)
   for (const scenario of chosen) {

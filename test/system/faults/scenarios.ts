@@ -225,21 +225,3 @@ export const scenarios: readonly Scenario[] = [
     .filter(({ name }) => alsoShared.includes(name))
     .map((one) => ({ ...one, name: `shared: ${one.name}`, shares: true })),
 ]
-
-/** The scenarios for CI: each layer once. The acceptance programs also kill leaders. */
-const smoke = [
-  'killed all',
-  'stopped leader',
-  'isolated leader',
-  'corrupted leader',
-  'sync-refused leader',
-  'disk-full follower',
-  'rotten-segment follower',
-  'snapshots while writes continue',
-  'shared: killed all',
-  'shared: isolated leader',
-]
-
-export function isSmoke({ name }: Scenario): boolean {
-  return smoke.includes(name)
-}

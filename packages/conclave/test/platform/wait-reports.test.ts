@@ -1,4 +1,4 @@
-/** When the reasons of long waits are reported. waits.test.ts has the reasons of real peers and servers. */
+/** When the reasons of long waits are reported. waits.long.test.ts has the reasons of real peers and servers. */
 import { expect, test } from 'vitest'
 import { WaitReports, warnOfWait, type WaitReason } from '../../src/platform/wait-reports.ts'
 import { ManualClock } from '../manual-clock.ts'

@@ -1,4 +1,4 @@
-/** The TLS that a secret starts. `handshake.test.ts` tests when it starts, and the proofs inside it. */
+/** The TLS that a secret starts. `handshake.long.test.ts` tests when it starts, and the proofs inside it. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'

@@ -4,9 +4,8 @@ import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 const endpoint = 'packages/zookeeper/src/endpoint'
 const digestMd5 = 'packages/zookeeper/src/sasl/digest-md5.ts'
 
-const atPort = (test: string): InTests =>
-  failing('packages/conclave/test/required-auth.test.ts', test)
-const inSasl = (test: string): InTests => failing('packages/zookeeper/test/sasl.test.ts', test)
+const atPort = (test: string): InTests => failing('packages/conclave/test/required-auth', test)
+const inSasl = (test: string): InTests => failing('packages/zookeeper/test/sasl', test)
 
 function mutant(id: string, bug: string, edit: Edit, found: InTests): Mutant {
   return { id, bug, origin: '', expects: [], edits: [edit], found }
@@ -83,6 +82,6 @@ export const accessMutants: readonly Mutant[] = [
       from: 'txn: () => transaction(session.txn())',
       to: 'txn: () => session.txn()',
     },
-    failing('packages/conclave/test/credentials.test.ts', 'chained creates keep the ACL'),
+    failing('packages/conclave/test/credentials', 'chained creates keep the ACL'),
   ),
 ]

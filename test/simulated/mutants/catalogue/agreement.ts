@@ -349,7 +349,7 @@ export const agreementMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/zab/election-links.test.ts',
+      'packages/core/test/zab/election-links',
       'V4: peers do not keep voting for a crashed candidate',
     ),
   },

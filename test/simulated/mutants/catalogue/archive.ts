@@ -426,6 +426,6 @@ export const archiveMutants: readonly Mutant[] = rows.map(
     origin: '',
     expects: [invariant],
     edits: [{ file: posix.join(folder, `${file}.ts`), from, to }],
-    found: failing(`${scenarios}/${suites[invariant] ?? 'rules'}.long.test.ts`, test),
+    found: failing(`${scenarios}/${suites[invariant] ?? 'rules'}`, test),
   }),
 )

@@ -4,7 +4,7 @@ import { failing, type InTests, type Mutant } from '../mutant.ts'
 type Row = readonly [assertion: string, bug: string, file: string, from: string, to: string]
 
 const inScenario = (suite: string, test: string): InTests =>
-  failing(`test/simulated/formation/registry/${suite}.long.test.ts`, test)
+  failing(`test/simulated/formation/registry/${suite}`, test)
 
 const ofRules: readonly (readonly [...Row, found: InTests])[] = [
   [

@@ -8,7 +8,7 @@ const storage = 'packages/storage'
 const zab = 'packages/core/src/zab'
 const wireWatches = 'packages/core/src/session/wire-watches.ts'
 const differential = failing(
-  'test/simulated/differential/differential.long.test.ts',
+  'test/simulated/differential/differential',
   'random programs have the same results in the core and in the model',
 )
 
@@ -36,7 +36,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: 'const places = await this.#writer.write(appends).catch(() => [])',
       },
     ],
-    found: failing(`${storage}/test/wal/write-ahead-log.test.ts`, 'is final, and reported once'),
+    found: failing(`${storage}/test/wal/write-ahead-log`, 'is final, and reported once'),
   },
   {
     id: 'M04b',
@@ -50,10 +50,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: 'onFailed: () => undefined,',
       },
     ],
-    found: failing(
-      'packages/conclave/test/driver/driver.test.ts',
-      'a failed append stops the peer',
-    ),
+    found: failing('packages/conclave/test/driver/driver', 'a failed append stops the peer'),
   },
   {
     id: 'M05a',
@@ -67,7 +64,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${storage}/test/wal/write-ahead-log.test.ts`, 'is final, and reported once'),
+    found: failing(`${storage}/test/wal/write-ahead-log`, 'is final, and reported once'),
   },
   {
     id: 'M05b',
@@ -82,7 +79,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${storage}/test/snapshot/level-snapshot.long.test.ts`,
+      `${storage}/test/snapshot/level-snapshot`,
       'no write is accepted after a rejected one',
     ),
   },
@@ -98,7 +95,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: 'gte: from,',
       },
     ],
-    found: failing(`${storage}/test/snapshot/level-reader.long.test.ts`, 'they stay deleted'),
+    found: failing(`${storage}/test/snapshot/level-reader`, 'they stay deleted'),
   },
   {
     id: 'M19',
@@ -106,10 +103,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     origin: 'like raft #1802',
     expects: ['Z9'],
     edits: [{ file: `${zab}/leading.ts`, from: '    this.#broadcast.forget(peer)\n', to: '' }],
-    found: failing(
-      'packages/core/test/zab/broadcast.test.ts',
-      'M19: an ack counts only as long as',
-    ),
+    found: failing('packages/core/test/zab/broadcast', 'M19: an ack counts only as long as'),
   },
   {
     id: 'M20',
@@ -123,10 +117,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: 'else if (this.#phase instanceof Following) {',
       },
     ],
-    found: failing(
-      'packages/core/test/zab/broadcast.test.ts',
-      'M20: ignores proposals and commits',
-    ),
+    found: failing('packages/core/test/zab/broadcast', 'M20: ignores proposals and commits'),
   },
   {
     id: 'M21',
@@ -147,7 +138,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     ],
     mask: 'counts and digest of a snapshot are compared with its summary',
     found: failing(
-      `${storage}/test/snapshot/received-snapshot.long.test.ts`,
+      `${storage}/test/snapshot/received-snapshot`,
       'is rejected if a chunk is corrupt or missing',
     ),
   },
@@ -169,7 +160,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     mask: 'an empty database has no entry that marks it as a snapshot',
-    found: failing(`${storage}/test/store/store.long.test.ts`, 'ZOOKEEPER-2325'),
+    found: failing(`${storage}/test/store/store`, 'ZOOKEEPER-2325'),
   },
   {
     id: 'M22b',
@@ -183,7 +174,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${storage}/test/store/store.long.test.ts`, 'a missing log is not a new one'),
+    found: failing(`${storage}/test/store/store`, 'a missing log is not a new one'),
   },
   {
     id: 'M45',
@@ -198,7 +189,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/net/test/tcp/tcp-transport.test.ts',
+      'packages/net/test/tcp/tcp-transport',
       'messages that were sent before onLinkUp do not go out on the new link',
     ),
   },
@@ -210,7 +201,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     edits: [bodyCrcIgnored, pageCrcIgnored],
     mask: 'a page has a CRC of its own',
     found: failing(
-      `${storage}/test/wal/recovery.test.ts`,
+      `${storage}/test/wal/recovery`,
       'a flipped byte in an earlier segment is corruption',
     ),
   },
@@ -226,7 +217,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: ': false',
       },
     ],
-    found: failing(`${storage}/test/wal/forged-log.test.ts`, 'a record of another log'),
+    found: failing(`${storage}/test/wal/forged-log`, 'a record of another log'),
   },
   {
     id: 'M46c',
@@ -241,7 +232,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${storage}/test/snapshot/keyspace.long.test.ts`,
+      `${storage}/test/snapshot/keyspace`,
       'a flipped bit in key or value is detected',
     ),
   },
@@ -258,7 +249,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/net/test/tcp/tcp-transport.test.ts',
+      'packages/net/test/tcp/tcp-transport',
       'a peer that does not read breaks the link at the limit of its queue',
     ),
   },
@@ -274,10 +265,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: 'false',
       },
     ],
-    found: failing(
-      'packages/core/test/zab/learner-sync.test.ts',
-      'V7: a learner is dropped when the log',
-    ),
+    found: failing('packages/core/test/zab/learner-sync', 'V7: a learner is dropped when the log'),
   },
   {
     id: 'M33b',
@@ -292,7 +280,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/conclave/test/local/session-reads.test.ts',
+      'packages/conclave/test/local/session-reads',
       'C6: a local read waits for earlier writes',
     ),
   },

@@ -3,8 +3,8 @@ import { failing, scenario, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const tree = 'packages/core/src/tree'
-const limitTests = 'packages/core/test/leader/prepare-limits.test.ts'
-const quotaTests = 'packages/core/test/leader/prepare-quotas.test.ts'
+const limitTests = 'packages/core/test/leader/prepare-limits'
+const quotaTests = 'packages/core/test/leader/prepare-quotas'
 
 export const capacityMutants: readonly Mutant[] = [
   {
@@ -89,10 +89,7 @@ export const capacityMutants: readonly Mutant[] = [
         to: "that counts has its stats znode')\n    znode.data = data",
       },
     ],
-    found: failing(
-      'packages/core/test/tree/quotas.test.ts',
-      'D1, D2: usage is in the digest at once',
-    ),
+    found: failing('packages/core/test/tree/quotas', 'D1, D2: usage is in the digest at once'),
   },
   {
     id: 'X77',
@@ -107,7 +104,7 @@ export const capacityMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/tree/quotas.test.ts',
+      'packages/core/test/tree/quotas',
       'count the root of the quota and everything below it, but nothing else',
     ),
   },

@@ -1,12 +1,10 @@
 /** Mutants of channels, of keys by prefix, and of the order of a map's reads. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
-const ofChannels = (name: string): InTests =>
-  failing('packages/recipes/test/topic/channels.test.ts', name)
-const ofKeys = (name: string): InTests =>
-  failing('packages/recipes/test/table/map-keys.test.ts', name)
+const ofChannels = (name: string): InTests => failing('packages/recipes/test/topic/channels', name)
+const ofKeys = (name: string): InTests => failing('packages/recipes/test/table/map-keys', name)
 const workload = (name: string): InTests =>
-  failing('test/simulated/recipes/seeds.long.test.ts', `${name} keeps its invariant`)
+  failing('test/simulated/recipes/seeds', `${name} keeps its invariant`)
 
 function mutant(
   id: string,

@@ -18,7 +18,7 @@ export const checkerMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${simulator}/test/invariants/client.test.ts`,
+      `${simulator}/test/invariants/client`,
       'finds a write whose zxid is before what was committed',
     ),
   },
@@ -34,10 +34,7 @@ export const checkerMutants: readonly Mutant[] = [
         to: 'return checkSessions(places)',
       },
     ],
-    found: failing(
-      `${simulator}/test/histories/replay.test.ts`,
-      'C2: finds a write that comes before',
-    ),
+    found: failing(`${simulator}/test/histories/replay`, 'C2: finds a write that comes before'),
   },
   {
     id: 'CM2',
@@ -51,7 +48,7 @@ export const checkerMutants: readonly Mutant[] = [
         to: "if (outcome !== 'ok') return isRead",
       },
     ],
-    found: failing(`${sim}/test/histories/black-box.test.ts`, 'can have had its effect'),
+    found: failing(`${sim}/test/histories/black-box`, 'can have had its effect'),
   },
   {
     id: 'CM3',
@@ -65,7 +62,7 @@ export const checkerMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${sim}/test/histories/black-box.test.ts`, 'that one reader saw only half of'),
+    found: failing(`${sim}/test/histories/black-box`, 'that one reader saw only half of'),
   },
   {
     id: 'CM4',
@@ -80,7 +77,7 @@ export const checkerMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${simulator}/test/invariants/watch.test.ts`,
+      `${simulator}/test/invariants/watch`,
       'finds an event after an answer or a read',
     ),
   },
@@ -97,7 +94,7 @@ export const checkerMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${simulator}/test/histories/replay.test.ts`,
+      `${simulator}/test/histories/replay`,
       'a change after the answer that includes it',
     ),
   },
@@ -115,7 +112,7 @@ export const checkerMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'test/repository/imports.test.ts',
+      'test/repository/imports',
       'the models of the simulator and of the differential import only types',
     ),
   },
@@ -132,7 +129,7 @@ export const checkerMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${sim}/test/histories/black-box.test.ts`,
+      `${sim}/test/histories/black-box`,
       'a search that reaches its limit is not a pass',
     ),
   },

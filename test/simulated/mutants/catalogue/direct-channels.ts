@@ -9,7 +9,7 @@ function mutant(
 ): Mutant {
   const edits = [{ file: `packages/net/src/relay/${file}`, from, to }]
   const test = `${finding} is no finding of the seeds of direct channels`
-  const found = failing('test/simulated/channels/seeds.long.test.ts', test)
+  const found = failing('test/simulated/channels/seeds', test)
   return { id, bug, origin: '', expects: [], edits, found }
 }
 

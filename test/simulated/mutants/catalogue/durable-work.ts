@@ -1,9 +1,9 @@
 /** Mutants of `durable` above the core: the wait of a session, `app.durable`, `once` and jobs. */
 import { failing, type Mutant } from '../mutant.ts'
 
-const calls = 'packages/conclave/test/durable/durable.long.test.ts'
-const jobs = 'packages/conclave/test/durable/durable-jobs.long.test.ts'
-const pings = 'packages/conclave/test/durable/save-pings.test.ts'
+const calls = 'packages/conclave/test/durable/durable'
+const jobs = 'packages/conclave/test/durable/durable-jobs'
+const pings = 'packages/conclave/test/durable/save-pings'
 
 export const durableWorkMutants: readonly Mutant[] = [
   {

@@ -2,17 +2,14 @@
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const simulated = failing(
-  'test/simulated/recipes/seeds.long.test.ts',
-  'endings keeps its invariant',
-)
+const simulated = failing('test/simulated/recipes/seeds', 'endings keeps its invariant')
 
 function row(name: string): InTests {
-  return failing('test/simulated/recipes/contract.long.test.ts', name)
+  return failing('test/simulated/recipes/contract', name)
 }
 
 function unit(file: string, name: string): InTests {
-  return failing(`packages/recipes/test/${file}.test.ts`, name)
+  return failing(`packages/recipes/test/${file}`, name)
 }
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
@@ -75,7 +72,7 @@ export const endingMutants: readonly Mutant[] = [
       from: 'one.isRunning && this.#sessions.has(one.session)',
       to: 'one.isRunning && !one.session.alive.aborted',
     },
-    failing('test/simulated/recipes/seeds.long.test.ts', 'invoices keeps its invariant'),
+    failing('test/simulated/recipes/seeds', 'invoices keeps its invariant'),
   ),
   mutant(
     'X2261',

@@ -263,6 +263,6 @@ export const failoverMutants = rows.map(
     origin: '',
     expects: [invariant],
     edits: [{ file: `packages/${file}.ts`, from, to }],
-    found: failing('test/simulated/formation/life/failover.long.test.ts', test),
+    found: failing('test/simulated/formation/life/failover', test),
   }),
 )

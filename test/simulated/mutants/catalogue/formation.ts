@@ -2,12 +2,12 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
-const scenarios = 'test/simulated/formation/scenarios.long.test.ts'
-const numbers = 'test/simulated/formation/numbers.test.ts'
-const votes = 'test/simulated/formation/votes.long.test.ts'
-const introductions = 'test/simulated/formation/introductions.long.test.ts'
-const recover = 'packages/conclave/test/discovery/recover.long.test.ts'
-const policy = 'packages/core/test/formation/policy.test.ts'
+const scenarios = 'test/simulated/formation/scenarios'
+const numbers = 'test/simulated/formation/numbers'
+const votes = 'test/simulated/formation/votes'
+const introductions = 'test/simulated/formation/introductions'
+const recover = 'packages/conclave/test/discovery/recover'
+const policy = 'packages/core/test/formation/policy'
 
 export const formationMutants: readonly Mutant[] = [
   {
@@ -331,7 +331,7 @@ export const formationMutants: readonly Mutant[] = [
         to: 'last.askedMs < 0',
       },
     ],
-    found: failing('packages/core/test/formation/neighbours.test.ts', 'a probe from before'),
+    found: failing('packages/core/test/formation/neighbours', 'a probe from before'),
   },
   {
     id: 'X420',

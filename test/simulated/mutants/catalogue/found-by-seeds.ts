@@ -6,7 +6,7 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const zabTests = 'packages/core/test/zab'
-const votes = 'test/simulated/formation/votes.long.test.ts'
+const votes = 'test/simulated/formation/votes'
 
 /** A mutant of the watch that emulates a persistent one with one-shot watches. */
 function ofOneShotWatch(id: string, bug: string, from: string, to: string, test: string): Mutant {
@@ -16,7 +16,7 @@ function ofOneShotWatch(id: string, bug: string, from: string, to: string, test:
     origin: '',
     expects: ['W4'],
     edits: [{ file: 'packages/conclave/src/session/remote/one-shot-subtree.ts', from, to }],
-    found: failing('packages/conclave/test/remote/one-shot-races.test.ts', test),
+    found: failing('packages/conclave/test/remote/one-shot-races', test),
   }
 }
 
@@ -33,7 +33,7 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
         to: 'if (false) {',
       },
     ],
-    found: failing(`${zabTests}/amnesia.test.ts`, 'the peer is still without memory'),
+    found: failing(`${zabTests}/amnesia`, 'the peer is still without memory'),
   },
   {
     id: 'X1801',
@@ -49,7 +49,7 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
       { file: `${core}/zab/zab.ts`, from: 'this.#state.applyCommitted()', to: '' },
     ],
     mask: 'the end of each step applies committed pages too',
-    found: failing(`${zabTests}/checkpoints.test.ts`, 'not at the next commit'),
+    found: failing(`${zabTests}/checkpoints`, 'not at the next commit'),
   },
   {
     id: 'X1802',
@@ -57,7 +57,7 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
     origin: '',
     expects: ['Z8'],
     edits: [{ file: `${core}/zab/leading.ts`, from: 'if (!state.isApplied) return', to: '' }],
-    found: failing(`${zabTests}/leading.test.ts`, 'after applying its history'),
+    found: failing(`${zabTests}/leading`, 'after applying its history'),
   },
   {
     id: 'X1803',
@@ -71,7 +71,7 @@ export const mutantsFoundBySeeds: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${zabTests}/election.test.ts`, 'does not repeat a vote for itself'),
+    found: failing(`${zabTests}/election`, 'does not repeat a vote for itself'),
   },
   {
     id: 'X1804',

@@ -1,12 +1,8 @@
 /** Mutants of free locks, and of the flush of writes. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
-const workload = failing(
-  'test/simulated/recipes/seeds.long.test.ts',
-  'free-locks keeps its invariant',
-)
-const inTest = (name: string): InTests =>
-  failing('packages/recipes/test/lock/free-locks.test.ts', name)
+const workload = failing('test/simulated/recipes/seeds', 'free-locks keeps its invariant')
+const inTest = (name: string): InTests => failing('packages/recipes/test/lock/free-locks', name)
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
@@ -35,6 +31,6 @@ export const freeLockMutants: readonly Mutant[] = [
     'X448',
     'close() does not wait for the writes before it',
     ['support/writes/write-queue.ts', 'await whenAborted(this.#sessions.closing)\n', 'return\n'],
-    failing('test/simulated/recipes/writing-calls.test.ts', 'that nobody awaits is'),
+    failing('test/simulated/recipes/writing-calls', 'that nobody awaits is'),
   ),
 ]

@@ -2,7 +2,7 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const formation = 'packages/core/src/formation'
-const restarts = 'test/simulated/formation/recovery/restarts.long.test.ts'
+const restarts = 'test/simulated/formation/recovery/restarts'
 
 export const healingMutants: readonly Mutant[] = [
   {

@@ -4,10 +4,10 @@ import { failing, type Mutant } from '../mutant.ts'
 const formation = 'packages/core/src/formation'
 const deadline = 'packages/core/src/zab/silence-deadline.ts'
 const topic = 'packages/recipes/src/topic'
-const interruptions = 'test/simulated/formation/recovery/interruptions.long.test.ts'
-const restarts = 'test/simulated/formation/recovery/restarts.long.test.ts'
-const starvation = 'test/simulated/formation/starvation.long.test.ts'
-const lostWrites = 'packages/conclave/test/backup/lost-writes.long.test.ts'
+const interruptions = 'test/simulated/formation/recovery/interruptions'
+const restarts = 'test/simulated/formation/recovery/restarts'
+const starvation = 'test/simulated/formation/starvation'
+const lostWrites = 'packages/conclave/test/backup/lost-writes'
 
 export const interruptionMutants: readonly Mutant[] = [
   {

@@ -2,11 +2,8 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const runs = 'packages/recipes/test/jobs/job-runs.test.ts'
-const simulated = failing(
-  'test/simulated/recipes/seeds.long.test.ts',
-  'job-runs keeps its invariant',
-)
+const runs = 'packages/recipes/test/jobs/job-runs'
+const simulated = failing('test/simulated/recipes/seeds', 'job-runs keeps its invariant')
 
 export const jobMutants: readonly Mutant[] = [
   {

@@ -89,7 +89,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/zab/reconfiguration.test.ts',
+      'packages/core/test/zab/reconfiguration',
       'Z18: once it is committed, a restart does not need removed members',
     ),
   },
@@ -105,10 +105,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'return state.isVoter && (state.remembers || state.mayFound)',
       },
     ],
-    found: failing(
-      'packages/core/test/zab/reconfiguration.test.ts',
-      'Z18: is recovered by a restart',
-    ),
+    found: failing('packages/core/test/zab/reconfiguration', 'Z18: is recovered by a restart'),
   },
   {
     id: 'X47',
@@ -123,7 +120,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/leader/reconfiguration.test.ts',
+      'packages/core/test/leader/reconfiguration',
       'is refused if no quorum of the new voters is synced',
     ),
   },
@@ -140,7 +137,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/zab/reconfiguration.test.ts',
+      'packages/core/test/zab/reconfiguration',
       'Z18: the new members do not wait for the vote of a removed member',
     ),
   },
@@ -158,7 +155,7 @@ export const memberMutants: readonly Mutant[] = [
       { file: `${core}/zab/election.ts`, from: ' && !this.#wouldRefuse(vote)', to: '' },
     ],
     mask: 'a peer does not vote for a candidate with an older history than its own',
-    found: failing('packages/core/test/zab/election.test.ts', 'does not follow a candidate with'),
+    found: failing('packages/core/test/zab/election', 'does not follow a candidate with'),
   },
   {
     id: 'X132',
@@ -212,7 +209,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/conclave/test/weighted-ensemble.long.test.ts',
+      'packages/conclave/test/weighted-ensemble',
       'Z18: a reconfiguration is refused if its quorum would need an absent peer',
     ),
   },
@@ -270,7 +267,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/zab/reconfiguration.test.ts',
+      'packages/core/test/zab/reconfiguration',
       'leads when it learns of the commit without any link',
     ),
   },
@@ -287,7 +284,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/zab/reconfiguration.test.ts',
+      'packages/core/test/zab/reconfiguration',
       'leads when the vote of its former leader has overtaken the COMMIT',
     ),
   },

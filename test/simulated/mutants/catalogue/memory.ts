@@ -3,9 +3,9 @@ import { failing, swarm, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const pool = `${core}/tree/data-pool.ts`
-const poolTests = 'packages/core/test/tree/data-pool.test.ts'
-const reuseTests = 'packages/core/test/tree/reused-memory.test.ts'
-const replacedTests = 'packages/conclave/test/driver/replaced-tree.long.test.ts'
+const poolTests = 'packages/core/test/tree/data-pool'
+const reuseTests = 'packages/core/test/tree/reused-memory'
+const replacedTests = 'packages/conclave/test/driver/replaced-tree'
 const replacedTree = 'packages/conclave/src/peer/driver/replaced-tree.ts'
 
 /** The id, the bug, the edit, and what finds it. */

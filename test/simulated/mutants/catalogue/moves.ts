@@ -3,8 +3,8 @@ import { failing, scenario, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const endpoint = 'packages/zookeeper/src/endpoint/endpoint.ts'
-const moves = 'packages/core/test/host/session-moves.test.ts'
-const port = 'packages/conclave/test/zookeeper/zookeeper-port.long.test.ts'
+const moves = 'packages/core/test/host/session-moves'
+const port = 'packages/conclave/test/zookeeper/zookeeper-port'
 
 /** Mutants of the original list. */
 export const returnMutants: readonly Mutant[] = [
@@ -205,7 +205,7 @@ export const moveMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/state/snapshot-skips.test.ts',
+      'packages/core/test/state/snapshot-skips',
       'S7: a requested move that was skipped',
     ),
   },
@@ -216,7 +216,7 @@ export const moveMutants: readonly Mutant[] = [
     expects: ['S5'],
     edits: [{ file: endpoint, from: '    session.heard()\n', to: '' }],
     found: failing(
-      'packages/conclave/test/zookeeper/zookeeper-moves.long.test.ts',
+      'packages/conclave/test/zookeeper/zookeeper-moves',
       'S5: the session of a client that left during the handshake',
     ),
   },

@@ -6,7 +6,7 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
 const differential = failing(
-  'test/simulated/differential/differential.long.test.ts',
+  'test/simulated/differential/differential',
   'random programs have the same results in the core and in the model',
 )
 

@@ -121,10 +121,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'return this.#byPeer.get(peer)?.lastNumber ?? 0',
       },
     ],
-    found: failing(
-      'packages/core/test/leader/session-expiry.test.ts',
-      'S8: a list is acknowledged only',
-    ),
+    found: failing('packages/core/test/leader/session-expiry', 'S8: a list is acknowledged only'),
   },
   {
     id: 'X09',
@@ -139,7 +136,7 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/host/local-deadlines.test.ts',
+      'packages/core/test/host/local-deadlines',
       'S8: a session stays suspended while',
     ),
   },
@@ -170,7 +167,7 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/leader/request-processor.test.ts',
+      'packages/core/test/leader/request-processor',
       'R2: a repeated request is ignored',
     ),
   },
@@ -211,7 +208,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '    this.#upstream = { leader, epoch }\n    this.#sendRequests(this.#hosting.sessions.forward())\n    this.#sendAgain()\n',
       },
     ],
-    found: failing('test/simulated/differential/resending.long.test.ts', 'R2, R4, C1, C5'),
+    found: failing('test/simulated/differential/resending', 'R2, R4, C1, C5'),
   },
   {
     id: 'X14',
@@ -268,7 +265,7 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/peer/request-router.test.ts',
+      'packages/core/test/peer/request-router',
       'a repeated request creates no second session',
     ),
   },
@@ -284,10 +281,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(
-      'packages/core/test/state/snapshot-skips.test.ts',
-      'S6, C1: if the session is gone',
-    ),
+    found: failing('packages/core/test/state/snapshot-skips', 'S6, C1: if the session is gone'),
   },
   {
     id: 'X19',
@@ -301,7 +295,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing('packages/core/test/state/snapshot-skips.test.ts', 'W7: a watch receives a gap'),
+    found: failing('packages/core/test/state/snapshot-skips', 'W7: a watch receives a gap'),
   },
   {
     id: 'X20',
@@ -344,7 +338,7 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/host/quorum-reads.test.ts',
+      'packages/core/test/host/quorum-reads',
       'C7: the leader answers with its last committed',
     ),
   },
@@ -360,7 +354,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (false) {',
       },
     ],
-    found: failing('packages/core/test/zab/heartbeat.test.ts', 'steps down if its disk has not'),
+    found: failing('packages/core/test/zab/heartbeat', 'steps down if its disk has not'),
   },
   {
     id: 'X24',
@@ -375,7 +369,7 @@ export const ownMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/leader/request-processor.test.ts',
+      'packages/core/test/leader/request-processor',
       'S7: a request from a peer that is not the current host',
     ),
   },

@@ -235,7 +235,7 @@ export const pairMutants = rows.map(([invariant, bug, test, edits, error], index
   expects: [invariant],
   edits: edits.map(([file, from, to]) => ({ file: `packages/${file}.ts`, from, to })),
   found: {
-    ...failing('test/simulated/formation/registry/pair.long.test.ts', test),
+    ...failing('test/simulated/formation/registry/pair', test),
     ...(error !== undefined && { error }),
   },
 }))

@@ -14,10 +14,9 @@ function mutant(
 const zab = 'core/src/zab'
 const current = 'core/src/peer/current-reads.ts'
 const cutOff = scenario('read-leases', 15)
-const inZab = (test: string): Mutant['found'] =>
-  failing('packages/core/test/zab/read-leases.test.ts', test)
+const inZab = (test: string): Mutant['found'] => failing('packages/core/test/zab/read-leases', test)
 const inPeers = (test: string): Mutant['found'] =>
-  failing('packages/conclave/test/read-leases.test.ts', test)
+  failing('packages/conclave/test/read-leases', test)
 
 export const readLeaseMutants: readonly Mutant[] = [
   mutant(
@@ -166,7 +165,7 @@ export const readLeaseMutants: readonly Mutant[] = [
     'X2219',
     'the head is closed while a lease lasts',
     ['core/src/formation/archive/ownership/tenure.ts', ' || !state.notedLeases.isEmpty', ''],
-    failing('test/simulated/formation/registry/read-leases.long.test.ts', 'closes the head'),
+    failing('test/simulated/formation/registry/read-leases', 'closes the head'),
   ),
   mutant(
     'X2220',

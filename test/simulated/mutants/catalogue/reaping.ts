@@ -18,7 +18,7 @@ export const reapingMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/leader/reaper.test.ts',
+      'packages/core/test/leader/reaper',
       'D6: a znode that a waiting request changes',
     ),
   },
@@ -63,7 +63,7 @@ export const reapingMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/tree/reapables.test.ts',
+      'packages/core/test/tree/reapables',
       'D6: the index equals a search of the whole tree',
     ),
   },
@@ -79,9 +79,6 @@ export const reapingMutants: readonly Mutant[] = [
         to: 'const kind = 0 * next',
       },
     ],
-    found: failing(
-      'packages/core/test/leader/reaper.test.ts',
-      'D6: containers and TTL znodes take turns',
-    ),
+    found: failing('packages/core/test/leader/reaper', 'D6: containers and TTL znodes take turns'),
   },
 ]

@@ -17,10 +17,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'invocation, () => [fn(held)] as T)',
       },
     ],
-    found: failing(
-      `${tests}/lock/lock.test.ts`,
-      'run keeps the lock until the function has settled',
-    ),
+    found: failing(`${tests}/lock/lock`, 'run keeps the lock until the function has settled'),
   },
   {
     id: 'X124',
@@ -34,10 +31,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'return BigInt(stat.version)',
       },
     ],
-    found: failing(
-      `${tests}/lock/lock.test.ts`,
-      'has one owner at a time, in the order of the calls',
-    ),
+    found: failing(`${tests}/lock/lock`, 'has one owner at a time, in the order of the calls'),
   },
   {
     id: 'X125',
@@ -52,7 +46,7 @@ export const recipeMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${tests}/election.test.ts`,
+      `${tests}/election`,
       'a leader enters the queue again if its znode was replaced during a suspension',
     ),
   },
@@ -68,7 +62,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'last === undefined',
       },
     ],
-    found: failing(`${tests}/lock/semaphore.test.ts`, 'has at most `size` owners'),
+    found: failing(`${tests}/lock/semaphore`, 'has at most `size` owners'),
   },
   {
     id: 'X127',
@@ -82,7 +76,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: "{ ...stored, state: 'idle' }",
       },
     ],
-    found: failing(`${tests}/jobs/once.test.ts`, 'the function runs in one member'),
+    found: failing(`${tests}/jobs/once`, 'the function runs in one member'),
   },
   {
     id: 'X128',
@@ -101,10 +95,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(
-      `${tests}/partitions/partitions.test.ts`,
-      'moves only after its function has ended',
-    ),
+    found: failing(`${tests}/partitions/partitions`, 'moves only after its function has ended'),
     mask: 'the write that takes a partition fails while its owner is a member',
   },
   {
@@ -126,7 +117,7 @@ export const recipeMutants: readonly Mutant[] = [
     ],
     mask: 'the same transaction checks the version of the details',
     found: failing(
-      `${tests}/jobs/schedule.test.ts`,
+      `${tests}/jobs/schedule`,
       'each scheduled time runs in one member, even if all begin at the same moment',
     ),
   },
@@ -143,7 +134,7 @@ export const recipeMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${tests}/election.test.ts`,
+      `${tests}/election`,
       'the release of a leadership does not end the one that has replaced it',
     ),
   },
@@ -160,7 +151,7 @@ export const recipeMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/storage/test/directory/directory.long.test.ts',
+      'packages/storage/test/directory/directory',
       'followsCrash is true only if the earlier process has certainly ended',
     ),
   },
@@ -176,10 +167,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: '    this.#extend(this.#sentMs + (2 / 3) * this.#timeoutMs)\n    if (leaseMs === undefined) this.#noteContact',
       },
     ],
-    found: failing(
-      'test/simulated/recipes/wire-sessions.test.ts',
-      'S8: an owner whose server is cut off',
-    ),
+    found: failing('test/simulated/recipes/wire-sessions', 'S8: an owner whose server is cut off'),
   },
   {
     id: 'X135',
@@ -193,7 +181,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'return names',
       },
     ],
-    found: failing(`${tests}/lock/lock.test.ts`, 'counter stops at its maximum'),
+    found: failing(`${tests}/lock/lock`, 'counter stops at its maximum'),
   },
   {
     id: 'X205',
@@ -207,10 +195,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: '        return { path, stat, isFirst: true }',
       },
     ],
-    found: failing(
-      `${tests}/lock/lock.test.ts`,
-      'has one owner at a time, in the order of the calls',
-    ),
+    found: failing(`${tests}/lock/lock`, 'has one owner at a time, in the order of the calls'),
   },
   {
     id: 'X206',
@@ -224,7 +209,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'if (queue.layout',
       },
     ],
-    found: failing(`${tests}/app/costs.test.ts`, 'a lock at a znode of the application keeps it'),
+    found: failing(`${tests}/app/costs`, 'a lock at a znode of the application keeps it'),
   },
   {
     id: 'X207',
@@ -238,9 +223,6 @@ export const recipeMutants: readonly Mutant[] = [
         to: '    const isOpener = !local.hasZnode && !local.isOpening',
       },
     ],
-    found: failing(
-      `${tests}/app/costs.test.ts`,
-      'callers of one process get a lock in their order',
-    ),
+    found: failing(`${tests}/app/costs`, 'callers of one process get a lock in their order'),
   },
 ]

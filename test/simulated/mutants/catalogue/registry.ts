@@ -292,7 +292,7 @@ export function mutantsOf(all: readonly Row[], firstId: number): readonly Mutant
     origin: '',
     expects: [invariant],
     edits: [{ file: `packages/${file}.ts`, from, to }],
-    found: failing(`test/simulated/formation/registry/${suite}.long.test.ts`, test),
+    found: failing(`test/simulated/formation/registry/${suite}`, test),
   }))
 }
 

@@ -188,7 +188,7 @@ const earlyTail: Mutant = {
       to: 'false',
     },
   ],
-  found: failing('packages/core/test/formation/head-access.test.ts', 'a longer run can overtake'),
+  found: failing('packages/core/test/formation/head-access', 'a longer run can overtake'),
 }
 
 const unfencedAppends = [
@@ -200,7 +200,7 @@ const unfencedAppends = [
   origin: '',
   expects: ['B12'],
   edits: [{ file: 'packages/storage/src/archive/archive.ts', from, to }],
-  found: failing('packages/storage/test/archive/archive.test.ts', 'not confirmed after a claim'),
+  found: failing('packages/storage/test/archive/archive', 'not confirmed after a claim'),
 }))
 
 export const saveMutants = [...mutantsOf(rows, 1600), earlyTail, ...unfencedAppends]

@@ -2,9 +2,9 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
-const disks = 'test/simulated/formation/disks.long.test.ts'
-const newest = 'test/simulated/formation/recovery/newest-data.long.test.ts'
-const votes = 'test/simulated/formation/votes.long.test.ts'
+const disks = 'test/simulated/formation/disks'
+const newest = 'test/simulated/formation/recovery/newest-data'
+const votes = 'test/simulated/formation/votes'
 
 export const setbackMutants: readonly Mutant[] = [
   {

@@ -6,7 +6,7 @@ const tests = 'packages/recipes/test'
 
 /** The first seeds of a workload in test/simulated/recipes/workloads. */
 function workload(name: string): InTests {
-  return failing('test/simulated/recipes/seeds.long.test.ts', `${name} keeps its invariant`)
+  return failing('test/simulated/recipes/seeds', `${name} keeps its invariant`)
 }
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
@@ -41,7 +41,7 @@ export const sharedDataMutants: readonly Mutant[] = [
     'X188',
     'a sweep deletes an upload that its writer can still make the value',
     { file: 'value/large/sweep.ts', from: 'created.czxid > stat.mzxid', to: 'false' },
-    failing(`${tests}/value/large-value.test.ts`, 'is swept by a reader after its writer has died'),
+    failing(`${tests}/value/large-value`, 'is swept by a reader after its writer has died'),
   ),
   mutant(
     'X189',
@@ -51,7 +51,7 @@ export const sharedDataMutants: readonly Mutant[] = [
       from: 'maxOutputLength: Math.max(1, maxBytes), ',
       to: '',
     },
-    failing(`${tests}/value/large-value.test.ts`, 'is not expanded beyond its manifest'),
+    failing(`${tests}/value/large-value`, 'is not expanded beyond its manifest'),
   ),
   mutant(
     'X190',
@@ -139,7 +139,7 @@ export const sharedDataMutants: readonly Mutant[] = [
       from: '    this.isOver = true\n    await this.#left',
       to: '    await this.#left',
     },
-    failing(`${tests}/lock/app-locks.test.ts`, 'is kept for an inner function that outlasts'),
+    failing(`${tests}/lock/app-locks`, 'is kept for an inner function that outlasts'),
   ),
   mutant(
     'X200',

@@ -76,7 +76,7 @@ export const shortcutMutants: readonly Mutant[] = [
     'X2102a',
     'a request from an earlier epoch is answered without a round',
     anyEpoch,
-    failing('packages/core/test/zab/leading.test.ts', 'C7: is answered only for the leader'),
+    failing('packages/core/test/zab/leading', 'C7: is answered only for the leader'),
   ),
   {
     id: 'X2102b',
@@ -95,7 +95,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'isConfirmed && !this.#holdsReads',
       to: 'isConfirmed',
     },
-    failing('packages/core/test/host/quorum-reads.test.ts', 'U1: a paused leader holds back'),
+    failing('packages/core/test/host/quorum-reads', 'U1: a paused leader holds back'),
   ),
   mutant(
     'X354',
@@ -105,7 +105,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: ' || this.#following.isAwaited === false',
       to: '',
     },
-    failing('packages/recipes/test/lock/next-owner.test.ts', 'taken in a backlog of changes'),
+    failing('packages/recipes/test/lock/next-owner', 'taken in a backlog of changes'),
   ),
   mutant(
     'X355',
@@ -116,7 +116,7 @@ export const shortcutMutants: readonly Mutant[] = [
       to: 'this.#following?.isAwaited',
     },
     failing(
-      'packages/recipes/test/lock/next-owner.test.ts',
+      'packages/recipes/test/lock/next-owner',
       'begins only when the values of its new session',
     ),
   ),
@@ -128,10 +128,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: '        this.sessions.forgetReads(session)\n',
       to: '',
     },
-    failing(
-      'packages/core/test/host/reads-before.test.ts',
-      'a connection that has ended sets no watch',
-    ),
+    failing('packages/core/test/host/reads-before', 'a connection that has ended sets no watch'),
   ),
   mutant(
     'X360',
@@ -142,7 +139,7 @@ export const shortcutMutants: readonly Mutant[] = [
       to: 'if ((this.size === 0 || opcode === 106) && !isPeerRequest(what)) {',
     },
     failing(
-      'packages/conclave/test/zookeeper/zookeeper-order.long.test.ts',
+      'packages/conclave/test/zookeeper/zookeeper-order',
       'a watch between writes sees exactly',
     ),
   ),
@@ -154,6 +151,6 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'Math.max(this.#syncedUpTo, request.coversUpTo)',
       to: 'this.#receivedCount',
     },
-    failing('test/simulated/recipes/shared-rounds.test.ts', 'the rest of a round'),
+    failing('test/simulated/recipes/shared-rounds', 'the rest of a round'),
   ),
 ]

@@ -3,7 +3,7 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const room = 'packages/core/src/formation/membership/memory-room.ts'
 const policy = 'packages/core/src/formation/membership/policy.ts'
-const scenarios = 'test/simulated/formation/registry/memory.long.test.ts'
+const scenarios = 'test/simulated/formation/registry/memory'
 
 type Row = readonly [bug: string, file: string, from: string, to: string, found: Mutant['found']]
 
@@ -48,7 +48,7 @@ const rows: readonly Row[] = [
     'packages/conclave/src/peer/monitoring/other-peers.ts',
     'voters.filter((id) => id !== undersized)',
     'voters',
-    failing('packages/conclave/test/peer/full-memory.long.test.ts', 'an undersized voter'),
+    failing('packages/conclave/test/peer/full-memory', 'an undersized voter'),
   ],
 ]
 

@@ -31,7 +31,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '    this.#end = { last: page.last, crc: page.crc }\n    for (let index = 0; index < txns.length; index += 1) {\n      this.#applyTxn',
       },
     ],
-    found: failing('packages/core/test/state/replica.test.ts', 'ZOOKEEPER-3127'),
+    found: failing('packages/core/test/state/replica', 'ZOOKEEPER-3127'),
   },
   {
     id: 'M25',
@@ -162,7 +162,7 @@ export const stateMutants: readonly Mutant[] = [
         to: 'this.#wanted = this.next\n    return this.#last',
       },
     ],
-    found: failing('packages/core/test/zab/rounds.test.ts', 'C7: begins after the request'),
+    found: failing('packages/core/test/zab/rounds', 'C7: begins after the request'),
   },
   {
     id: 'M35b',
@@ -177,7 +177,7 @@ export const stateMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/core/test/host/quorum-reads.test.ts',
+      'packages/core/test/host/quorum-reads',
       'C8: a reply of the former leader is ignored',
     ),
   },

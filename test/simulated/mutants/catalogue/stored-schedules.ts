@@ -2,19 +2,16 @@
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const checkpoints = failing(
-  'test/simulated/recipes/seeds.long.test.ts',
-  'checkpoints keeps its invariant',
-)
-const plans = failing('test/simulated/recipes/seeds.long.test.ts', 'plans keeps its invariant')
-const offers = failing('test/simulated/recipes/seeds.long.test.ts', 'offers keeps its invariant')
+const checkpoints = failing('test/simulated/recipes/seeds', 'checkpoints keeps its invariant')
+const plans = failing('test/simulated/recipes/seeds', 'plans keeps its invariant')
+const offers = failing('test/simulated/recipes/seeds', 'offers keeps its invariant')
 
 function sharing(test: string): InTests {
-  return failing('packages/recipes/test/jobs/stored-schedules/sharing.test.ts', test)
+  return failing('packages/recipes/test/jobs/stored-schedules/sharing', test)
 }
 
 function unit(test: string): InTests {
-  return failing('packages/recipes/test/jobs/stored-schedules/schedules.test.ts', test)
+  return failing('packages/recipes/test/jobs/stored-schedules/schedules', test)
 }
 
 export const storedScheduleMutants: readonly Mutant[] = [
@@ -310,9 +307,6 @@ export const storedScheduleMutants: readonly Mutant[] = [
         to: 'txn.delete(path)',
       },
     ],
-    found: failing(
-      'packages/recipes/test/jobs/stored-schedules/as-jobs.test.ts',
-      'and no newer one',
-    ),
+    found: failing('packages/recipes/test/jobs/stored-schedules/as-jobs', 'and no newer one'),
   },
 ]

@@ -1,15 +1,13 @@
 /** Mutants of maps and limiters: a value after its time, two winners, a change that counts twice, more than the limit. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
-const seeds = 'test/simulated/recipes/seeds.long.test.ts'
+const seeds = 'test/simulated/recipes/seeds'
 const inMaps = failing(seeds, 'map keeps its invariant')
 const inEvictingMaps = failing(seeds, 'evicting-map keeps its invariant')
 const inLimiters = failing(seeds, 'limiter keeps its invariant')
-const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map.test.ts', name)
-const limiterTest = (name: string): InTests =>
-  failing('packages/recipes/test/table/limiter.test.ts', name)
-const inAgreement = (name: string): InTests =>
-  failing('test/simulated/limiters/agreement.test.ts', name)
+const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map', name)
+const limiterTest = (name: string): InTests => failing('packages/recipes/test/table/limiter', name)
+const inAgreement = (name: string): InTests => failing('test/simulated/limiters/agreement', name)
 const inBursts = inAgreement('never exceed a limit together')
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {

@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
-const workload = failing('test/simulated/recipes/seeds.long.test.ts', 'topic keeps its invariant')
+const workload = failing('test/simulated/recipes/seeds', 'topic keeps its invariant')
 const tests = 'packages/recipes/test/topic'
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
@@ -75,15 +75,12 @@ export const topicMutants: readonly Mutant[] = [
     'X328',
     'a lost batch is looked for while it can still arrive',
     { file: 'publisher.ts', from: '    await seal(dependencies, this.#path, from)\n', to: '' },
-    failing(
-      `${tests}/topic.test.ts`,
-      'has a message once whose write arrives after it was looked for',
-    ),
+    failing(`${tests}/topic`, 'has a message once whose write arrives after it was looked for'),
   ),
   mutant(
     'X329',
     'a message that has timed out before it was sent is published',
     { file: 'publisher.ts', from: 'taken.filter(({ call }) => !call.isSettled)', to: 'taken' },
-    failing(`${tests}/topic.test.ts`, 'never sends a message that has timed out'),
+    failing(`${tests}/topic`, 'never sends a message that has timed out'),
   ),
 ]

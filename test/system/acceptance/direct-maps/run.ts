@@ -1,6 +1,7 @@
 /**
- * `npm run acceptance -- cache [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
+ * `npm run acceptance -- cache [--short] [--repeat N]`: two replicas on PostgreSQL read and write a direct map, and are killed, frozen
  * and rolled out. Their writes and hits must be linearizable, so no hit has a value that a finished write had replaced. Needs PostgreSQL.
+ * The short form has one rollout, and two faults that `SEED` chooses.
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -11,6 +12,8 @@ import { startPostgres } from '../../../support/postgres/postgres-server.ts'
 import { Ensemble, type Member } from '../../../support/processes/ensemble.ts'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
+import { seed } from '../../../support/seed.ts'
+import { Random } from '../../faults/random.ts'
 import { readRecordings } from '../../faults/recorder.ts'
 import { emptyMap } from '../reads/map-history.ts'
 import { Runner } from '../runner.ts'
@@ -20,7 +23,14 @@ type Replica = Member<Request>
 type Replicas = Ensemble<Request>
 type Say = (line: string) => void
 
-const minHitCount = 100_000
+interface Extent {
+  readonly minHitCount: number
+  /** Without a limit, each fault hits the leader once, and the follower once. */
+  readonly maxFaultCount: number
+  /** Whether the replicas are also rolled out before the faults. */
+  readonly rollsOutFirst: boolean
+}
+
 /** A replica that is often silent waits up to two minutes for its next vote. */
 const pairingMs = 180_000
 /** A new replica makes so many reads of the catalogue's 1,000 keys before the old one stops, however busy the machine is. */
@@ -81,12 +91,12 @@ async function rollOut(replicas: Replicas, say: Say): Promise<void> {
 }
 
 /** Lets the replicas continue until those that run have all the hits that are still missing. */
-async function completeHits(replicas: Replicas, earlierCount: number): Promise<void> {
+async function completeHits(replicas: Replicas, missingCount: number): Promise<void> {
   const isEnough = async (): Promise<boolean> => {
     await sleep(1_000)
-    return earlierCount + (await hitsOf(replicas.up)) >= minHitCount
+    return (await hitsOf(replicas.up)) >= missingCount
   }
-  await until(`there are ${minHitCount} hits`, isEnough, pairingMs)
+  await until(`there are ${missingCount} more hits`, isEnough, pairingMs)
 }
 
 async function hitsOf(some: readonly Replica[]): Promise<number> {
@@ -94,7 +104,7 @@ async function hitsOf(some: readonly Replica[]): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0)
 }
 
-function judge(folder: string, say: Say): void {
+function judge(folder: string, minHitCount: number, say: Say): void {
   const files = readdirSync(folder).filter((name) => name.endsWith('.calls'))
   const { entries } = readRecordings(files.map((name) => join(folder, name)))
   const calls = entries.filter((one) => one.type === 'call')
@@ -111,23 +121,27 @@ function judge(folder: string, say: Say): void {
   say('no hit has a value that a finished write had replaced')
 }
 
-async function suffer(replicas: Replicas, say: Say): Promise<void> {
+async function suffer(replicas: Replicas, extent: Extent, say: Say): Promise<void> {
   for (const replica of replicas.members) await replica.start()
-  await rollOut(replicas, say)
-  for (const [name, fault] of Object.entries(faults)) {
-    for (const [at, role] of ['leader', 'follower'].entries()) {
-      await fault((await settled(replicas))[at]!)
-      say(`the ${role} ${name}`)
-    }
+  if (extent.rollsOutFirst) await rollOut(replicas, say)
+  say(`SEED=${seed}`)
+  const all = Object.entries(faults).flatMap(([name, fault]) =>
+    ['leader', 'follower'].map((role, at) => ({ name, fault, role, at })),
+  )
+  for (const { name, fault, role, at } of new Random(seed)
+    .shuffled(all)
+    .slice(0, extent.maxFaultCount)) {
+    await fault((await settled(replicas))[at]!)
+    say(`the ${role} ${name}`)
   }
   const earlierCount = await hitsOf(await settled(replicas))
   await rollOut(replicas, say)
-  await completeHits(replicas, earlierCount)
+  await completeHits(replicas, extent.minHitCount - earlierCount)
   await Promise.all(replicas.up.map((one) => one.kill()))
-  judge(replicas.directory, say)
+  judge(replicas.directory, extent.minHitCount, say)
 }
 
-async function two(_: unknown, say: Say): Promise<void> {
+async function two(extent: Extent, say: Say): Promise<void> {
   const program = await bundled('test/system/acceptance/direct-maps/replica.ts')
   const database = await startPostgres()
   const replicas = await Ensemble.create<Request>({
@@ -140,13 +154,17 @@ async function two(_: unknown, say: Say): Promise<void> {
     started: (replica) => replica.process.nextNotice(),
   })
   try {
-    await suffer(replicas, say)
+    await suffer(replicas, extent, say)
   } finally {
     await replicas.end()
     await database.close()
   }
 }
 
-const runner = new Runner<unknown>({ two }, {}, {})
+const runner = new Runner<Extent>(
+  { two },
+  { minHitCount: 100_000, maxFaultCount: Infinity, rollsOutFirst: true },
+  { minHitCount: 5_000, maxFaultCount: 2, rollsOutFirst: false },
+)
 await runner.run(['two'])
 runner.finish()

@@ -7,6 +7,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
+import { seed } from '../../../support/seed.ts'
 import { checkEvidence } from '../../faults/oracle.ts'
 import { Random } from '../../faults/random.ts'
 import type { ZnodeRead } from '../../faults/read-all.ts'
@@ -62,15 +63,12 @@ async function judge(fleet: Fleet, say: (line: string) => void): Promise<void> {
 }
 
 export const histories: StepsOf<Extent> = async (fleet, say, { maxFaultCount }) => {
-  const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
   const random = new Random(seed)
   say(`SEED=${seed}`)
-  const plan = Object.entries({ ...kills, ...silences })
-    .flatMap(([name, fault]) =>
-      ['leader', 'follower'].map((role) => ({ name, fault, role, place: random.unit() })),
-    )
-    .sort((a, b) => a.place - b.place)
-    .slice(0, maxFaultCount)
+  const all = Object.entries({ ...kills, ...silences }).flatMap(([name, fault]) =>
+    ['leader', 'follower'].map((role) => ({ name, fault, role })),
+  )
+  const plan = random.shuffled(all).slice(0, maxFaultCount)
 
   fleet.program = await bundled('test/system/acceptance/pair/recording-replica.ts')
   // So one of the two has the lock at most faults.

@@ -1,7 +1,7 @@
 /**
- * `npm run acceptance -- reads [--repeat N] [names]`: replicas read and write a map with default options, with the fleet of
+ * `npm run acceptance -- reads [--short] [--repeat N] [names]`: replicas read and write a map with default options, with the fleet of
  * ../registry, and suffer one fault at a time. Their calls must be linearizable. `SEED` repeats the faults. Needs a build, root,
- * iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`.
+ * iproute2 and `minio`, or PostgreSQL with `CLOUD=postgres`. The short form takes a few of the faults, and no rollout.
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -10,6 +10,7 @@ import { checkBlackBox } from '@conclave/sim'
 import { bundled } from '../../../support/processes/one-file.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
 import { lastRelease } from '../../../support/releases.ts'
+import { seed } from '../../../support/seed.ts'
 import { Random } from '../../faults/random.ts'
 import { readRecordings } from '../../faults/recorder.ts'
 import { faultsOfAll, kills, silences } from '../registry/faults.ts'
@@ -22,6 +23,14 @@ import { emptyMap } from './map-history.ts'
 import type { Request } from './map-replica.ts'
 
 type Say = (line: string) => void
+
+interface Extent {
+  /** The most faults of each duration. */
+  readonly maxFaultCount: number
+  readonly hasRollouts: boolean
+  /** So many calls must succeed on one or two replicas, and ten times as many on three. */
+  readonly minCallCount: number
+}
 
 interface Planned {
   readonly name: keyof typeof faults
@@ -38,16 +47,17 @@ const longMs = [2_500, 6_000] as const
 /** Around the end of the lease on a database. */
 const beyondLeaseMs = [8_000, 14_000] as const
 
-/** Returns each of the faults for the leader and for a follower, in random order. */
+/** Returns each of the faults for each of the roles, in random order. */
 function plan(
   random: Random,
   kinds: Partial<typeof faults>,
   [fromMs, upToMs]: readonly [number, number],
+  roles: readonly Planned['role'][] = ['leader', 'follower'],
 ): Planned[] {
-  return (Object.keys(kinds) as Planned['name'][])
-    .flatMap((name) => (['leader', 'follower'] as const).map((role) => ({ name, role })))
-    .map((one) => ({ ...one, durationMs: random.integer(fromMs, upToMs), place: random.unit() }))
-    .sort((a, b) => a.place - b.place)
+  const all = (Object.keys(kinds) as Planned['name'][]).flatMap((name) =>
+    roles.map((role) => ({ name, role, durationMs: random.integer(fromMs, upToMs) })),
+  )
+  return random.shuffled(all)
 }
 
 async function suffer(fleet: Fleet, { name, role, durationMs }: Planned, say: Say): Promise<void> {
@@ -92,23 +102,28 @@ async function judge(fleet: Fleet, minCallCount: number, say: Say): Promise<void
 }
 
 function seeded(say: Say): Random {
-  const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
   say(`SEED=${seed}`)
   return new Random(seed)
 }
 
 /** Too few replicas for a majority that outlasts a fault. So they are also hit all at once. */
-function few(replicaCount: 1 | 2): StepsOf<unknown> {
-  return async (fleet, say) => {
+function few(replicaCount: 1 | 2): StepsOf<Extent> {
+  return async (fleet, say, { maxFaultCount, minCallCount }) => {
     const random = seeded(say)
     fleet.program = await bundled(replica)
     await fleet.start(replicaCount)
-    const planned = [...plan(random, faults, longMs), ...plan(random, silences, beyondLeaseMs)]
-    for (const fault of planned.filter(({ role }) => replicaCount > 1 || role === 'leader')) {
+    const roles = replicaCount === 1 ? (['leader'] as const) : undefined
+    const plans = [
+      plan(random, faults, longMs, roles),
+      plan(random, silences, beyondLeaseMs, roles),
+    ]
+    for (const fault of plans.flatMap((one) => one.slice(0, maxFaultCount))) {
       await leased(fleet)
       await suffer(fleet, fault, say)
     }
-    for (const [name, fault] of Object.entries(faultsOfAll)) {
+    for (const [name, fault] of random
+      .shuffled(Object.entries(faultsOfAll))
+      .slice(0, maxFaultCount)) {
       await leased(fleet)
       const end = await fault(fleet)
       await sleep(random.integer(...longMs))
@@ -117,14 +132,13 @@ function few(replicaCount: 1 | 2): StepsOf<unknown> {
       await fleet.settled(pairingMs)
       say(`all ${name}`)
     }
-    await judge(fleet, 10_000, say)
+    await judge(fleet, minCallCount, say)
   }
 }
 
-/** They are upgraded from the last release before the faults, and rolled out again afterwards. */
-const three: StepsOf<unknown> = async (fleet, say) => {
-  const random = seeded(say)
-  const current = await bundled(replica)
+/** Starts three replicas of the last release, and replaces them with the fleet's program. Two faults hit them meanwhile. */
+async function upgrade(fleet: Fleet, random: Random, say: Say): Promise<void> {
+  const current = fleet.program
   fleet.program = await releasedReplica(replica)
   await fleet.start(3)
   await fleet.settled()
@@ -138,17 +152,29 @@ const three: StepsOf<unknown> = async (fleet, say) => {
     const fault = duringUpgrade.pop()
     if (fault !== undefined) await suffer(fleet, fault, say)
   }
+}
 
-  for (const fault of [...plan(random, silences, shortMs), ...plan(random, faults, longMs)]) {
+/** They are upgraded from the last release before the faults, and rolled out again afterwards. */
+const three: StepsOf<Extent> = async (fleet, say, { maxFaultCount, hasRollouts, minCallCount }) => {
+  const random = seeded(say)
+  fleet.program = await bundled(replica)
+  await (hasRollouts ? upgrade(fleet, random, say) : fleet.start(3))
+
+  // Only a lease's end keeps this follower from old reads, so the short form always has it.
+  const outlastsLease: Planned = { name: 'is cut off', role: 'follower', durationMs: longMs[0] }
+  const plans = [[outlastsLease], plan(random, silences, shortMs), plan(random, faults, longMs)]
+  for (const fault of plans.flatMap((one) => one.slice(0, maxFaultCount))) {
     await leased(fleet)
     await suffer(fleet, fault, say)
   }
 
   await leased(fleet)
-  await fleet.roll()
-  await leased(fleet)
-  say('all replicas are replaced again')
-  await judge(fleet, 100_000, say)
+  if (hasRollouts) {
+    await fleet.roll()
+    await leased(fleet)
+    say('all replicas are replaced again')
+  }
+  await judge(fleet, 10 * minCallCount, say)
 }
 
 isolate()
@@ -157,6 +183,10 @@ const programs = {
   two: program('ipv4', few(2)),
   three: program('ipv4', three),
 }
-const runner = new Runner<unknown>(programs, {}, {})
+const runner = new Runner<Extent>(
+  programs,
+  { maxFaultCount: Infinity, hasRollouts: true, minCallCount: 10_000 },
+  { maxFaultCount: 1, hasRollouts: false, minCallCount: 200 },
+)
 await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
 runner.finish()

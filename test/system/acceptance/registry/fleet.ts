@@ -1,6 +1,7 @@
 /** The replicas of one service, from the built package, and their MinIO or database. Each replica gets a new machine and an empty directory. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -31,14 +32,17 @@ const script = 'test/system/acceptance/registry/replica.ts'
 /** Bundles a replica's program, and returns its path. That is below node_modules, so that it finds the built package. */
 export function withBuiltPackage(entry: string): string {
   const outfile = join(root, `node_modules/.cache/registry-${basename(entry, '.ts')}.mjs`)
+  // Other suites may be starting the program, so it is replaced in one step.
+  const draft = `${outfile}-${randomUUID()}`
   buildSync({
     entryPoints: [join(root, entry)],
-    outfile,
+    outfile: draft,
     bundle: true,
     format: 'esm',
     platform: 'node',
     packages: 'external',
   })
+  renameSync(draft, outfile)
   return outfile
 }
 
@@ -56,9 +60,7 @@ export class Fleet {
   readonly relay: Relay
   readonly subnet: Subnet
   /** The variables of the next replicas, beside the secret and the credentials. */
-  variables: { readonly ENSEMBLE: string; readonly BACKUP?: string; readonly READ?: string } = {
-    ENSEMBLE: '',
-  }
+  variables: { readonly ENSEMBLE: string; readonly BACKUP?: string } = { ENSEMBLE: '' }
   secret = 'a'.repeat(64)
   program = currentReplica
   /** Whether they also do the work of invoices.ts, and how. */

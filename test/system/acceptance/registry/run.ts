@@ -95,7 +95,6 @@ function isolatedVoters(
     const voters = await fleet.settled()
     const survivor = voters.pop()!
     await fleet.written([survivor])
-    await sleep(100)
     for (const id of voters) subnet[fault](id)
     const cutMs = nowMs()
     const resumedMs = await fleet.written([survivor], cutMs + 5_000)
@@ -218,11 +217,11 @@ const move: Steps = async (fleet, say) => {
   }
 }
 
-/** From the last release and back, under durable work. */
+/** From the last release and back, under work that must happen once. */
 function upgrade(replicaCount: number): Steps {
   return async (fleet, say) => {
     const [current, released] = [fleet.program, await releasedReplica()]
-    fleet.invoices = 'durable'
+    fleet.invoices = 'plain'
     fleet.program = released
     await fleet.start(replicaCount)
     await fleet.settled()

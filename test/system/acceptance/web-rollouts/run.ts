@@ -1,7 +1,8 @@
 /**
- * `npm run acceptance -- rollouts [names]`: replaces three replicas of each web service one by one, under requests that
+ * `npm run acceptance -- rollouts [--short] [names]`: replaces three replicas of each web service one by one, under requests that
  * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
- * ten minutes. `without-options` takes ten more: see without-options.ts.
+ * ten minutes. `without-options` takes ten more: see without-options.ts. The short form replaces only one replica of a
+ * web service, and has two rollouts without options.
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,9 +13,17 @@ import { Project, run } from '../../../package/install/project.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
 import { root } from '../../../support/source-files.ts'
+import { Runner, type ProgramOf } from '../runner.ts'
 import { assertNothingLost, Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
 import { rollOutWithoutOptions } from './without-options.ts'
+
+interface Extent {
+  /** How many of a web service's three replicas are replaced. */
+  readonly replacedCount: number
+  /** The number of rollouts without options. */
+  readonly rolloutCount: number
+}
 
 /** Docker's limit, and the default of `drainMs`. The longest request takes 3 s. */
 const maxStopMs = 10_000
@@ -64,7 +73,7 @@ async function replaceAlone(service: Service, program: string): Promise<string> 
   }
 }
 
-async function rollOut(name: string, service: Service, program: string): Promise<string> {
+async function rollOut(service: Service, program: string, replacedCount: number): Promise<string> {
   const ports = await freePorts(9)
   const ensemble = `${ports
     .splice(0, 3)
@@ -75,13 +84,13 @@ async function rollOut(name: string, service: Service, program: string): Promise
   const start = async (): Promise<void> => {
     const replica = new Replica(program, ports.pop()!, { ENSEMBLE: ensemble }, service.clientOf)
     all.push(replica)
-    await until(`${name} serves`, async () => (await replica.pay(0))?.memberCount === 3)
+    await until('a replica serves', async () => (await replica.pay(0))?.memberCount === 3)
     loads.push(replica.load())
   }
   try {
     await Promise.all([start(), start(), start()])
     const times: number[] = []
-    for (let at = 0; at < 3; at += 1) {
+    for (let at = 0; at < replacedCount; at += 1) {
       const [replica, other] = [all[at]!, all[at + 1]!]
       await sleep(3_000)
       const checkStreams = await service.openStreams?.(replica, other)
@@ -103,25 +112,34 @@ async function rollOut(name: string, service: Service, program: string): Promise
   }
 }
 
-const allNames = [...Object.keys(services), 'without-options']
-const names = process.argv.length > 2 ? process.argv.slice(2) : allNames
-const scratch = mkdtempSync(join(tmpdir(), 'conclave-rollouts-'))
-try {
-  const packed = await run('npm', ['pack', '--pack-destination', scratch], { cwd: root })
-  for (const name of names) {
-    assert.ok(allNames.includes(name), `${name} is none of ${allNames.join(', ')}`)
-    const project = new Project(join(scratch, name))
-    await project.install([join(scratch, packed.trim().split('\n').at(-1) ?? '')])
-    const service = services[name]
-    if (service === undefined) {
-      await rollOutWithoutOptions(project)
-      continue
-    }
-    const program = await service.prepare(project)
-    console.log(`${name}: ${await rollOut(name, service, program)}`)
-    if (service.alsoAlone) console.log(`${name}, alone: ${await replaceAlone(service, program)}`)
-  }
-} finally {
-  rmSync(scratch, { recursive: true, force: true, maxRetries: 5 })
+let packed: Promise<string> | undefined
+
+/** Returns a new project with the package from its tarball. */
+async function newProject(name: string): Promise<Project> {
+  packed ??= run('npm', ['pack', '--pack-destination', scratch], { cwd: root })
+  const project = new Project(join(scratch, name))
+  await project.install([join(scratch, (await packed).trim().split('\n').at(-1) ?? '')])
+  return project
 }
-process.exit(0)
+
+const programs: Record<string, ProgramOf<Extent>> = {}
+for (const [name, service] of Object.entries(services)) {
+  programs[name] = async ({ replacedCount }, say) => {
+    const program = await service.prepare(await newProject(name))
+    say(await rollOut(service, program, replacedCount))
+    if (service.alsoAlone) say(`alone: ${await replaceAlone(service, program)}`)
+  }
+}
+programs['without-options'] = async ({ rolloutCount }, say) =>
+  rollOutWithoutOptions(await newProject('without-options'), rolloutCount, say)
+
+const runner = new Runner<Extent>(
+  programs,
+  { replacedCount: 3, rolloutCount: 30 },
+  { replacedCount: 1, rolloutCount: 2 },
+)
+const scratch = mkdtempSync(join(tmpdir(), 'conclave-rollouts-'))
+process.once('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }))
+await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
+runner.finish()
+process.exit()

@@ -12,7 +12,6 @@ import { httpClient } from './clients.ts'
 import { assertNothingLost, Replica } from './replica.ts'
 import { written } from './services.ts'
 
-const rolloutCount = 30
 /** The time after which Kubernetes kills. */
 const maxStopMs = 30_000
 
@@ -102,7 +101,11 @@ function timesAfter(prefix: string, text: string): string[] {
   return lines.map((line) => line.slice(prefix.length)).sort()
 }
 
-async function rollOut(service: Service, replicaCount: number): Promise<string> {
+async function rollOut(
+  service: Service,
+  replicaCount: number,
+  rolloutCount: number,
+): Promise<string> {
   const running: Replica[] = []
   while (running.length < replicaCount) running.push(await service.start(false))
   for (let rollout = 0; rollout < rolloutCount; rollout += 1) {
@@ -116,7 +119,6 @@ async function rollOut(service: Service, replicaCount: number): Promise<string> 
       if (!startsFirst) running.push(await service.start(isProcessOne))
     }
     assertNothingLost(service.all)
-    console.log(`without options, ${replicaCount} at a time: rollout ${rollout + 1} is done`)
   }
   for (const replica of running) await service.stop(replica)
 
@@ -135,16 +137,18 @@ async function rollOut(service: Service, replicaCount: number): Promise<string> 
 }
 
 /** Runs a service of one replica and one of two, side by side. */
-export async function rollOutWithoutOptions(project: Project): Promise<void> {
+export async function rollOutWithoutOptions(
+  project: Project,
+  rolloutCount: number,
+  say: (line: string) => void,
+): Promise<void> {
   const file = await written(project, ['express', 'express-session', 'pg'], program)
   const postgres = await startPostgres()
   const rollOutOf = async (replicaCount: number): Promise<void> => {
     await postgres.query(`CREATE DATABASE shop${replicaCount}`)
     const service = new Service(file, postgres.address.replace(/postgres$/, `shop${replicaCount}`))
     try {
-      console.log(
-        `without options, ${replicaCount} at a time: ${await rollOut(service, replicaCount)}`,
-      )
+      say(`${replicaCount} at a time: ${await rollOut(service, replicaCount, rolloutCount)}`)
     } catch (error) {
       for (const { log } of service.all.slice(-4)) console.log(log)
       throw error

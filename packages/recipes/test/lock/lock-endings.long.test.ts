@@ -1,4 +1,4 @@
-/** Tries, holders and timeouts of an app's locks. The table of the contract is in test/simulated/recipes/contract.long.test.ts. */
+/** Tries, holders and timeouts of an app's locks. The table of the contract is in test/simulated/recipes/contract.deferred.test.ts. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isWaitTimeout, Lock, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'

@@ -1,4 +1,4 @@
-/** The warnings of a pause that outlasts the peer's store. test/simulated/formation/registry/log.long.test.ts has the others. */
+/** The warnings of a pause that outlasts the peer's store. test/simulated/formation/registry/log.deferred.test.ts has the others. */
 import { recover } from 'conclave/backup'
 import { expect, test, vi } from 'vitest'
 import { atOnce, patience, Replicas, warningsOf } from './replicas.ts'

@@ -1,0 +1,126 @@
+# The checks that every commit gets: all quick tests, and a sample of every other kind.
+
+# No real clock decides the results of these, so they run beside the others, with the CPU time that those leave.
+readonly computing_checks=(simulated static mutants model)
+# These keep both cores busy, so they run one after the other.
+readonly lone_checks=(tests)
+# These mostly wait for sockets, processes and real time, and run side by side. The longest come first.
+readonly waiting_checks=(faults replicas released durability shutdown leases package limits clients browser)
+# The seconds of CPU time that each may use. The log shows an excess, which is no failure: machines differ by 40 %.
+# To make room, move a check into the short form of a long group, and keep a sample of its kind.
+declare -rA check_budgets=(
+  [setup]=100 [static]=130 [model]=30 [mutants]=50 [simulated]=360 [tests]=970 [package]=150 [released]=140 [faults]=460
+  [replicas]=230 [durability]=100 [leases]=100 [shutdown]=100 [limits]=100 [clients]=90 [browser]=90
+)
+
+check_static() {
+  step types $unhurried npm run check:types
+  step lint $unhurried npm run check:lint
+  step format $unhurried npm run check:format
+  step 'API reference' $unhurried npm run docs
+}
+
+# Two settings, and three rules left out.
+check_model() {
+  tools "${compiler[@]}" spin:spin
+  step model $unhurried npm run model -- database pair SAVE_BEFORE_COMMIT LEASE VOTE_BY_SWAP
+}
+
+check_simulated() {
+  step simulation $unhurried npm run sim -- --first 4 --seeds 2 --workers 1
+  tests simulated $unhurried env CONCLAVE_TEST_SAMPLE=true \
+    "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000
+}
+
+# Enough to show that bugs can still be planted and found.
+check_mutants() {
+  step mutants $unhurried npm run mutants -- --fixed --workers 1 --part 1/288
+}
+
+# All quick tests, and the long ones that are not deferred. Then a few once more: with inline peers, and on the newer Node.
+check_tests() {
+  tests quick 1200 npm test --
+  # These wait for real timeouts for most of their time, so two workers would leave the cores idle.
+  # A project ignores the flag --maxWorkers.
+  tests long 1800 env CONCLAVE_TEST_SAMPLE=true VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
+  tests inline 600 "${vitest[@]}" --project inline packages/conclave/test/{ensemble,standalone}.
+  on_newer_node 600 --project quick --project long \
+    packages/storage/test/wal/recovery. packages/net/test/tcp/tcp-suite. packages/conclave/test/share/share.
+}
+
+# The package, installed from its tarball.
+check_package() {
+  step 'install as a user' 900 npm run test:install -- tarball guide
+}
+
+# The examples of the last release with today's package, a sample of the data of all releases, and a pair's rollout from the
+# last release and back, with a kill. Needs root.
+check_released() {
+  tools "$postgres" "${namespaces[@]}"
+  step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
+  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- --short
+  suite 600 CLOUD=postgres pair rollouts-kill-old
+}
+
+# Faults of disks and networks, which need root, and the tests with a real PostgreSQL.
+check_faults() {
+  tools "${for_faults[@]}" "$postgres" "$pgbouncer"
+  step faults 600 "${offline[@]}" CI=true npm run faults -- 'shared: killed all' 'sync-refused leader' 'disk-full follower'
+  step fencing 120 npm run test:fencing
+  tests database 600 "${vitest[@]}" --project postgres
+  step fuzz 240 npm run fuzz -- --frames 3000
+}
+
+# Real replicas: found through a bucket of MinIO, through PostgreSQL or by DNS, and listed. Needs root and micromamba.
+check_replicas() {
+  tools "${for_registry[@]}" "$postgres"
+  from_conda minio-server
+  suite 600 registry --short either-of-two
+  step 'web API' 600 "${source[@]}" test/package/web-api/run.ts
+  suite 300 discovery --short default-rollout
+  suite 300 listed --short leader-kills
+  step demo 240 npm start
+}
+
+# A service on PostgreSQL keeps its data through the loss of all replicas, and through new passwords and addresses. Needs root.
+check_durability() {
+  tools "$postgres" "${namespaces[@]}"
+  suite 600 CLOUD=postgres losses --short kills
+  suite 600 CLOUD=postgres identity pooler
+  suite 600 passwords --minutes 0.2 --period 6
+}
+
+# Reads of a map and of a direct map are linearizable under faults. Needs root.
+check_leases() {
+  tools "$postgres" "${namespaces[@]}"
+  suite 600 CLOUD=postgres reads --short three
+  suite 600 cache --short
+}
+
+# Stop signals, and rollouts of a web service without options. Needs root.
+check_shutdown() {
+  tools util-linux:unshare "$postgres"
+  suite 600 stopping --short interrupt slow
+  suite 600 rollouts --short without-options
+}
+
+# A store of rate limits through a rollout and a lost quorum, and replicas on small disks. Needs root.
+check_limits() {
+  tools runc:runc mount:mount
+  suite 600 stores --short express-rate-limit
+  suite 600 memory --minutes 1 rewriting
+}
+
+# A client of ZooKeeper, and a comparison with its server.
+check_clients() {
+  tools "${java[@]}" "$python"
+  step compat 900 npm run test:compat -- kazoo kazoo-survives --kills 2
+  step 'zookeeper diff' 360 npm run test:zookeeper-diff -- --requests 1000
+}
+
+# The dashboard in Chromium, and the links of the manual's Markdown.
+check_browser() {
+  tools chromium:chromium
+  step links 300 npm run test:manual -- --links
+  step dashboard 480 npm run test:dashboard
+}

@@ -1,0 +1,406 @@
+# The long groups. `short_NAME` is what `.ci/run hour` runs, and `long_NAME` what `.ci/run NAME` runs, with the machine to itself.
+# A group without a long form fits into the hour.
+
+# The short forms share the machine as the checks do. Those on PostgreSQL come first.
+readonly computing_groups=(
+  all-scenarios all-mutants long-formation long-recipes long-simulation long-channels all-models all-crash-states long-differentials
+)
+readonly lone_groups=(all-tests)
+readonly waiting_groups=(
+  postgres losses pair reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
+  all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples binary site
+)
+# The seconds of CPU time that each short form may use.
+declare -rA short_budgets=(
+  [all-scenarios]=1 [all-mutants]=1 [long-formation]=1 [long-recipes]=1 [long-simulation]=1 [long-channels]=1 [all-models]=1
+  [all-crash-states]=1 [long-differentials]=1 [all-tests]=1 [postgres]=1 [losses]=1 [pair]=1 [reads]=1 [identity]=1
+  [stopping]=1 [kubernetes-bucket]=1 [kubernetes]=1 [long-registry]=1 [long-bucket]=1 [long-discovery]=1 [long-acceptance]=1
+  [all-installs]=1 [all-released]=1 [all-faults]=1 [soak]=1 [memory]=1 [hardened]=1 [stores]=1 [hosts]=1 [clouds]=1
+  [all-clients]=1 [examples]=1 [binary]=1 [site]=1
+)
+# A long form takes at most an hour, or has parts that do. It gets the number of its part, and how many there are.
+declare -rA parts=([all-mutants]=4 [long-recipes]=4 [long-formation]=4 [long-acceptance]=3 [long-discovery]=4)
+
+# Tests
+
+short_all-scenarios() {
+  tests 'deferred scenarios' $unhurried \
+    "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000 .deferred.
+}
+
+# The deferred tests. Then some tests of whole peers with inline peers, and some of sockets and files on the newer Node.
+short_all-tests() {
+  tests deferred $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long .deferred.
+  tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
+  on_newer_node 600 --project quick --project long --shard "$(slice 6)" "${on_both_nodes[@]}"
+}
+
+readonly on_both_nodes=(
+  packages/{net,runtime}/ packages/storage/test/{wal,store}/ packages/conclave/test/{standalone,tls-ensemble,caller-stack,share/share}
+)
+
+long_all-tests() {
+  tests all-long $((hour * 2 / 3)) env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
+  tests all-inline $((hour / 4)) "${vitest[@]}" --project inline
+  on_newer_node $((hour / 4)) --project quick --project long "${on_both_nodes[@]}"
+}
+
+# Models, simulations and mutants
+
+short_all-mutants() { step mutants $unhurried npm run mutants -- --fixed --workers 1 --part "$(slice 96)"; }
+long_all-mutants() { step "mutants $1/$2" $hour npm run mutants -- --fixed --part "$1/$2"; }
+
+short_all-models() {
+  tools "${compiler[@]}" spin:spin
+  step models $unhurried npm run model -- --part "$(slice 24)"
+}
+
+long_all-models() {
+  tools "${compiler[@]}" spin:spin
+  step 'every setting and rule' $((hour / 2)) npm run model
+  step 'longer logs' $((hour / 2)) npm run model -- --deep
+}
+
+short_long-simulation() { step simulation $unhurried npm run sim -- --first $seed --seeds 10 --workers 1; }
+
+long_long-simulation() {
+  step simulation $hour npm run sim -- --first $seed --seeds 500
+  step 'equal traces' 600 npm run sim -- --first $seed --seeds 4 --twice
+}
+
+# seeds SCRIPT COUNT PART PARTS: runs one part of COUNT seeds, half of it on each of two cores.
+seeds() {
+  local count=$(($2 / $4))
+  local first=$((($3 - 1) * count + seed)) half=$((count / 2))
+  step "$1 from $first" $hour npm run "$1" -- --first $first --seeds $half &
+  step "$1 from $((first + half))" $hour npm run "$1" -- --first $((first + half)) --seeds $((count - half))
+  wait $!
+}
+
+short_long-recipes() {
+  step recipes $unhurried npm run sim:recipes -- --first $seed --seeds 1 --session "$(pick 1 embedded socket port leaseless-port)"
+}
+long_long-recipes() { seeds sim:recipes 100 "$@"; }
+
+short_long-channels() { step channels $unhurried npm run sim:channels -- --first $seed --seeds 5; }
+long_long-channels() { seeds sim:channels 500 1 1; }
+
+short_long-formation() { step formation $unhurried npm run sim:formation -- --first $seed --seeds 2; }
+
+# Each of the four parts runs two kinds side by side. One process gets all seeds of a kind, so that it can demand the rare cases.
+long_long-formation() {
+  local pairs=('backup registry' 'healing interruptions' 'setbacks operations' 'lags faults') first second
+  local run=(npm run sim:formation -- --first $seed --seeds 500 --kind)
+  read -r first second <<<"${pairs[$1 - 1]}"
+  step "$first" $hour "${run[@]}" "$first" &
+  step "$second" $hour "${run[@]}" "$second"
+  (($1 != 3)) || step life $hour "${run[@]}" life
+  (($1 != 4)) || step database $hour "${run[@]}" database
+  wait $!
+}
+
+short_long-differentials() { step differential $unhurried npm run differential -- --seed $seed --programs 100; }
+
+long_long-differentials() {
+  tools "${java[@]}"
+  step differential $((hour / 2)) npm run differential -- --seed $seed
+  step 'zookeeper diff' $((hour / 2)) npm run test:zookeeper-diff -- --seed $seed
+}
+
+# Faults of disks and networks. They need root.
+
+short_all-crash-states() {
+  tools "${compiler[@]}" strace:strace
+  step 'crash states' $unhurried "${offline[@]}" npm run crash-states -- --short --turn $seed
+}
+
+long_all-crash-states() {
+  tools "${compiler[@]}" strace:strace
+  step 'every crash state' $hour npm run crash-states
+}
+
+short_all-faults() {
+  tools "${for_faults[@]}"
+  step faults 900 "${offline[@]}" CI=true npm run faults -- --seed $seed --part "$(slice 16)"
+}
+
+long_all-faults() {
+  tools "${for_faults[@]}"
+  step 'every fault' $hour env CI=true npm run faults -- --seed $seed
+}
+
+# Random faults, and fuzzing.
+short_soak() {
+  tools "${for_faults[@]}"
+  step soak 900 "${offline[@]}" CI=true npm run faults -- --soak 1s --seed $seed
+  step fuzz 300 npm run fuzz -- --frames 5000 --seed $seed
+}
+
+long_soak() {
+  tools "${for_faults[@]}"
+  step soak $((hour * 2 / 3)) env CI=true npm run faults -- --soak 30m --seed $seed
+  step fuzz 900 npm run fuzz -- --seed $seed
+  step 'slow clients and floods' 900 npm run fuzz -- --scenarios
+}
+
+# Replicas with shared storage, each in a network namespace. They need root and micromamba.
+
+for_fleets() {
+  tools "${for_registry[@]}" "$postgres" "$pgbouncer"
+  from_conda minio-server
+}
+
+# The suites of buckets on PostgreSQL, directly and through PgBouncer. Then failovers, restores and moves.
+short_postgres() {
+  for_fleets
+  suite 900 CLOUD=postgres registry --short $(pick 2 {restart,failover,promotion,dump,drop,limit}-{1,2,3}{,-kill} moves-{1,2,3})
+  suite 900 CLOUD=pgbouncer registry --short $(pick 1 isolated-majority isolated-alone kills-1-of-1 either-of-two upgrade-1)
+}
+
+long_postgres() {
+  for_fleets
+  local cloud
+  for cloud in postgres pgbouncer; do
+    suite 600 CLOUD=$cloud bucket --short
+    suite 900 CLOUD=$cloud registry --short
+  done
+  suite $((hour * 3 / 4)) CLOUD=postgres registry
+}
+
+# The loss of all replicas, also during moves, and while they keep running with a lock.
+short_losses() {
+  for_fleets
+  suite 900 CLOUD=postgres losses \
+    $(pick 2 owners-{1,2}-{nothing,stopped-successor,killed-successor,new-key,rewind,reset,restore,dump,promotion,move})
+}
+
+long_losses() {
+  for_fleets
+  local cloud
+  for cloud in postgres pgbouncer s3; do suite 900 CLOUD=$cloud losses kills; done
+  suite 1440 CLOUD=postgres losses
+}
+
+# Two replicas: histories under faults, and rollouts from the last release and back with kills.
+short_pair() {
+  for_fleets
+  suite 900 CLOUD="$(pick 1 postgres s3)" pair --short histories $(pick 1 rollouts-kill-{new,old-of-3,new-of-3})
+}
+
+long_pair() {
+  for_fleets
+  suite $((hour * 3 / 4)) pair --repeat 3
+  suite $((hour / 4)) CLOUD=postgres pair rollouts-kill-{old,new}{,-of-3}
+}
+
+# Default reads of a map on one, two and three replicas, under faults and in rollouts. Then those of a direct map.
+short_reads() {
+  for_fleets
+  suite 900 CLOUD=postgres reads --short two
+}
+
+long_reads() {
+  for_fleets
+  suite $((hour - 600)) CLOUD=postgres reads --repeat 2
+  suite 600 cache
+}
+
+# The changes after which a service continues, and the processes that must leave it untouched.
+short_identity() {
+  for_fleets
+  suite 900 CLOUD=postgres identity \
+    $(pick 2 user user-after-restart failover declared-failover schema password rotation move copy secret former-url)
+}
+
+long_identity() {
+  for_fleets
+  suite 1200 CLOUD=postgres identity
+  suite 1200 identity
+}
+
+# Replicas that find each other through a bucket of MinIO.
+short_long-registry() {
+  for_fleets
+  suite 900 registry --short $(pick 3 isolated-{alone,voter,majority} older-{voter,survivor,leader,followers} interfaces ipv6 \
+    revoked-key{,-pair,-alone} move kills-{1-of-1,1-of-2,2-of-2,1-of-3,2-of-3,3-of-3} exits-1-of-{1,2} upgrade-{1,2,3} \
+    client-{upgrade,loss} restore{,-after-kill,-while-running} rewind recover-map drill rotate-secret-{1,3} bucket-access)
+}
+
+long_long-registry() {
+  for_fleets
+  tools prometheus:promtool
+  suite $hour registry
+}
+
+# The option `backup` on MinIO and SeaweedFS.
+short_long-bucket() {
+  from_conda minio-server seaweedfs
+  suite 900 S3_SERVER="$(pick 1 minio seaweedfs)" bucket --short stops $(pick 1 kills mistakes rewind contract doctor)
+}
+
+long_long-bucket() {
+  from_conda minio-server seaweedfs
+  suite $((hour * 3 / 4)) bucket
+  suite 600 S3_SERVER=seaweedfs bucket --short
+  step 'pnpm, Next.js and the executable' 900 "${source[@]}" test/package/install/with-bucket.ts
+}
+
+# on_cloud CLOUD PROGRAM…: runs them on an emulator, with no network but loopback.
+on_cloud() {
+  PATH="$PATH:$scratch/clouds/node_modules/.bin" step "$1" 900 env CLOUD="$1" unshare --net sh -c \
+    "ip link set lo up && npm run acceptance -- bucket --short ${*:2}"
+}
+
+for_clouds() {
+  tools iproute2:ip util-linux:unshare
+  step 'get azurite' 600 npm install --no-save --ignore-scripts --prefix "$scratch/clouds" azurite@3.35.0
+  step "Google's failures" 120 unshare --net sh -c "ip link set lo up && ${source[*]} test/system/acceptance/bucket/google-failures.ts"
+}
+
+# Azure Blob Storage and Google Cloud Storage. Google's emulator needs a current Go, and takes minutes to compile.
+short_clouds() {
+  for_clouds
+  on_cloud azure contract $(pick 1 kills rewind stops mistakes doctor)
+}
+
+long_clouds() {
+  for_clouds
+  tools golang-go:go
+  step 'get fake-gcs-server' 1800 env CGO_ENABLED=0 GOBIN="$scratch/clouds/node_modules/.bin" go install github.com/fsouza/fake-gcs-server@v1.56.1
+  local cloud
+  for cloud in google azure; do on_cloud $cloud kills rewind stops mistakes contract doctor; done
+}
+
+# Other deployments
+
+short_long-acceptance() {
+  suite 900 listed --short $(pick 2 ensemble-kills damaged-{log,snapshot} torn-log emptied-directory takeover upgrade rollback \
+    rolling-restarts blocked-owner partitions)
+}
+
+long_long-acceptance() {
+  tools "${java[@]}"
+  suite $hour listed --part "$1/$2"
+}
+
+short_long-discovery() {
+  tools "${for_discovery[@]}"
+  suite 900 discovery --short $(pick 2 lost-voter swapped-addresses upgrade former-release srv replacements two-of-three)
+}
+
+long_long-discovery() {
+  tools "${for_discovery[@]}"
+  suite $hour discovery --part "$1/$2"
+}
+
+# The manifests on a real control plane, whose programs come from conda-forge. Needs root and micromamba.
+kubernetes() {
+  tools "${namespaces[@]}" tini:tini openssl:openssl
+  from_conda kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns minio-server
+  step kubernetes $hour "${source[@]}" test/system/kubernetes/run.ts "$@"
+}
+
+short_kubernetes() { kubernetes $(pick 1 drain all-pods-deleted broken-image two-nodes-deleted bucket-recreate); }
+long_kubernetes() { kubernetes; }
+
+# The same for the manifest whose replicas find each other in a bucket.
+short_kubernetes-bucket() { kubernetes --registry $(pick 1 rollouts-of-{1,2} scaling-1-0-1 forced-deletes-of-2); }
+long_kubernetes-bucket() { kubernetes --registry; }
+
+# Recoveries and backups in real containers with a read-only root. Needs root.
+short_hardened() {
+  tools runc:runc
+  step hardened 900 npm run test:hardened
+}
+
+# Replicas that fill the memory and the disks of real containers. Needs root.
+short_memory() {
+  tools runc:runc mount:mount
+  suite 900 memory --minutes 1 $(pick 1 evicting single)
+}
+
+long_memory() {
+  tools runc:runc mount:mount
+  suite $hour memory
+}
+
+# Applications
+
+short_stopping() {
+  tools util-linux:unshare
+  suite 900 stopping --short moments
+  suite 900 rollouts --short $(pick 1 express fastify nest socket.io apollo terminus http2 sse ws)
+}
+
+long_stopping() {
+  tools util-linux:unshare "$postgres"
+  suite $((hour / 3)) stopping
+  suite $((hour * 2 / 3)) rollouts
+}
+
+short_stores() {
+  step libraries 600 npm run test:libraries
+  suite 900 stores --short $(pick 2 {fastify-rate-limit,nestjs-throttler,express-session,fastify-session} local-{mixed,logout,outage-worker})
+}
+
+long_stores() {
+  tools redis-server:redis-server
+  step libraries 600 npm run test:libraries
+  suite $hour stores
+}
+
+# The examples that no check runs.
+short_examples() {
+  tools "$postgres" chromium:chromium
+  step 'queue service' 400 "${source[@]}" test/package/queue-service/run.ts
+  step chat 300 "${source[@]}" test/package/chat/run.ts
+}
+
+# Clients of ZooKeeper.
+short_all-clients() {
+  tools "${for_clients[@]}"
+  step clients 900 npm run test:compat -- --kills 2 \
+    $(pick 2 kazoo-{recipes,shares} java curator{,-shares} zkcli c cli_mt go examples sasl{,-session} {java,curator,zkcli,c,go,node}-survives)
+}
+
+long_all-clients() {
+  tools "${for_clients[@]}"
+  step 'every client' $((hour / 4)) npm run test:compat
+  step Kafka $((hour / 4)) npm run test:compat -- kafka
+  step 'all tests of kazoo' $((hour * 3 / 4)) npm run test:kazoo
+}
+
+# Releases and packages
+
+short_all-released() {
+  tools "$postgres"
+  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- $(pick 1 0.{1..10}.0)
+}
+
+long_all-released() {
+  tools "$postgres"
+  step 'data of every release' $hour "${offline[@]}" npm run test:stored-data
+  step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
+}
+
+short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 tools keyv git folder fresh-clone); }
+long_all-installs() { step 'every way to install' $hour npm run test:install; }
+
+# Other runtimes, Windows under Wine, and development servers.
+short_hosts() { step hosts 900 npm run test:hosts -- $(pick 1 node-{20,24,26} bun deno permission nodemon nest-11); }
+
+long_hosts() {
+  tools wine:wine wine64:/usr/lib/wine/wine64
+  step hosts $hour npm run test:hosts
+}
+
+short_binary() {
+  step 'build binary' 240 npm run build:binary
+  step binary 180 npm run test:binary
+}
+
+# The manual as a site, in Chromium.
+short_site() {
+  tools chromium:chromium
+  step manual 900 npm run test:manual
+}
