@@ -37,14 +37,14 @@ check_mutants() {
   step mutants $unhurried npm run mutants -- --fixed --workers 1 --part 1/288
 }
 
-# All quick tests, and the long ones that are not deferred. Then a few once more: with inline peers, and on the newer Node.
+# All quick tests, and the long ones that are not deferred. Then a few once more: with inline peers, and on the oldest Node.
 check_tests() {
   tests quick 1200 npm test --
   # These wait for real timeouts for most of their time, so two workers would leave the cores idle.
   # A project ignores the flag --maxWorkers.
   tests long 1800 env CONCLAVE_TEST_SAMPLE=true VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
   tests inline 600 "${vitest[@]}" --project inline packages/conclave/test/{ensemble,standalone}.
-  on_newer_node 600 --project quick --project long \
+  on_oldest_node 600 --project quick --project long \
     packages/storage/test/wal/recovery. packages/net/test/tcp/tcp-suite. packages/conclave/test/share/share.
 }
 

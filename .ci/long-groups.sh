@@ -28,11 +28,11 @@ short_all-scenarios() {
     "${vitest[@]}" --project simulated --testTimeout ${unhurried}000 --hookTimeout ${unhurried}000 .deferred.
 }
 
-# The deferred tests. Then some tests of whole peers with inline peers, and some of sockets and files on the newer Node.
+# The deferred tests. Then some tests of whole peers with inline peers, and some of sockets and files on the oldest Node.
 short_all-tests() {
   tests deferred $hour env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long .deferred.
   tests inline 600 "${vitest[@]}" --project inline --shard "$(slice 6)"
-  on_newer_node 600 --project quick --project long --shard "$(slice 6)" "${on_both_nodes[@]}"
+  on_oldest_node 600 --project quick --project long --shard "$(slice 6)" "${on_both_nodes[@]}"
 }
 
 readonly on_both_nodes=(
@@ -42,7 +42,7 @@ readonly on_both_nodes=(
 long_all-tests() {
   tests all-long $((hour * 2 / 3)) env VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
   tests all-inline $((hour / 4)) "${vitest[@]}" --project inline
-  on_newer_node $((hour / 4)) --project quick --project long "${on_both_nodes[@]}"
+  on_oldest_node $((hour / 4)) --project quick --project long "${on_both_nodes[@]}"
 }
 
 # Models, simulations and mutants

@@ -37,7 +37,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Debian, whose packages .ci/run installs. The faults need root, network namespaces and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 75
     steps:

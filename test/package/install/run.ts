@@ -28,7 +28,7 @@ import { checkWithoutSdk } from './without-sdk.ts'
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
 const begunMs = nowMs()
 /** By their names in the npm registry, which has Node for Linux as packages. */
-const nodeVersions = { oldest: '20.19.0', newest: '26.10.0' }
+const nodeVersions = { oldest: '20.19.0', newest: '26.15.1' }
 
 function say(line: string): void {
   console.log(`${((nowMs() - begunMs) / 1_000).toFixed(1).padStart(5)} s  ${line}`)
