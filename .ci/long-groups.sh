@@ -7,16 +7,16 @@ readonly computing_groups=(
 )
 readonly lone_groups=(all-tests)
 readonly waiting_groups=(
-  postgres losses pair reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
+  postgres outages losses pair reads identity stopping kubernetes-bucket kubernetes long-registry long-bucket long-discovery long-acceptance
   all-installs all-released all-faults soak memory hardened stores hosts clouds all-clients examples binary site
 )
 # The seconds of CPU time that each short form may use.
 declare -rA short_budgets=(
-  [all-scenarios]=1 [all-mutants]=1 [long-formation]=1 [long-recipes]=1 [long-simulation]=1 [long-channels]=1 [all-models]=1
-  [all-crash-states]=1 [long-differentials]=1 [all-tests]=1 [postgres]=1 [losses]=1 [pair]=1 [reads]=1 [identity]=1
-  [stopping]=1 [kubernetes-bucket]=1 [kubernetes]=1 [long-registry]=1 [long-bucket]=1 [long-discovery]=1 [long-acceptance]=1
-  [all-installs]=1 [all-released]=1 [all-faults]=1 [soak]=1 [memory]=1 [hardened]=1 [stores]=1 [hosts]=1 [clouds]=1
-  [all-clients]=1 [examples]=1 [binary]=1 [site]=1
+  [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [all-models]=60
+  [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=70 [pair]=110 [reads]=120
+  [identity]=60 [stopping]=70 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
+  [long-acceptance]=110 [all-installs]=160 [all-released]=170 [all-faults]=90 [soak]=90 [memory]=100 [hardened]=50 [stores]=70
+  [hosts]=50 [clouds]=70 [all-clients]=60 [examples]=140 [binary]=30 [site]=80
 )
 # A long form takes at most an hour, or has parts that do. It gets the number of its part, and how many there are.
 declare -rA parts=([all-mutants]=4 [long-recipes]=4 [long-formation]=4 [long-acceptance]=3 [long-discovery]=4)
@@ -165,6 +165,22 @@ long_postgres() {
     suite 900 CLOUD=$cloud registry --short
   done
   suite $((hour * 3 / 4)) CLOUD=postgres registry
+}
+
+# A shared storage that is down, slow or full, under a web service.
+short_outages() {
+  for_fleets
+  tools chromium:chromium
+  step dashboard 600 "${source[@]}" test/package/dashboard/outage.ts 20
+  suite 900 outages --short \
+    $(pick 3 {down,restart,dropped,slow-{500,2000,5000},no-connection,full-pooler,full-disk}-{1,2} bucket-{down,dropped,slow-2000,read-only,full}-2)
+}
+
+long_outages() {
+  for_fleets
+  tools chromium:chromium
+  suite $hour outages
+  step dashboard 600 "${source[@]}" test/package/dashboard/outage.ts 60
 }
 
 # The loss of all replicas, also during moves, and while they keep running with a lock.
@@ -351,7 +367,10 @@ long_stores() {
 
 # The examples that no check runs.
 short_examples() {
-  tools "$postgres" chromium:chromium
+  for_fleets
+  tools chromium:chromium
+  step demo 240 npm start
+  step 'web API' 600 "${source[@]}" test/package/web-api/run.ts
   step 'queue service' 400 "${source[@]}" test/package/queue-service/run.ts
   step chat 300 "${source[@]}" test/package/chat/run.ts
 }
@@ -374,11 +393,13 @@ long_all-clients() {
 
 short_all-released() {
   tools "$postgres"
-  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- $(pick 1 0.{1..10}.0)
+  step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
+  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- --short
 }
 
 long_all-released() {
   tools "$postgres"
+  step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
   step 'data of every release' $hour "${offline[@]}" npm run test:stored-data
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }

@@ -14,6 +14,7 @@ await runNamed('acceptance', {
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
   cache: ['test/system/acceptance/direct-maps/run.ts', 'a direct map under faults and rollouts'],
+  outages: ['test/system/acceptance/outages/run.ts', 'a shared storage that is down, slow or full'],
   passwords: ['test/system/acceptance/passwords/run.ts', 'a database whose password expires'],
   stopping: ['test/system/acceptance/stopping.ts', "the README's program under signals"],
   rollouts: ['test/system/acceptance/web-rollouts/run.ts', 'web frameworks in a rollout'],

@@ -50,7 +50,7 @@ test('serve, clients and the commands take the URL', async () => {
   await client.map('carts').set('ada', 1)
   await server.query('REVOKE INSERT ON conclave.objects FROM ada', 'shop')
   await expect(client.counter('a').add(1, { timeoutMs: 3_000 })).rejects.toThrow(
-    'its shared storage is down',
+    'its shared storage',
   )
   await expect.poll(() => replica.text).toContain(`cannot use postgres://${place}`)
   await server.query('GRANT INSERT ON conclave.objects TO ada', 'shop')

@@ -140,6 +140,7 @@ export type {
   PeerEvents,
   PeerReport,
   BackupStatus,
+  StorageOutage,
   PairStatus,
   Restart,
   Role,

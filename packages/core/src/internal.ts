@@ -104,6 +104,7 @@ export {
   type Timing,
 } from './limits.ts'
 export type { LogRecord } from './step/log-record.ts'
+export { formatTrouble, parseTrouble, type StorageTrouble } from './api/storage-trouble.ts'
 export type { UnorderedReads } from './api/unordered-reads.ts'
 export { isTracked } from './peer/current-reads.ts'
 export { noLease, type LeaseEnd } from './zab/held-lease.ts'

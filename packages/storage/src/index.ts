@@ -10,6 +10,7 @@ export { entriesFolder, Registry } from './archive/registry.ts'
 export { maxAddressCount } from './archive/registration.ts'
 export { MemoryObjectStore } from './archive/memory-object-store.ts'
 export {
+  StorageFullError,
   TransientError,
   type ObjectStore,
   type StoredObject,

@@ -42,6 +42,27 @@ test('without a callback each method returns a promise, and a read follows the w
   expect(await store.get('an id')).toBeNull()
 })
 
+test.each(['touch', 'set'] as const)(
+  '%s of an unchanged session waits for no commit, unless the session is about to expire',
+  async (method) => {
+    await using group = await ensemble({ peers: 1 })
+    const app = await appOf(group)
+    const store = storeOf(app, { ttlMs: 600_000 })
+    const leftMs = async () => (await app.map('sessions').ttl('an id')) ?? 0
+    await store.set('an id', ada)
+    for (const [idleMs, isAwaited] of [
+      [300_000, false],
+      [570_000, true],
+    ] as const) {
+      await group.advance(idleMs)
+      await store[method]('an id', (await store.get('an id'))!)
+      expect((await leftMs()) > 590_000).toBe(isAwaited)
+      await group.advance(1_000)
+      expect(await leftMs()).toBeGreaterThan(590_000)
+    }
+  },
+)
+
 test('the methods for @fastify/session also return a promise without a callback', async () => {
   await using group = await ensemble({ peers: 1 })
   const store = fastifySessionStore(await appOf(group), 'sessions') as unknown as Record<

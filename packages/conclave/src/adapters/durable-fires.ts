@@ -4,9 +4,6 @@ import { SaveWait, systemClock } from '@conclave/recipes'
 import type { FireHost } from './fire-host.ts'
 import { claimFire, type Fire } from './fires.ts'
 
-/** The end of a fire's key, after the name of its task. */
-const scheduledTime = /:\d{4}-\d\d-\d\dT[\d:.]+Z$/
-
 export class DurableFires {
   readonly #host: FireHost
   /** The tasks with a waiting fire. Their later fires are not claimed, or an outage would end with all of them at once. */
@@ -18,7 +15,7 @@ export class DurableFires {
 
   /** Returns true if this process should run the fire. Rejects if its session ends before the claim is saved. */
   async claim(fire: Fire): Promise<boolean> {
-    const task = fire.key.replace(scheduledTime, '')
+    const { task } = fire.wait
     if (this.#waiting.has(task)) return false
     this.#waiting.add(task)
     try {

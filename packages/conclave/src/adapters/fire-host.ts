@@ -9,6 +9,8 @@ export interface FireHost {
   /** True if a session that has ended is followed by another. */
   readonly renewsSessions: boolean
   session(call: Call): Promise<Session>
+  /** Returns true while commits wait for the shared storage. */
+  waitsForStorage(): boolean
   /** Returns true for a closed app, which must not start a job. */
   isClosed(): boolean
   /** Calls `run`, and lets an app's shutdown wait for it. */
@@ -22,6 +24,7 @@ export function fireHostOf(source: App | Session): FireHost {
       path: source.path,
       renewsSessions: true,
       session: (call) => source.session(call),
+      waitsForStorage: () => source.storageTrouble !== undefined,
       isClosed: () => source.health().state === 'closed',
       duringGrace: (name, run) => source.duringGrace(name, run),
       onError: (error, work) => source.reportError(error, work),
@@ -31,6 +34,7 @@ export function fireHostOf(source: App | Session): FireHost {
     path: '/',
     renewsSessions: false,
     session: () => Promise.resolve(source),
+    waitsForStorage: () => source.storageTrouble !== undefined,
     isClosed: () => false,
     duringGrace: (_, run) => run(),
     onError: warnOfError,

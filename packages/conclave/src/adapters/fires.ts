@@ -6,14 +6,18 @@
  * claim late, after a busy event loop or with clock skew. A fire runs at most once: if its process dies, no other
  * process takes over.
  *
+ * A claim that has waited for an outage can arrive after that znode is gone. latest-fires.ts keeps it from running the fire again.
+ *
  * Apache ZooKeeper disables TTLs by default. There the znode is persistent and stores its `keepMs`, and the processes
  * that run later fires delete it.
  */
 import { randomUUID } from 'node:crypto'
-import { CoordinationError, type Session } from '@conclave/core'
+import type { CoordinationError, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { Deadline, encodeName, systemClock } from '@conclave/recipes'
+import { encodeName, systemClock } from '@conclave/recipes'
 import type { FireHost } from './fire-host.ts'
+import type { FireWait } from './fire-waits.ts'
+import { recordFire } from './latest-fires.ts'
 
 /** A fire that a process wants to claim. */
 export interface Fire {
@@ -23,9 +27,8 @@ export interface Fire {
   readonly key: string
   /** Time until the znode is deleted, in ms. A later claim would run the fire again. */
   readonly keepMs: number
-  /** The timeout of the claim, in ms. */
-  readonly timeoutMs: number
-  /** Runs after this process has won the claim, outside `timeoutMs`, with the session that has made the claim. */
+  readonly wait: FireWait
+  /** Runs after this process has won the claim, without a time limit, with the session that has made the claim. */
   readonly confirm?: ((session: Session) => Promise<void>) | undefined
 }
 
@@ -39,38 +42,18 @@ const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
  * Rejects with `TIMEOUT` if the outcome is not known in time; the fire may then not run at all.
  */
 export async function claimFire(host: FireHost, fire: Fire): Promise<boolean> {
-  const { key, timeoutMs } = fire
-  const path = childPath(fire.parent, encodeName(key, 'a fire'))
-  const owner = `${randomUUID()} keepMs=${String(fire.keepMs)}`
-  const askedMs = systemClock.now()
-  const timeout = (): CoordinationError =>
-    new CoordinationError(
-      'TIMEOUT',
-      `no answer within ${String(timeoutMs)} ms on who runs ${key}: this process skips it`,
-      { outcome: 'unknown' },
-    )
-  let claimant: Session | undefined
-  const isOwn = await new Deadline({ timeoutMs }, systemClock, `fire ${key}`).during(
-    async ({ signal }) => {
-      for (;;) {
-        let session: Session | undefined
-        try {
-          if (host.isClosed()) return false
-          session = await host.session({ signal })
-          claimant = session
-          return await claimIn(session, signal, path, owner, fire)
-        } catch (error) {
-          if (signal.aborted) throw timeout()
-          // If an app's session has ended, retry in its next session.
-          const hasNext = host.renewsSessions && session?.alive.aborted === true
-          if (!hasNext && !host.isClosed()) throw error
-        }
-      }
-    },
+  const { parent, key, wait } = fire
+  const path = childPath(parent, encodeName(key, 'a fire'))
+  const id = randomUUID()
+  const owner = `${id} keepMs=${String(fire.keepMs)}`
+  const claimant = await wait.step(async (session, signal) =>
+    (await claimIn(session, signal, path, owner, fire)) ? session : undefined,
   )
-  // A paused process can see the reply before its timeout fires. Another process's claim may have expired by then.
-  if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
-  if (!isOwn || claimant === undefined || fire.confirm === undefined) return isOwn
+  if (claimant === undefined) return false
+  // Another process's claim may have expired during the pause.
+  if (wait.delay === 'pause') throw wait.timeoutError()
+  if ((await wait.step((...step) => recordFire(...step, fire, id))) !== true) return false
+  if (fire.confirm === undefined) return true
   await fire.confirm(claimant)
   return !host.isClosed()
 }

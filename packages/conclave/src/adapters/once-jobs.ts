@@ -8,6 +8,7 @@ import type { SchedulerRegistry } from '@nestjs/schedule'
 import {
   claimFire,
   fireHostOf,
+  FireWaits,
   CoordinationError,
   systemClock,
   timerStartMs,
@@ -102,6 +103,7 @@ export class OnceJobs {
   readonly #methods = new Map<string, readonly [instance: object, key: string]>()
   readonly #scheduled = new Map<string, Job>()
   #registry: SchedulerRegistry | undefined
+  #waits: FireWaits | undefined
 
   constructor(
     app: App,
@@ -217,14 +219,12 @@ export class OnceJobs {
     return this.#claimFire(name, new Date(plannedMs), 2 * periodMs + minKeepMs)
   }
 
-  #claimFire(name: string, plannedAt: Date, keepMs: number): Promise<boolean> {
-    const key = `${name}:${plannedAt.toISOString()}`
-    return claimFire(fireHostOf(this.#app), {
-      parent: `${this.#app.path}/fires`,
-      key,
-      keepMs,
-      timeoutMs,
-    })
+  async #claimFire(name: string, plannedAt: Date, keepMs: number): Promise<boolean> {
+    const host = fireHostOf(this.#app)
+    const fire = { parent: `${this.#app.path}/fires`, key: `${name}:${plannedAt.toISOString()}` }
+    this.#waits ??= new FireWaits(host, timeoutMs)
+    const claim = this.#waits.during(name, (wait) => claimFire(host, { ...fire, keepMs, wait }))
+    return (await claim) === true
   }
 
   /** Runs a method whose `@Once()` has options, for one run of `app.schedule`. */

@@ -8,6 +8,7 @@ import type { RunCoordinator } from 'node-cron'
 import { flagOption, durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { DurableFires } from './durable-fires.ts'
 import { fireHostOf } from './fire-host.ts'
+import { FireWaits, type FireWait } from './fire-waits.ts'
 import { claimFire, type Fire } from './fires.ts'
 import { TaskLocks } from './task-locks.ts'
 import { checkHostVersion } from '../platform/host-versions.ts'
@@ -18,7 +19,7 @@ export interface RunCoordinatorOptions {
   readonly path?: string | undefined
   /**
    * How long to wait for the ensemble to decide who runs a fire; node-cron has no timeout of its own. After that time,
-   * this process skips the fire. From 1 to 10,000 ms. Default: 4,000.
+   * this process skips the fire, unless it waits for the shared storage. From 1 to 10,000 ms. Default: 4,000.
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -53,19 +54,21 @@ export function runCoordinator(
   const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
   const durable = flagOption(options.durable, 'durable') ? new DurableFires(host) : undefined
   const claim = (fire: Fire): Promise<boolean> => durable?.claim(fire) ?? claimFire(host, fire)
-  const locks = new TaskLocks(host, `${path}-running`, timeoutMs)
+  const locks = new TaskLocks(`${path}-running`)
+  const waits = new FireWaits(host, timeoutMs)
   /** Ends the wait for each fire that runs here. */
   const running = new Map<string, () => void>()
   return {
     shouldRun(key, ttlMs) {
-      const fire = { parent: path, key, keepMs: Math.max(ttlMs, minKeepMs), timeoutMs }
+      const fire = { parent: path, key, keepMs: Math.max(ttlMs, minKeepMs) }
       return new Promise((resolve, reject) => {
-        const run = async (): Promise<void> => {
-          if (!(await claim(fire))) return
+        const run = async (wait: FireWait): Promise<void> => {
+          if (!(await claim({ ...fire, wait }))) return
           resolve(true)
           await new Promise<void>((end) => running.set(key, end))
         }
-        const runAlone = (): Promise<void> => locks.during(key.replace(timeSuffix, ''), run)
+        const runAlone = (): Promise<void> =>
+          waits.during(key.replace(timeSuffix, ''), (wait) => locks.during(wait, () => run(wait)))
         host.duringGrace(`task ${key}`, runAlone).then(() => resolve(false), reject)
       })
     },

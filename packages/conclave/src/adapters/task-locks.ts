@@ -5,8 +5,8 @@
  * only the process with a run in progress may take the next fire, the task behaves as it does in a single process.
  */
 import { childPath } from '@conclave/core/internal'
-import { encodeName, Lock, type HeldLock } from '@conclave/recipes'
-import type { FireHost } from './fire-host.ts'
+import { encodeName, Lock, orAborted, type HeldLock } from '@conclave/recipes'
+import type { FireWait } from './fire-waits.ts'
 
 interface Use {
   /** Resolves with `undefined` if another process has the lock. */
@@ -15,39 +15,35 @@ interface Use {
 }
 
 export class TaskLocks {
-  readonly #host: FireHost
   readonly #parent: string
-  readonly #timeoutMs: number
   readonly #uses = new Map<string, Use>()
 
-  constructor(host: FireHost, parent: string, timeoutMs: number) {
-    this.#host = host
+  constructor(parent: string) {
     this.#parent = parent
-    this.#timeoutMs = timeoutMs
   }
 
   /** Calls `run`, unless the task is running in another process. Rejects with `TIMEOUT` if that is not known in time. */
-  async during(task: string, run: () => Promise<void>): Promise<void> {
-    const use = this.#uses.get(task) ?? { lock: this.#tryLock(task), count: 0 }
+  async during(wait: FireWait, run: () => Promise<void>): Promise<void> {
+    const { task } = wait
+    const shared = this.#uses.get(task)
+    const use = shared ?? { lock: this.#tryLock(wait), count: 0 }
     this.#uses.set(task, use)
     use.count += 1
-    let held: HeldLock | undefined
     try {
-      held = await use.lock
+      // Each fire has its own limit, so that only the first one outwaits an outage.
+      const held = await (shared ? wait.step((_, signal) => orAborted(use.lock, signal)) : use.lock)
       if (held !== undefined) await run()
     } finally {
       use.count -= 1
       if (use.count === 0) {
         this.#uses.delete(task)
-        held?.release().catch(() => undefined)
+        use.lock.then((lock) => lock?.release()).catch(() => undefined)
       }
     }
   }
 
-  async #tryLock(task: string): Promise<HeldLock | undefined> {
-    const call = { timeoutMs: this.#timeoutMs }
-    const path = childPath(this.#parent, encodeName(task, 'a task'))
-    const session = await this.#host.session(call)
-    return new Lock(session, path).tryAcquire(call)
+  #tryLock(wait: FireWait): Promise<HeldLock | undefined> {
+    const path = childPath(this.#parent, encodeName(wait.task, 'a task'))
+    return wait.step((session, signal) => new Lock(session, path).tryAcquire({ signal }))
   }
 }

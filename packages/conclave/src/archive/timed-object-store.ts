@@ -15,12 +15,19 @@ import {
 const limitsMs: Readonly<Record<RequestKind, number>> = {
   /** A renewal of the head that hangs must leave time for others within the hold. */
   brief: 5_000,
+  run: 5_000,
+  swap: 5_000,
   /** For objects of up to a few MiB, and for long lists. */
   bulk: 60_000,
 }
+/** A run or a swap gets twice the time that the last one has taken, up to this, so a slow storage still commits. */
+const maxCommitMs = 20_000
 /** R2 and Google allow one write a second to a key. */
 const retryMs = 1_100
 const maxAttempts = 4
+
+const adviceOnSilentDatabase =
+  "check the network and the server's load, and look for a pooler whose connections are all in use, a lock on Conclave's table, or a synchronous standby that is down"
 
 type Request<T> = (signal: AbortSignal) => Promise<T>
 
@@ -39,6 +46,9 @@ export class TimedObjectStore implements ObjectStore {
   readonly #place: ObjectStore
   readonly #clock: Clock
   readonly #running = new Set<(error: Error) => void>()
+  readonly #tookMs = { run: 0, swap: 0 }
+  /** True from a timeout until the next answer. A request that may be lost should be repeated soon. */
+  #isSilent = false
   #isClosed = false
   /** The least time limit, until the first answer. */
   #wakeMs: number
@@ -63,7 +73,7 @@ export class TimedObjectStore implements ObjectStore {
       this.putAll = (all) => this.#within(requestKinds.putAll, (signal) => putAll(all, signal))
     if (putFenced)
       this.putFenced = (key, bytes, version) =>
-        this.#within(requestKinds.put(bytes), (signal) => putFenced(key, bytes, version, signal))
+        this.#within(requestKinds.putFenced, (signal) => putFenced(key, bytes, version, signal))
     if (listFrom)
       this.listFrom = (folder, from) =>
         this.#within(requestKinds.listFrom, (signal) => listFrom(folder, from, signal))
@@ -86,7 +96,9 @@ export class TimedObjectStore implements ObjectStore {
   }
 
   put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#within(requestKinds.put(bytes), (signal) => this.#place.put(key, bytes, signal))
+    return this.#within(requestKinds.put(key, bytes), (signal) =>
+      this.#place.put(key, bytes, signal),
+    )
   }
 
   getVersioned(key: string): ReturnType<ObjectStore['getVersioned']> {
@@ -127,6 +139,12 @@ export class TimedObjectStore implements ObjectStore {
     this.#place.close()
   }
 
+  #limitMsOf(kind: RequestKind): number {
+    const tookMs = (kind === 'run' || kind === 'swap') && !this.#isSilent ? this.#tookMs[kind] : 0
+    const learnedMs = Math.min(2_000 * Math.ceil(tookMs / 1_000), maxCommitMs)
+    return Math.max(limitsMs[kind], learnedMs, this.#wakeMs)
+  }
+
   #download<T>(kind: RequestKind, request: Request<T>): Promise<T> {
     const download = (): Promise<T> => this.#within(kind, request, () => true)
     // A connection that has stalled uses up the whole limit.
@@ -144,29 +162,31 @@ export class TimedObjectStore implements ObjectStore {
   ): Promise<T> {
     if (this.#isClosed) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {
-      const ms = Math.max(limitsMs[kind], this.#wakeMs)
+      const [ms, sentMs] = [this.#limitMsOf(kind), this.#clock.nowMs()]
       const cancelling = new AbortController()
       const fail = (error: Error): void => {
         release()
         reject(error)
         cancelling.abort(error)
       }
-      let advice = this.database
-        ? "check the network and the server's load, and look for a lock on Conclave's table or a synchronous standby that is down"
-        : 'check the network'
-      const cancelTimer = this.#clock.after(ms, () =>
-        fail(new Unanswered(`it has not answered within ${ms / 1_000} s: ${advice}`)),
-      )
+      let advice = this.database ? adviceOnSilentDatabase : 'check the network'
+      const cancelTimer = this.#clock.after(ms, () => {
+        this.#isSilent = true
+        const what = this.database ? ' a statement' : ''
+        fail(new Unanswered(`it has not answered${what} within ${ms / 1_000} s: ${advice}`))
+      })
       let cancelRetry: CancelTimer | undefined
       const release = (): void => {
         cancelRetry?.()
         cancelTimer()
-        this.#running.delete(fail)
+        if (this.#running.delete(fail) && (kind === 'run' || kind === 'swap'))
+          this.#tookMs[kind] = this.#clock.nowMs() - sentMs
       }
       const attempt = (count: number): void => {
         request(cancelling.signal).then(
           (result) => {
             this.#wakeMs = 0
+            this.#isSilent = false
             release()
             resolve(result)
           },

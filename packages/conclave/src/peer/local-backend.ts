@@ -513,7 +513,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
 }
 
 function backupStatusOf(
-  { label, commitsWait, ageMs, failure }: NonNullable<CoreView['archive']>,
+  { label, commitsWait, ageMs, failure, outages }: NonNullable<CoreView['archive']>,
   formation: CoreView['formation'],
 ): BackupStatus {
   return {
@@ -521,6 +521,7 @@ function backupStatusOf(
     commitsWait,
     ageMs,
     failure,
+    outages,
     votersWithout: formation?.votersWithoutArchive ?? [],
   }
 }

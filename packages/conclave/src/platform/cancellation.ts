@@ -2,7 +2,7 @@
  * Cancels calls by their `signal` or `timeoutMs`. The code that runs the call decides about its outcome:
  * whether it was sent, and whether it may have been applied.
  */
-import { CoordinationError, type Outcome } from '@conclave/core/internal'
+import { CoordinationError, type Outcome, type StorageTrouble } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
 
@@ -78,12 +78,15 @@ export function cancellationError(
 }
 
 /** Adds to a timeout why the peer waits for the shared storage, if it does. */
-export function withStorageFailure(
+export function withStorageTrouble(
   cancellation: Cancellation,
-  { storageFailure }: { readonly storageFailure: string | undefined },
+  { storageTrouble }: { readonly storageTrouble: StorageTrouble | undefined },
 ): Cancellation {
-  if (storageFailure === undefined || cancellation.code !== 'TIMEOUT') return cancellation
-  return { ...cancellation, why: `${cancellation.why} (the service ${storageFailure})` }
+  if (storageTrouble === undefined || cancellation.code !== 'TIMEOUT') return cancellation
+  return {
+    ...cancellation,
+    why: `${cancellation.why} (the service waits for its shared storage, and ${storageTrouble.cause})`,
+  }
 }
 
 function wasAborted(signal: AbortSignal): Cancellation {

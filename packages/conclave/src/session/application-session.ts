@@ -9,6 +9,7 @@ import {
   type Limits,
   type UnorderedReads,
   type Zxid,
+  type StorageTrouble,
 } from '@conclave/core/internal'
 import type {
   AclLine,
@@ -83,8 +84,8 @@ export class ApplicationSession implements Session {
     return this.#backend.life.state
   }
 
-  get storageFailure(): string | undefined {
-    return this.#backend.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#backend.storageTrouble
   }
 
   get alive(): AbortSignal {

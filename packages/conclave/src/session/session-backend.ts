@@ -2,7 +2,13 @@
  * The interface between an `ApplicationSession` and the class that carries out its calls: `LocalSession` on a peer in
  * this process, `RemoteSession` over the wire. In `conclave/testing`, a `RecordedSession` wraps the `LocalSession`.
  */
-import type { Limits, TreeRequest, UnorderedReads, Zxid } from '@conclave/core/internal'
+import type {
+  Limits,
+  TreeRequest,
+  UnorderedReads,
+  Zxid,
+  StorageTrouble,
+} from '@conclave/core/internal'
 import type {
   AclLine,
   Bytes,
@@ -74,8 +80,7 @@ export interface SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
-  /** See `Session.storageFailure`. Only the process of the peer knows it. */
-  readonly storageFailure?: string | undefined
+  readonly storageTrouble?: StorageTrouble | undefined
   readonly unordered: UnorderedReads
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with

@@ -7,7 +7,7 @@
  * to have survived.
  */
 import type { EventEmitter } from 'node:events'
-import { CoordinationError, type Outcome } from '@conclave/core/internal'
+import { CoordinationError, type Outcome, type StorageTrouble } from '@conclave/core/internal'
 import type { Call, SessionState } from '@conclave/core'
 import {
   briefStepMs,
@@ -37,6 +37,7 @@ export interface LifeSource {
   readonly unseen?: (() => UnseenEvents | undefined) | undefined
   /** Returns for how long the application's event loop was blocked just now, or 0. */
   readonly stalledMs?: () => number
+  readonly storageTrouble?: () => StorageTrouble | undefined
 }
 
 /** Events of a session that its application may not have received yet. */
@@ -213,7 +214,9 @@ export class SessionLife {
     const lateMs = this.#source.clock.nowMs() - this.#source.deadlineMs()
     if (lateMs < 0) return undefined
     const late = Number.isFinite(lateMs) ? `${String(Math.round(lateMs))} ms ago` : 'before'
-    return `${this.#name} may have expired: the time for which the ensemble is known to keep it ended ${late}${this.#stallSuffix()}`
+    const cause = this.#source.storageTrouble?.()?.cause
+    const why = cause === undefined ? this.#stallSuffix() : `, because the service ${cause}`
+    return `${this.#name} may have expired: the time for which the ensemble is known to keep it ended ${late}${why}`
   }
 
   /**

@@ -4,7 +4,7 @@
  *
  * The history has no ACLs, quotas, scans and unordered reads. A write that an ACL or quota refuses is recorded as not applied.
  */
-import type { Limits, UnorderedReads } from '@conclave/core/internal'
+import type { Limits, UnorderedReads, StorageTrouble } from '@conclave/core/internal'
 import type { Depth, ReadOptions, ReadResult, Scan, SessionId, Watch } from '@conclave/core'
 import type { CallResult } from '@conclave/sim'
 import type { LocalSession } from '../session/local/local-session.ts'
@@ -49,8 +49,8 @@ export class RecordedSession implements SessionBackend {
     this.#recorder = recorder
   }
 
-  get storageFailure(): string | undefined {
-    return this.local.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.local.storageTrouble
   }
 
   /** Returns true if the session belongs to the ensemble with this recorder. */

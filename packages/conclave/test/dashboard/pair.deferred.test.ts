@@ -29,9 +29,7 @@ test('a pair is healthy while it can get its casting vote', async () => {
   const fail = (): Promise<never> => Promise.reject(new Error('out of order'))
   Object.assign(group.bucket, { swap: fail, getVersioned: fail })
   await group.until(() => peer.status().pair?.failure)
-  expect(await pageOf(peer)).toMatch(
-    /^warning: .* none may fail .* The casting vote is not available, .* out of order/,
-  )
+  expect(await pageOf(peer)).toMatch(/^bad: .* Writes wait for the shared storage.* out of order/)
   expect(await failingOf(peer)).toBe('1')
 
   group.crash(2)
@@ -39,16 +37,16 @@ test('a pair is healthy while it can get its casting vote', async () => {
   expect(await pageOf(peer)).toContain('until it is back, or this replica gets the casting vote')
 })
 
-test('three replicas tolerate no failure while their storage is down, and say why', async () => {
+test('three replicas say that writes wait while their storage is down, and not that they might stop', async () => {
   await using group = await ensemble({ peers: 3, bucket: true })
   const peer = group.peer(1)
   const fail = (): Promise<never> => Promise.reject(new Error('out of order'))
   Object.assign(group.bucket, { swap: fail, getVersioned: fail })
   await group.until(() => peer.status().failoverFailure)
 
-  expect(await pageOf(peer)).toMatch(
-    /^warning: .* none may fail .* Writes stop if a replica fails: .* cannot use/,
-  )
+  const page = await pageOf(peer)
+  expect(page).toMatch(/^bad: .* Writes wait for the shared storage.* cannot use/)
+  expect(page).not.toContain('if a replica fails')
 })
 
 test('a voter that has lost its vote for its silence is named, with the remedy', async () => {

@@ -61,7 +61,14 @@ test.each([
   { leader: 2, ageMs: undefined, failure: undefined, text: 'its dashboard shows whether' },
 ])("the leader's card says: $text", async ({ leader, ageMs, failure, text }) => {
   await using group = await ensemble()
-  const backup = { url: 's3://bucket/shop', commitsWait: false, ageMs, failure, votersWithout: [] }
+  const backup = {
+    url: 's3://bucket/shop',
+    commitsWait: false,
+    ageMs,
+    failure,
+    outages: [],
+    votersWithout: [],
+  }
 
   expect(peerCards({ ...group.peer(1).status(), leader, backup }).text).toContain(text)
 })

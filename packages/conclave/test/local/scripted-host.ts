@@ -16,6 +16,7 @@ import {
   type Txn,
   type WatchEvent,
   type Zxid,
+  type StorageTrouble,
 } from '@conclave/core/internal'
 import { ReplicaState } from '../../src/session/local/applied-state.ts'
 import { LocalSession } from '../../src/session/local/local-session.ts'
@@ -27,7 +28,7 @@ export const sessionId = makeZxid(1, 1) as number as SessionId
 export const timeoutMs = 10_000
 
 export class ScriptedHost implements SessionHost {
-  storageFailure: string | undefined
+  storageTrouble: StorageTrouble | undefined
   readonly clock = new ManualClock()
   limits = defaultLimits
   replica = Replica.empty()

@@ -4,6 +4,7 @@
  */
 import type { Zxid } from '../zxid.ts'
 import type { Scan, ScanOptions } from './scan.ts'
+import type { StorageTrouble } from './storage-trouble.ts'
 import type { UnorderedReads } from './unordered-reads.ts'
 import type { Watch, WatchOptions } from './watch.ts'
 import type {
@@ -289,8 +290,8 @@ export interface Session extends AsyncDisposable {
   peek(path: string): ReadResult | undefined
   /** @internal */
   readonly unordered?: UnorderedReads | undefined
-  /** @internal Why the session's peer waits for the shared storage, for the text of a `TIMEOUT`. It continues after the session has ended. */
-  readonly storageFailure?: string | undefined
+  /** @internal Set while commits wait for the shared storage. It stays available after the session has ended. */
+  readonly storageTrouble?: StorageTrouble | undefined
   /**
    * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
    * peer's `close()` aborts `certain()`, but does not end the session.

@@ -5,6 +5,7 @@
  *
  * The driver is the code around the core that owns the sockets, the disk and the timers.
  */
+import type { StorageTrouble } from '../api/storage-trouble.ts'
 import { assert } from '../assert.ts'
 import type { Effect, CoreStatus } from '../step/effects.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
@@ -363,9 +364,8 @@ export class PeerCore {
     else this.#zab.close()
   }
 
-  /** Why commits wait for the shared storage, if they do. */
-  get storageFailure(): string | undefined {
-    return this.#archiver?.outage?.failure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#archiver?.outage?.trouble
   }
 
   get #currentStatus(): CoreStatus {

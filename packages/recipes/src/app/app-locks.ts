@@ -38,6 +38,7 @@ import { encodeName } from '../support/encoding/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { heldError, isWaitTimeout } from '../support/calls/wait-timeout.ts'
+import { isInOutage } from '../support/calls/storage-outage.ts'
 import { OwnWaits, type LockFunction } from './own-waits.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import { Entry, Reentry, type Held } from './reentry.ts'
@@ -104,7 +105,7 @@ type CheckedAcquireCall = CheckedHoldCall & Pick<AcquireCall, 'ttlMs'>
 const acquireKeys = [...holdKeys, 'ttlMs']
 const runKeys = [...holdKeys, 'awaitRelease']
 const lockKeys = [...runKeys, 'reentrant']
-/** The default `timeoutMs` in mode `try`: long enough to ride out a leader election. */
+/** The default `timeoutMs` in mode `try`: long enough to ride out a leader election. In an outage of the shared storage, it is 0. */
 const briefTimeoutMs = 4_000
 
 export class AppLocks {
@@ -331,7 +332,8 @@ export class AppLocks {
     take: (wait: Wait) => Promise<T>,
   ): Promise<T> {
     const { admission, clock, closing } = this.#reconnecting
-    const timeoutMs = call.timeoutMs ?? (mode === 'try' ? briefTimeoutMs : undefined)
+    const tryMs = isInOutage(this.#reconnecting) ? 0 : briefTimeoutMs
+    const timeoutMs = call.timeoutMs ?? (mode === 'try' ? tryMs : undefined)
     const deadline = new Deadline({ signal: call.signal, timeoutMs }, clock, what, closing)
     const limit: Limit = (wait) =>
       deadline.during(wait).catch((error: unknown) => {

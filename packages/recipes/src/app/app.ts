@@ -169,7 +169,10 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#registered = new Promise((resolve) => (onRegistered = resolve))
     reconnecting.eachSession(membershipTask, async (session, signal) => {
       const group = new Group(session, this.#membersPath, this.#context)
+      const { lastSample } = this.#tables.context
+      const sentMs = lastSample.localMs
       const membership = await group.join({ name: id, ...details }).finally(onRegistered)
+      if (membership.createdMs !== undefined) lastSample.note(membership.createdMs, sentMs)
       try {
         await membership.stay(signal)
       } finally {
@@ -677,6 +680,11 @@ export class App<Peer = any> implements AsyncDisposable {
     const { beforeClosing } = this.#reconnecting
     beforeClosing.add(callback)
     return () => void beforeClosing.delete(callback)
+  }
+
+  /** @internal */
+  get storageTrouble(): Session['storageTrouble'] {
+    return this.#reconnecting.storageTrouble
   }
 
   /** @internal Passes an adapter's error, which no caller can receive, to `onError`. */

@@ -4,7 +4,7 @@
  * and `owning`.
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
-import { messageOf, TransientMap } from '@conclave/core/internal'
+import { messageOf, TransientMap, type StorageTrouble } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
   after,
@@ -26,6 +26,7 @@ import { codeOf, isEnding } from '../support/error-codes.ts'
 import { Grace } from '../support/calls/grace.ts'
 import { LongWaits } from '../support/calls/long-waits.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
+import { mustAwaitStorage, outageEnd } from '../support/calls/storage-outage.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 import {
   asWaitTimeout,
@@ -48,6 +49,9 @@ import {
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
 /** This many tasks with one name suggest a leak, such as starting one per request. */
 const leakCount = 100
+
+/** A `wait` can also depend on other processes, so no outage limits it. */
+type CallKind = 'read' | 'write' | 'wait'
 
 /** What a `ReconnectingSession` needs. */
 export interface ReconnectingOptions {
@@ -141,8 +145,8 @@ export class ReconnectingSession {
     return this.#openingError
   }
 
-  get storageFailure(): string | undefined {
-    return this.#latestSession?.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#latestSession?.storageTrouble
   }
 
   get isClosing(): boolean {
@@ -234,26 +238,35 @@ export class ReconnectingSession {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    return this.#run(name, call, this.closing, task)
+    return this.#run(name, call, this.closing, task, 'wait')
   }
 
-  /** Like `during`, but a write that began before the shutdown may continue until the flush deadline. */
-  readonly writing: Sessions['during'] = (name, call, task) =>
-    this.#run(name, call, this.#flushed, this.bound(task), callKeys).catch(asWaitTimeout)
+  readonly reading: Sessions['during'] = (name, call, task) =>
+    this.#run(name, call, this.closing, task, 'read')
 
-  /** Like `during`, for a read that waits for nobody but the ensemble. A burst of them is paced and limited. */
+  /** Like `reading`, but a write that began before the shutdown may continue until the flush deadline. */
+  readonly writing: Sessions['during'] = (name, call, task) =>
+    this.#run(name, call, this.#flushed, this.bound(task), 'write').catch(asWaitTimeout)
+
+  /** Like `reading`, and a burst of such calls is paced and limited. */
   pacedRead<T>(
     name: string,
     options: ReadOptions | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const reads = this.#reads[options?.read === 'local' ? 'local' : 'latest']
-    return this.during(name, options, (signal) => reads.admit(name, signal, () => task(signal)))
+    return this.reading(name, options, (signal) => reads.admit(name, signal, () => task(signal)))
   }
 
   /** The same for `writing`. */
   readonly pacedWrite: Sessions['during'] = (name, call, task) =>
-    this.writing(name, call, (signal) => this.admission.admit(name, signal, () => task(signal)))
+    this.writing(name, call, (signal) =>
+      this.admission.admit(name, signal, () =>
+        mustAwaitStorage(this)
+          ? outageEnd(this, this.clock, signal).then(() => task(signal))
+          : task(signal),
+      ),
+    )
 
   /** If an owner's callback is calling, returns a task whose signal also aborts when the owner's session ends. */
   bound<T>(task: (signal: AbortSignal) => Promise<T>): (signal: AbortSignal) => Promise<T> {
@@ -263,7 +276,7 @@ export class ReconnectingSession {
 
   /** Like `writing`, for a task that enforces its caller's limits itself. The grace period covers it. */
   finishing<T>(name: string, task: (flushed: AbortSignal) => Promise<T>): Promise<T> {
-    return this.grace.during(() => this.#run(name, undefined, this.#flushed, task))
+    return this.grace.during(() => this.#run(name, undefined, this.#flushed, task, 'wait'))
   }
 
   /**
@@ -365,8 +378,9 @@ export class ReconnectingSession {
   }
 
   #outageReason(): string {
-    const [error, { storageFailure }] = [this.#openingError, this]
-    if (storageFailure !== undefined) return `the service ${storageFailure}`
+    const [error, { storageTrouble }] = [this.#openingError, this]
+    if (storageTrouble !== undefined)
+      return `the service waits for its shared storage, and ${storageTrouble.cause}`
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#currentSession === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
   }
@@ -389,13 +403,13 @@ export class ReconnectingSession {
     call: Call | undefined,
     ending: LinkedSignal,
     task: (signal: AbortSignal) => Promise<T>,
-    known = readKeys,
+    kind: CallKind,
   ): Promise<T> {
-    checkCallOptions(call, known)
+    checkCallOptions(call, kind === 'write' ? callKeys : readKeys)
     const isDraining = this.isClosing && !this.drained.aborted
-    if (isDraining) return withCaller(this.#limited(name, call, this.drained, task))
+    if (isDraining) return withCaller(this.#limited(name, call, this.drained, task, kind))
     this.refuseClosed(name)
-    return withCaller(this.#track(name, this.#limited(name, call, ending, task)))
+    return withCaller(this.#track(name, this.#limited(name, call, ending, task, kind)))
   }
 
   #limited<T>(
@@ -403,9 +417,12 @@ export class ReconnectingSession {
     call: Call | undefined,
     ending: LinkedSignal,
     task: (signal: AbortSignal) => Promise<T>,
+    kind: CallKind,
   ): Promise<T> {
-    if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending.signal)
-    return new Deadline(call, this.clock, name).explainedBy(this).during((limits) => {
+    const { signal, timeoutMs = kind === 'wait' ? Infinity : undefined } = call ?? {}
+    if (signal === undefined && timeoutMs === Infinity) return task(ending.signal)
+    const deadline = new Deadline({ signal, timeoutMs }, this.clock, name)
+    return deadline.limitedInOutagesOf(this).during((limits) => {
       const either = link(ending, limits)
       return task(either.signal).finally(() => either.release())
     })

@@ -131,7 +131,10 @@ async function awaitWork(
       app.leaveUnanswered(listOf(app.pending))
       return
     }
-    reason = `it waits for ${listOf(app.pending)}; ${noQuorum}, or a function that was passed to it has not ended`
+    const guess = `${noQuorum}, or a function that was passed to it has not ended`
+    const trouble = app.storageTrouble
+    const why = trouble ? `the service waits for its shared storage, and ${trouble.cause}` : guess
+    reason = `it waits for ${listOf(app.pending)}; ${why}`
   }
   const message = `the app is not closed yet: ${reason}`
   throw new CoordinationError('TIMEOUT', message, { outcome: 'unknown', cause })

@@ -175,7 +175,7 @@ export class DirectRouter {
 
   /** Returns a call that rejects at its timeout, with its signal, or when `ending` aborts. */
   #begin<T>(what: string, options: Call | undefined, ending = this.#host.drained): PendingCall<T> {
-    const call = this.#timeouts.begin<T>(what, options)
+    const call = this.#timeouts.begin<T>(what, 'replica', options)
     const end = (): void => call.fail(new CoordinationError('SESSION_CLOSED', 'the app is closed'))
     if (ending.aborted) end()
     if (call.isSettled) return call

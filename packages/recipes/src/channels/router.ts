@@ -78,10 +78,16 @@ export class Router {
     const { timeouts, budget } = this.#shared
     const listener = new Listener(callbacks, new Backlog(this.#name, budget), this.#report)
     const what = `subscribe to ${this.#name}`
-    const call = timeouts.begin<ChannelSubscription>(what, options, this.#topic.path, () => {
-      this.#requests.delete(listener)
-      this.#maybeEnd()
-    })
+    const call = timeouts.begin<ChannelSubscription>(
+      what,
+      'quorum',
+      options,
+      this.#topic.path,
+      () => {
+        this.#requests.delete(listener)
+        this.#maybeEnd()
+      },
+    )
     if (!call.isSettled) this.#requests.set(listener, { call, route, signal: options.signal })
     if (!this.#isAdmitting) void this.#admitAll()
     return call.promise

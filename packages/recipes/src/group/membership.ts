@@ -22,6 +22,8 @@ export class Membership implements AsyncDisposable {
   readonly id: string
   /** The path of the member's znode, which exists as long as the member is present. */
   readonly path: string
+  /** @internal The leader's time when it created the znode, unless that reply was lost. */
+  createdMs: number | undefined
   readonly #dependencies: MembershipDependencies
   #leaving: Promise<void> | undefined
 
@@ -38,7 +40,8 @@ export class Membership implements AsyncDisposable {
     const data = encodeMember(details)
     await retry(this.#dependencies, async () => {
       try {
-        await session.create(this.path, data, { mode: 'ephemeral', parents: true })
+        const { stat } = await session.create(this.path, data, { mode: 'ephemeral', parents: true })
+        this.createdMs = stat.ctime
       } catch (error) {
         // No other member has this id, so an existing znode comes from an earlier attempt.
         if (codeOf(error) !== 'NODE_EXISTS') throw error

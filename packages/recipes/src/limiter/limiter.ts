@@ -226,7 +226,9 @@ export class Limiter {
         if (!signal.aborted) throw error
         const { code, message } = signal.reason as CoordinationError
         const { outcome } = error as CoordinationError
-        const why = code === 'TIMEOUT' ? `. Its last take got no answer: perhaps ${noQuorum}` : ''
+        const trouble = this.#sessions.storageTrouble
+        const silence = trouble ? `the service ${trouble.cause}` : `perhaps ${noQuorum}`
+        const why = code === 'TIMEOUT' ? `. Its last take got no answer: ${silence}` : ''
         throw new CoordinationError(code, message + why, { outcome, cause: signal.reason })
       })
       if (taken.isAllowed) return takeOf(taken)

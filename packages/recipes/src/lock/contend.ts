@@ -22,6 +22,7 @@ import { ownerSignalOf } from '../support/ownership/owner.ts'
 import { resumed } from '../support/ownership/ownership.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 import { silenceError } from '../support/calls/wait-timeout.ts'
+import { mustAwaitStorage, outageEnd } from '../support/calls/storage-outage.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
 import { handleId, type ContenderKind } from './layout.ts'
@@ -119,6 +120,7 @@ async function enterAndOwn(
     signal.throwIfAborted()
     if (queue.session.state === 'suspended') await resumed(queue.session, signal)
     if (!waits && (await isTaken(request, signal))) return undefined
+    if (mustAwaitStorage(queue.session)) await outageEnd(queue.session, queue.clock, signal)
     for (;;) {
       signal.throwIfAborted()
       if (onEntering !== undefined) await orAborted(onEntering(), signal)

@@ -30,6 +30,7 @@ import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/t
 
 const maxValueBytes = 512 * 1024
 const maxTtlMs = 2 ** 40 - 1
+const plainWrite = { isStrict: true, isAside: false }
 const writeKeys = ['ttlMs', ...callKeys]
 
 /** Options of a map. Use the same options in all processes. */
@@ -307,12 +308,13 @@ export class SharedMap<T = unknown> {
   /**
    * @internal An `update` that can leave the key as it is. `decide` gets the leader's time and the old value, even one
    * that has expired but is not deleted yet. A result without a write can come from a stale value, unless `read` is
-   * `linearizable`.
+   * `linearizable`. With `isAside`, this app's later reads of the key do not wait for it.
    */
   async revise<Result>(
     key: string,
     decide: (old: Expiring<T> | undefined, nowMs: number) => Revision<T, Result>,
     options: ReadOptions,
+    isAside = false,
   ): Promise<Result> {
     const apply: Mutation<Result>['apply'] = (entry, time) => {
       const nowMs = Math.max(time.earliestMs, time.provenMs)
@@ -325,7 +327,10 @@ export class SharedMap<T = unknown> {
       const ttlMs = Math.min(wholeMs(next.ttlMs), maxTtlMs)
       return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
     }
-    return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
+    return this.#write('update', key, apply, 0, options, {
+      isStrict: options.read === 'linearizable',
+      isAside,
+    })
   }
 
   /** @internal Makes this object's writes to a full map evict such values first, even without `evict`. */
@@ -363,13 +368,15 @@ export class SharedMap<T = unknown> {
     apply: Mutation<Result>['apply'],
     bytes: number,
     call: Call | undefined,
-    isStrict = true,
+    { isStrict, isAside } = plainWrite,
   ): Promise<Result> {
     checkKey(key, this.#name)
     const table = this.#table
     const adds = { key, capacity: this.#capacity, bytes: bytes + key.length }
     const change = { apply, adds, isStrict }
-    return table.write(`${verb} of ${this.#name}`, key, change, call)
+    const what = `${verb} of ${this.#name}`
+    if (isAside) return table.change(what, table.reader.layout.pathOf(key), change, call)
+    return table.write(what, key, change, call)
   }
 
   #valueOf(entry: Entry | undefined): T | undefined {

@@ -7,19 +7,23 @@ export function localWaitMs(timeoutMs = Infinity): number {
 }
 
 export class Contact {
-  /** True from a read that has waited in vain until a quorum answers again. */
-  isLost = false
   readonly #sessions: Sessions
+  /** True from a read that has waited in vain until a quorum answers again. */
+  #hasWaited = false
 
   constructor(sessions: Sessions) {
     this.#sessions = sessions
   }
 
+  get isLost(): boolean {
+    return this.#hasWaited || this.#sessions.storageTrouble?.stopsReads === true
+  }
+
   onLost(): void {
-    if (this.isLost) return
-    this.isLost = true
+    if (this.#hasWaited) return
+    this.#hasWaited = true
     const { signal } = this.#sessions.closing
-    const end = (): void => void (this.isLost = false)
+    const end = (): void => void (this.#hasWaited = false)
     inSession(this.#sessions, signal, (session) => session.sync({ signal })).then(end, end)
   }
 }

@@ -76,7 +76,7 @@ export class KeyReads {
   /** Reads the entry as the replica has it. Such reads end in the order of their calls. */
   findInOrder(what: string, key: string, options: Call | undefined): Promise<Entry | undefined> {
     const { context, layout } = this.#reader
-    const call = context.timeouts.begin<Entry | undefined>(what, options)
+    const call = context.timeouts.begin<Entry | undefined>(what, 'quorum', options)
     readInSession(this.#reader, call, async (session) =>
       this.#entryOf(await session.find(layout.pathOf(key)), session),
     )
@@ -126,9 +126,10 @@ export class KeyReads {
 
   #begin(what: string, path: string, options: ReadOptions | undefined): ReadCall {
     const { timeouts } = this.#reader.context
-    if (options?.signal?.aborted === true) return timeouts.begin(what, options)
+    const need = options?.read === 'local' ? 'replica' : 'quorum'
+    if (options?.signal?.aborted === true) return timeouts.begin(what, need, options)
     const open = this.#open.get(path) ?? new Set()
-    const call: ReadCall = timeouts.begin(what, options, undefined, () => {
+    const call: ReadCall = timeouts.begin(what, need, options, undefined, () => {
       open.delete(call)
       if (open.size === 0 && this.#open.get(path) === open) this.#open.delete(path)
     })
@@ -175,7 +176,7 @@ export class KeyReads {
 
   async #entryOf(znode: ReadResult | undefined, session: Session): Promise<Entry | undefined> {
     const entry = decodeEntry(znode)
-    if (!this.#canJudge(entry, session)) await this.#reader.clock.learn(session)
+    if (entry && !this.#canJudge(entry, session)) await this.#reader.clock.learnFor(session, entry)
     return this.#unlessExpired(entry)
   }
 

@@ -4,10 +4,12 @@
  * clock is never trusted.
  */
 import type { Session } from '@conclave/core'
-import type { Clock } from '../support/clock.ts'
+import { startTimer, type Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { ensureZnode, retry } from '../support/writes/retry.ts'
+import type { LastSample } from './last-sample.ts'
+import type { Entry } from './layout.ts'
 
 /** The assumed maximum drift between two clocks: 100 ppm. */
 const drift = 1e-4
@@ -15,12 +17,20 @@ const drift = 1e-4
 const renewMs = 30_000
 /** A wider interval comes from a slow write, and is renewed after a second. */
 const maxWidthMs = 50
+/** Reads wait this long for a new sample, because another leader may have another time. */
+const maxReadWaitMs = 50
+
+interface ClockContext {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly lastSample?: LastSample
+}
 
 export class LeaderClock {
   /** The latest timestamp received from the leader. That time has certainly passed. */
   provenMs = 0
   readonly #path: string
-  readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
+  readonly #context: ClockContext
   /** The session of the sample. A new session needs a new sample, because the machine may have been suspended. */
   #session: Session | undefined
   #sampledMs = 0
@@ -28,8 +38,9 @@ export class LeaderClock {
   #lowMs = -Infinity
   #highMs = Infinity
   #learning: Promise<void> | undefined
+  #learningSinceMs = 0
 
-  constructor(path: string, context: { readonly clock: Clock; readonly entropy: Entropy }) {
+  constructor(path: string, context: ClockContext) {
     this.#path = path
     this.#context = context
   }
@@ -71,7 +82,38 @@ export class LeaderClock {
       await this.probe(session)
       if (this.#isWide) await this.probe(session)
     }
+    if (this.#learning === undefined) this.#learningSinceMs = this.localMs
     return (this.#learning ??= learn().finally(() => (this.#learning = undefined)))
+  }
+
+  /** Like `learn`, for a read of this entry. If the write is slow or refused, the app's last sample is enough unless it leaves a doubt. */
+  async learnFor(session: Session, entry: Entry): Promise<void> {
+    const isNew = this.#learning === undefined
+    const learning = this.learn(session)
+    if (isNew) learning.catch(() => undefined)
+    const waitMs = this.#learningSinceMs + maxReadWaitMs - this.localMs
+    if (waitMs > 0 && session.storageTrouble === undefined) {
+      const isLearned = await new Promise<boolean>((resolve) => {
+        const giveUp = (): void => resolve(false)
+        const cancel = startTimer(this.#context.clock, waitMs, giveUp)
+        void learning.then(() => resolve(true), giveUp).finally(cancel)
+      })
+      if (isLearned) return
+    }
+    if (!this.#recall(session, entry)) await learning
+  }
+
+  /** Adopts the app's last sample, for reads only. Returns true if that tells whether the entry has expired. */
+  #recall(session: Session, { expiresMs, writtenMs = 0 }: Entry): boolean {
+    if (this.isKnown(session)) return true
+    const sample = this.#context.lastSample?.get()
+    if (sample === undefined) return false
+    this.#session = undefined
+    this.#lowMs = sample.lowMs
+    this.#highMs = sample.highMs
+    this.#sampledMs = sample.sampledMs
+    const { earliestMs, latestMs } = this
+    return writtenMs <= latestMs && (expiresMs > latestMs || expiresMs <= earliestMs)
   }
 
   /** Makes a write to get a fresh timestamp, which becomes `provenMs`. */
@@ -104,6 +146,7 @@ export class LeaderClock {
     this.#session = session
     this.#sampledMs = localMs
     this.provenMs = mtime
+    this.#context.lastSample?.note(mtime, sentMs)
   }
 
   get #isWide(): boolean {

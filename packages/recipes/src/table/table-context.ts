@@ -11,6 +11,7 @@ import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue } from '../support/writes/write-queue.ts'
 import { Contact } from './contact.ts'
 import { EvictableSizes } from './evictable-sizes.ts'
+import { LastSample } from './last-sample.ts'
 import { Writer, type QueuedMutation } from './writer.ts'
 
 /**
@@ -35,6 +36,7 @@ export class TableContext {
   /** The timeouts of the queue. Reads use them too, so that reads and writes fail fast during the same outage. */
   readonly timeouts: CallTimeouts
   readonly contact: Contact
+  readonly lastSample: LastSample
   readonly commits = new Gate(maxCommits)
   readonly evictable = new EvictableSizes()
 
@@ -51,5 +53,6 @@ export class TableContext {
     })
     this.timeouts = this.queue.timeouts
     this.contact = new Contact(sessions)
+    this.lastSample = new LastSample(sessions.clock)
   }
 }

@@ -60,6 +60,7 @@ export class TableReader {
     this.clock = new LeaderClock(this.layout.clock, {
       clock: context.clock,
       entropy: context.entropy,
+      lastSample: context.lastSample,
     })
     this.evictor = new Evictor(this.layout, context.entropy)
     this.writerId = context.entropy.id().slice(0, 16)

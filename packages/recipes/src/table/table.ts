@@ -164,13 +164,14 @@ export class Table {
     const { clock, context } = this.reader
     const { currentSession } = context.sessions
     if (currentSession === undefined || !clock.isKnown(currentSession)) {
-      await this.#timedRead(what, options, (session) => clock.learn(session))
+      await this.#timedRead(what, options, (session) => clock.learnFor(session, entry))
     }
     return entry.expiresMs > clock.latestMs
   }
 
-  #timedRead<T>(what: string, options: Call | undefined, read: SessionRead<T>): Promise<T> {
-    const call = this.reader.context.timeouts.begin<T>(what, options)
+  #timedRead<T>(what: string, options: ReadOptions | undefined, read: SessionRead<T>): Promise<T> {
+    const need = options?.read === 'local' ? 'replica' : 'quorum'
+    const call = this.reader.context.timeouts.begin<T>(what, need, options)
     readInSession(this.reader, call, read)
     return call.promise
   }

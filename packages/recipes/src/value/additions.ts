@@ -20,7 +20,7 @@ export function additionsIn(sessions: Sessions): Additions {
   const name = new WriterName(entropy)
   return new WriteQueue(sessions, {
     name: 'additions to counters',
-    limitMs: Infinity,
+    limitsOnlyOutages: true,
     admission: new Admission('counters with additions'),
     writerOf(path) {
       const writer = new ExactWriter(path, clock, entropy, name)

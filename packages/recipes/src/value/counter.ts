@@ -43,7 +43,7 @@ export class Counter {
 
   /** Returns the count with everything that was added before the call. */
   async get(call?: Call): Promise<number> {
-    return this.#sessions.during(this.#name, call, (signal) =>
+    return this.#sessions.reading(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
         const read = { read: 'linearizable', signal } as const
         return countOf(textOf(await session.find(this.#path, read)), this.#path)
@@ -53,8 +53,8 @@ export class Counter {
 
   /**
    * Adds an integer, which can be negative, and returns the new count. Each call counts once, even if a reply is lost.
-   * Rejects with outcome `unknown` only if the caller cancels, or if the session ends of a standalone counter, or of the
-   * owner that calls.
+   * Rejects with outcome `unknown` only if the caller cancels, after 30 s in an outage of the shared storage, or if the session
+   * ends of a standalone counter, or of the owner that calls.
    */
   async add(by = 1, call?: Call): Promise<number> {
     if (!Number.isSafeInteger(by)) {

@@ -16,6 +16,7 @@ import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { Feed } from '../support/feed.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../support/calls/sessions.ts'
+import { isInOutage, outageEnd } from '../support/calls/storage-outage.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
 import { followValue, type Following } from './followers.ts'
 import { LargeChange, type LargeParts } from './large-change.ts'
@@ -142,9 +143,11 @@ export class Value<T> implements AsyncDisposable {
       this.#text.format(await change(this.#baseOf(content, change)))
     const write = this.#createWrite(compute)
     const text = await this.#sessions.writing(this.#name, call, (signal) =>
-      this.#writer.inTurn(signal, () =>
-        inSession(this.#sessions, signal, (session) => write(this.#znodeIn(session, signal))),
-      ),
+      this.#writer.inTurn(signal, async () => {
+        const sessions = this.#sessions
+        if (isInOutage(sessions)) await outageEnd(sessions, sessions.clock, signal)
+        return inSession(sessions, signal, (session) => write(this.#znodeIn(session, signal)))
+      }),
     )
     return this.#text.parse(text)
   }

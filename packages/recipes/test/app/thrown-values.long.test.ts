@@ -89,7 +89,7 @@ test('the default onError has one line for the message, and one for each frame o
 
   const [first, ...frames] = warnings.find((one) => one.includes('ada'))?.split('\n') ?? []
   expect(first).toBe('lead a failed: Error: no user ada\\n    at login')
-  expect(frames[0]).toMatch(/^ +at .*thrown-values\.test\.ts/)
+  expect(frames[0]).toMatch(/^ +at .*thrown-values\.long\.test\.ts/)
 })
 
 test('the default onError reports the times that a job has missed in one line', async () => {

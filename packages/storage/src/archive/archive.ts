@@ -33,7 +33,7 @@ import { decodeHead, encodeHead, headKey } from './head-file.ts'
 import type { ObjectStore, StoredObject } from './object-store.ts'
 import { encodeRun, pagesInRun } from './runs.ts'
 
-/** gzip. Tests in virtual time pass one that does not wait for a thread. */
+/** gzip for snapshots and restores. Tests in virtual time pass one that does not wait for a thread. */
 export interface Compression {
   readonly pack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
   readonly unpack: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
@@ -49,20 +49,24 @@ interface PackedRun {
 const pooledBytes = 32 * 1024
 const pooledPackedBytes = 1024
 
-/** The fastest level, because the service shares its CPU with the uploads. */
+/** The fastest, because the service shares its CPU with the uploads. */
+const level = 1
+
 const pooledGzip: Compression = {
   pack: (bytes) =>
     bytes.length < pooledBytes
-      ? gzipSync(bytes, { level: 1 })
-      : promisify(gzip)(bytes, { level: 1, chunkSize: 256 * 1024 }),
+      ? gzipSync(bytes, { level })
+      : promisify(gzip)(bytes, { level, chunkSize: 256 * 1024 }),
   unpack: (bytes) =>
     bytes.length < pooledPackedBytes
       ? gunzipSync(bytes)
       : promisify(gunzip)(bytes, { chunkSize: 256 * 1024 }),
 }
 
-/** The size of an object before compression. It bounds the memory of a transfer. */
-const objectBytes = 2 * 1024 * 1024
+/** The size of a snapshot's part before compression. It bounds the memory of a transfer. */
+const partBytes = 2 * 1024 * 1024
+/** The same for a run. It also bounds how long the compression of a run blocks the peer's thread. */
+const runBytes = 1024 * 1024
 
 const maxParallelLists = 8
 /** A routine check counts the runs of a longer chain, if the place can. */
@@ -232,7 +236,7 @@ export class Archive {
     }
     try {
       for await (const chunk of backup) {
-        if (bytes >= objectBytes) await send(false)
+        if (bytes >= partBytes) await send(false)
         chunks.push(chunk)
         bytes += chunk.length
       }
@@ -257,9 +261,9 @@ export class Archive {
   ): Promise<Chain> {
     let chain = given
     while (chain.end.last < upTo) {
-      const pages = (await log.read(chain.end.last, objectBytes)).filter(({ last }) => last <= upTo)
+      const pages = (await log.read(chain.end.last, runBytes)).filter(({ last }) => last <= upTo)
       if (pages.length === 0) return chain
-      const run = await this.#packRun(chain, pages, upToMs)
+      const run = packRun(chain, pages, upToMs)
       await this.place.put(run.key, run.bytes)
       chain = run.chain
     }
@@ -279,7 +283,7 @@ export class Archive {
     const { place } = this
     let chain = { ...given, upToMs }
     for (const some of runsOf(pages)) {
-      const run = await this.#packRun(chain, some, upToMs)
+      const run = packRun(chain, some, upToMs)
       if (!place.putFenced) await place.put(run.key, run.bytes)
       else if (!(await place.putFenced(run.key, run.bytes, version))) return null
       chain = run.chain
@@ -287,17 +291,6 @@ export class Archive {
     return place.putFenced || (await place.getVersioned(headKey))?.version === version
       ? chain
       : null
-  }
-
-  /** Returns the object for these pages, and the chain that ends with it. */
-  async #packRun(chain: Chain, pages: readonly Page[], atMs: number): Promise<PackedRun> {
-    const { last, crc } = pages.at(-1) as Page
-    const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
-    return {
-      key: runKey(chain.id, chain.end.last, last, atMs),
-      bytes: await this.compression.pack(encodeRun(pages)),
-      chain: { ...chain, end: { last, crc }, runCount: chain.runCount + 1, logBytes },
-    }
   }
 
   /** Lists the objects of one chain. Returns `undefined` if it has none. */
@@ -397,12 +390,23 @@ export class Archive {
   }
 }
 
-/** Divides pages into runs of about `objectBytes`. */
+/** Returns the object for these pages, and the chain that ends with it. Commits wait for it, so it avoids the thread pool, which the application can fill. */
+function packRun(chain: Chain, pages: readonly Page[], atMs: number): PackedRun {
+  const { last, crc } = pages.at(-1) as Page
+  const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
+  return {
+    key: runKey(chain.id, chain.end.last, last, atMs),
+    bytes: gzipSync(encodeRun(pages), { level }),
+    chain: { ...chain, end: { last, crc }, runCount: chain.runCount + 1, logBytes },
+  }
+}
+
+/** Divides pages into runs of about `runBytes`. */
 function runsOf(pages: readonly Page[]): Page[][] {
   const runs: Page[][] = []
   let bytes = Infinity
   for (const page of pages) {
-    if (bytes >= objectBytes) {
+    if (bytes >= runBytes) {
       runs.push([])
       bytes = 0
     }

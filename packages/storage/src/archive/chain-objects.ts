@@ -65,6 +65,10 @@ export function runsKeyAt(id: string, end: Zxid): string {
   return keyStartsOf(id).runs + hex(end, 14)
 }
 
+export function isRunKey(key: string): boolean {
+  return runForm.test(key.slice(key.lastIndexOf('/') + 1))
+}
+
 export function partKey(id: string, last: Zxid, number: number, isLast: boolean): string {
   return `${keyStartsOf(id).parts}${hex(last, 14)}-${String(number).padStart(6, '0')}${isLast ? '-last' : ''}.gz`
 }

@@ -17,6 +17,9 @@ export interface VersionedObject {
 /** A request has failed, but may succeed a second later, for example because it was throttled. */
 export class TransientError extends Error {}
 
+/** The storage has no room for a write, whichever replica sends it. */
+export class StorageFullError extends Error {}
+
 /** Every method rejects with an error whose message says what has failed, and what to do. A missing object store is a failure.
  * `signal` cancels a request, if the object store can. */
 export interface ObjectStore {

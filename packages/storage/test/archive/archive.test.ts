@@ -11,7 +11,13 @@ import {
 } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { headKey } from '../../src/archive/head-file.ts'
-import { Archive, MemoryObjectStore, pageCodec, type ObjectStore } from '../../src/index.ts'
+import {
+  Archive,
+  MemoryObjectStore,
+  pageCodec,
+  requestKinds,
+  type ObjectStore,
+} from '../../src/index.ts'
 
 const start = { last: makeZxid(1, 1), crc: 1 }
 
@@ -72,7 +78,7 @@ describe.each([
     const { archive, chain, append, runKeys } = await owned(new Store())
     const extended = (await append(chain, 4, 1024 * 1024))!
 
-    expect([extended.runCount, runKeys().length]).toEqual([2, 2])
+    expect([extended.runCount, runKeys().length]).toEqual([4, 4])
     expect(await archive.isComplete(extended)).toBe(true)
   })
 
@@ -84,6 +90,22 @@ describe.each([
     await place.delete(headKey)
     expect(await append(chain)).toBeNull()
   })
+})
+
+test('a large append needs neither the thread pool nor a bulk request', async () => {
+  const { place, chain, version } = await owned()
+  const hang = () => new Promise<Uint8Array>(() => undefined)
+  const archive = new Archive(place, () => 1, { pack: hang, unpack: hang })
+  await archive.append(chain, pagesAfter(start, 6, 600_000), 2_000, version)
+  const runs = await place
+    .list(`chains/${chain.id}/`)
+    .then((all) => all.filter(({ key }) => key.includes('/log-')))
+
+  expect(runs.map(({ key }) => requestKinds.put(key, new Uint8Array(1e6)))).toEqual([
+    'run',
+    'run',
+    'run',
+  ])
 })
 
 test('a bucket does not confirm an append that a claim has overtaken', async () => {

@@ -10,7 +10,13 @@
  * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of requests; W4
  * a watch event is reported before the replies that came after it.
  */
-import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
+import {
+  CoordinationError,
+  zeroZxid,
+  type Zxid,
+  parseTrouble,
+  type StorageTrouble,
+} from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
@@ -96,6 +102,8 @@ export class Client implements ConnectionListener {
   breakCount = 0
   /** The last reason for having no connection, for error messages. */
   trouble: string | undefined
+  /** As of the last heartbeat. */
+  storageTrouble: StorageTrouble | undefined
 
   constructor(options: ClientOptions, dependencies: ClientDependencies, listener: ClientListener) {
     this.#options = options
@@ -319,7 +327,8 @@ export class Client implements ConnectionListener {
     if (error === wireErrors.unimplemented) this.watches.refuseAll(error)
   }
 
-  onPong(leaseMs: number | undefined): void {
+  onPong(leaseMs: number | undefined, trouble?: string | null): void {
+    this.storageTrouble = typeof trouble === 'string' ? parseTrouble(trouble) : undefined
     this.#lease.onPong(leaseMs)
   }
 

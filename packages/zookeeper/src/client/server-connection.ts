@@ -69,8 +69,8 @@ export interface ConnectionListener {
   onAuthRequired(): void
   /** The server has answered `restoreWatches`. `error` is 0 on success. */
   onRestored(error: number): void
-  /** A ping was answered. A Conclave peer says how long the session is certain to live. */
-  onPong(leaseMs: number | undefined): void
+  /** A ping was answered. A Conclave peer says how long the session is certain to live, and whether its storage is in trouble. */
+  onPong(leaseMs: number | undefined, trouble?: string | null): void
   /** A save ping was answered; with `null` by a server without shared storage. */
   onSaveAnswer(answer: SaveProgress | null): void
   /** Replies have arrived, so more requests may be sent. */
@@ -367,7 +367,8 @@ export class ServerConnection implements WireListener {
   #onPeerPong(xid: number, body: JuteReader): void {
     if (body.remaining === 0) return this.hangUp(`the server ${tooOld.fact}; ${tooOld.remedy}`)
     this.#removePing(xid)
-    if (xid === xids.leasePing) this.#listener.onPong(body.int())
+    if (xid === xids.leasePing)
+      this.#listener.onPong(body.int(), body.remaining > 0 ? body.string() : null)
     else this.#listener.onSaveAnswer(readSaveProgress(body))
   }
 

@@ -2,12 +2,13 @@
  * Parses client requests and dispatches them to the client's session. A malformed request gets an error reply, in
  * request order. As in ZooKeeper, an unknown opcode gets a reply and then closes the connection.
  */
-import type {
-  CreateOperation,
-  SessionId,
-  WireWatchType,
-  WriteRequest,
-  Zxid,
+import {
+  type CreateOperation,
+  type SessionId,
+  type WireWatchType,
+  type WriteRequest,
+  type Zxid,
+  formatTrouble,
 } from '@conclave/core/internal'
 import { tooOld } from '@conclave/runtime'
 import { MalformedError } from '../jute/malformed-error.ts'
@@ -88,6 +89,7 @@ function answerPing(
   const writer = connection.beginReply(xid, shownZxid, wireErrors.ok)
   if (xid === xids.leasePing) {
     writer.int(Math.max(0, Math.floor(host.deadlineMs(sessionId) - host.clock.nowMs())))
+    if (host.storageTrouble !== undefined) writer.string(formatTrouble(host.storageTrouble))
   }
   connection.end()
   connection.noteAnswer(opcodes.ping, xid, null)

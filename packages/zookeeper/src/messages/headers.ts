@@ -25,6 +25,7 @@ export const xids = {
   dismissal: -100,
   /**
    * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
+   * While the shared storage is in trouble, a string follows, which a client of 0.11.0 ignores.
    * ZooKeeper replies to this and to the other pings below as to any ping.
    */
   leasePing: -101,

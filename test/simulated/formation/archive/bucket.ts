@@ -1,7 +1,12 @@
 /** A bucket in virtual time. Each pod reaches it over its own connection, which can be slow, lossy or down. */
 import type { Head } from '@conclave/core/internal'
 import { Random } from '@conclave/sim'
-import { MemoryObjectStore, type ObjectStore, type StoredObject } from '@conclave/storage'
+import {
+  MemoryObjectStore,
+  StorageFullError,
+  type ObjectStore,
+  type StoredObject,
+} from '@conclave/storage'
 import {
   decodeHead,
   encodeHead,
@@ -11,7 +16,7 @@ import type { Pod } from '../recovery/service.ts'
 import type { World } from '../world.ts'
 
 /** `refuses` answers with an error, `hangs` not at all, and `read-only` refuses writes. */
-export type Outage = 'refuses' | 'hangs' | 'read-only'
+export type Outage = 'refuses' | 'hangs' | 'read-only' | 'full'
 
 /** The objects that a place has got from another one, or from its own past. */
 const inherited = new WeakSet<object>()
@@ -40,6 +45,8 @@ export class Bucket {
   outageOf: (pod: Pod, key?: string) => Outage | undefined = () => undefined
   /** How much longer this request takes. `key` is that of an object or a folder. */
   delayMsOf: (pod: Pod, key: string) => number = () => 0
+  /** If true, reads take no such delay, as when only commits are slow. */
+  delaysOnlyWrites = false
   requestCount = 0
   /** The requests that have met an outage or a loss. */
   faultCount = 0
@@ -211,7 +218,9 @@ export class Bucket {
     await whilePaused()
     if (outage === 'hangs') return never
     if (outage === 'refuses' || (outage === 'read-only' && kind === 'write')) throw new Error('503')
-    const delayMs = this.delayMsOf(pod, key)
+    if (outage === 'full' && kind === 'write' && !key.startsWith('probes/'))
+      throw new StorageFullError('the disk is full')
+    const delayMs = kind === 'read' && this.delaysOnlyWrites ? 0 : this.delayMsOf(pod, key)
     if (delayMs > 0) await world.sleep(delayMs)
     if (fate === 1) {
       const late = { key, kind }

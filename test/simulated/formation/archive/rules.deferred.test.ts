@@ -486,7 +486,9 @@ describe('a running ensemble', () => {
     await session.create('/large')
     for (let count = 0; count < 6; count += 1) await session.set('/large', new Uint8Array(900_000))
     const archive = new Archive(bucket.place, () => 0)
-    await world.until('a failure', () => /a wrong digest/.test(backupIn(service).failure ?? ''))
+    await world.until('a failure', () =>
+      /no snapshot.+a wrong digest/.test(world.warningTexts.join()),
+    )
     await archive.prune(Infinity)
     expect(await archive.isComplete(bucket.head!.chain!)).toBe(true)
     snapshot.openReader = openReader

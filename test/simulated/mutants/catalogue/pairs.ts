@@ -15,6 +15,7 @@ const votes = 'core/src/formation/archive/pair/casting-vote'
 const reach = 'core/src/formation/archive/head/reach'
 const identity = 'core/src/formation/archive/pair/head-identity'
 const tenure = 'core/src/formation/archive/ownership/tenure'
+const renewedHead = 'core/src/formation/archive/ownership/renewed-head'
 const policy = 'core/src/formation/membership/policy'
 const reconciler = 'core/src/formation/membership/reconciler'
 const pair = 'core/src/ensemble/pair'
@@ -51,7 +52,7 @@ const rows: readonly Row[] = [
     'the winner has renewed the head',
     [
       [
-        tenure,
+        renewedHead,
         '=== ensembleId ? pairing :',
         '=== ensembleId ? { ensembleId, nonce: pairing.nonce } :',
       ],
@@ -84,7 +85,7 @@ const rows: readonly Row[] = [
     'U13',
     'NEW_NONCE: a new head has the id of the deleted one',
     'an emptied bucket',
-    [[tenure, 'nonce: random.identifier()', 'nonce: ensembleId']],
+    [[renewedHead, 'nonce: random.identifier()', 'nonce: ensembleId']],
   ],
   [
     'U13',

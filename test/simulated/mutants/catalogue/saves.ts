@@ -132,8 +132,8 @@ const rows: readonly Row[] = [
   [
     'U15',
     'a chain that lacks locks has the short hold',
-    'core/src/formation/archive/ownership/tenure',
-    'this.#hasEveryLock(head, data)',
+    'core/src/formation/archive/ownership/renewed-head',
+    'hasEveryLock(parts, head, data)',
     'true',
     'saves',
     'has lost commits',
@@ -173,6 +173,15 @@ const rows: readonly Row[] = [
     '',
     'saves',
     'committed without a save are saved',
+  ],
+  [
+    'B12',
+    'renewals take every turn of a slow database',
+    'core/src/formation/archive/ownership/tenure',
+    'this.#appends?.hasTurn === true',
+    'false',
+    'outages',
+    'take turns',
   ],
 ]
 

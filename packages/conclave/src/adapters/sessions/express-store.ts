@@ -55,7 +55,7 @@ interface Loaded {
   readonly id: string
   readonly expiresMs: number
   readonly cookie: Cookie | undefined
-  /** Its JSON, from a local read until the first save. */
+  /** Its JSON, until the first save. */
   readonly text?: string | undefined
 }
 
@@ -126,10 +126,10 @@ function requestMethods(
   const read = async (id: string): Promise<Session | null> => load(id, await entries.read(id))
   const save = async (id: string, session: Session): Promise<void> => {
     const before = loadedAs(id, session)
-    // With `resave: true`, each request saves. It must not write a stale read back.
+    // With `resave: true`, each request saves. One that changes nothing is a renewal, and must not write a stale read back.
     if (before?.text !== undefined && hasSameData(session, before.text)) {
-      await local?.renew(id, session, before)
-      return
+      if (local !== undefined) return local.renew(id, session, before)
+      if (sessions.renewsAside(id, session, before)) return
     }
     if (before?.text !== undefined) loaded.set(session, { ...before, text: undefined })
     const cookie = copyOfCookie(session)
@@ -146,7 +146,7 @@ function requestMethods(
     if (!sessions.touches) return undefined
     const before = loadedAs(id, session)
     if (local !== undefined) return local.renew(id, session, before)
-    if (before !== undefined && sessions.needsNoRenewal(session, before)) return undefined
+    if (before !== undefined && sessions.renewsAside(id, session, before)) return undefined
     return sessions.renew(id, copyOfCookie(session), before)
   }
   return {

@@ -39,7 +39,7 @@ interface PluginSession extends Session {
    * Marks a session that was read from the store, for a plugin without `compareAndSet`. It is a function with a string
    * as its key, because the plugin copies only such keys, and JSON omits functions.
    */
-  readonly __conclaveLoaded?: () => { readonly id: string; readonly expiresMs: number }
+  readonly __conclaveLoaded?: () => { readonly id: string } & Pick<Found, 'cookie' | 'expiresMs'>
 }
 
 /** Returns a store for \@fastify/session: `server.register(fastifySession, { store: fastifySessionStore(app, 'sessions'), … })`. */
@@ -57,7 +57,9 @@ export function fastifySessionStore(
   const load = (id: string, found: Found | undefined): PluginSession | null => {
     if (found === undefined) return null
     const { session, expiresMs } = found
-    return marksLoaded ? { ...session, __conclaveLoaded: () => ({ id, expiresMs }) } : session
+    if (!marksLoaded) return session
+    const cookie = copyOfCookie(session)
+    return { ...session, __conclaveLoaded: () => ({ id, expiresMs, cookie }) }
   }
   const read = async (id: string): Promise<PluginSession | null> => load(id, await entries.read(id))
   const write = async (id: string, session: PluginSession): Promise<void> => {
@@ -68,8 +70,9 @@ export function fastifySessionStore(
     }
     if (session.isPersisted) marksLoaded = false
     const loaded = session.__conclaveLoaded?.()
-    if (loaded?.id === id) await sessions.replace(id, session, loaded.expiresMs)
-    else await entries.write(id, session)
+    if (loaded?.id !== id) await entries.write(id, session)
+    else if (session.isModified?.() !== false || !sessions.renewsAside(id, session, loaded))
+      await sessions.replace(id, session, loaded.expiresMs)
   }
   const compareAndSet = async (id: string, generation: string, session: object): Promise<void> => {
     if (!(await entries.compareAndSet(id, generation, session))) throw goneError()
@@ -118,7 +121,7 @@ function renew(
     if (found === undefined || generationOf(found.session, id) !== generation)
       return Promise.reject(goneError())
     const loaded = { cookie: found.session.cookie, expiresMs: found.expiresMs }
-    if (sessions.needsNoRenewal(session, loaded)) return undefined
+    if (sessions.renewsAside(id, session, loaded)) return undefined
     return sessions.renew(id, copyOfCookie(session), undefined)
   }
   const known = sessions.known(id)

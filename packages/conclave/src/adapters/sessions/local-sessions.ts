@@ -1,5 +1,5 @@
 /**
- * The option `read: 'local'` of the session stores: reads that continue without a quorum, and renewals in the background.
+ * The option `read: 'local'` of the session stores: reads that continue without a quorum, and renewals that never fail.
  * sessions.ts makes all writes, and the reads that need a quorum. ADR 0055 has the reasons.
  *
  * Invariants:
@@ -27,8 +27,6 @@ import type { Found, Sessions } from './sessions.ts'
 
 /** A takeover lasts about 40 s, and in rare cases a minute more. */
 const defaultMaxStaleMs = 120_000
-/** The errors of a renewal during an outage or a shutdown. */
-const unreported: readonly unknown[] = ['TIMEOUT', 'SESSION_CLOSED']
 
 /** The cookie and the expiry with which a request has found its session. */
 type Loaded = Pick<Copy, 'cookie' | 'expiresMs'>
@@ -55,8 +53,6 @@ export class LocalSessions {
   readonly #copies = new SessionCopies()
   /** The saves and removals in flight. Reads do not wait for renewals. */
   readonly #pending = new PendingWrites()
-  /** The ids with a background renewal in flight. The app's write queue bounds the size of this set. */
-  readonly #renewing = new Set<string>()
 
   constructor(app: App, sessions: Sessions, view: View) {
     this.#sessions = sessions
@@ -121,15 +117,15 @@ export class LocalSessions {
     const isSame = (cookie: Cookie | undefined): boolean => haveSameSettings(cookie, loaded?.cookie)
     // A field that is no JSON value is equal only in the copy.
     if (loaded === undefined || !(isSame(fields) || isSame(copyOfCookie(session)))) {
-      const renewing = this.#startRenewal(id, copyOfCookie(session), loaded)
+      const { onRenewalFailed } = this.#sessions
+      const renewing = this.#sessions
+        .renew(id, copyOfCookie(session), loaded)
+        .catch(onRenewalFailed)
       return this.#view.answeredSession && this.#awaitRenewal(renewing)
     }
     const leftMs = loaded.expiresMs - this.#view.nowMs
-    if (this.#sessions.lastsAsAsked(fields, leftMs) || this.#renewing.has(id)) return undefined
-    this.#renewing.add(id)
-    void this.#startRenewal(id, copyOfCookie(session), loaded).finally(() =>
-      this.#renewing.delete(id),
-    )
+    if (!this.#sessions.lastsAsAsked(fields, leftMs))
+      this.#sessions.renewAside(id, copyOfCookie(session), loaded)
     return undefined
   }
 
@@ -224,12 +220,6 @@ export class LocalSessions {
 
   async #awaitRenewal(renewing: Promise<void>): Promise<void> {
     await this.#view.briefly(renewing)
-  }
-
-  #startRenewal(id: string, cookie: Cookie | undefined, loaded: Loaded | undefined): Promise<void> {
-    return this.#sessions.renew(id, cookie, loaded).catch((error: unknown) => {
-      if (!unreported.includes((error as { code?: unknown }).code)) this.#sessions.report(error)
-    })
   }
 }
 

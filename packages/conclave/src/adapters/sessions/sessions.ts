@@ -32,14 +32,20 @@ const dayMs = 86_400_000
  */
 const slack = { part: 1 / 100, maxMs: 60_000 }
 
+/** A request waits for the renewal of a session that expires within this time. */
+const urgentRenewalMs = 60_000
+/** The errors of a renewal during an outage or a shutdown. */
+const unreported: readonly unknown[] = ['TIMEOUT', 'SESSION_CLOSED']
+
 export type Callback = (error: unknown, result?: unknown) => void
 
 /** A session that was read, with its expiry by the leader's clock. */
 export interface Found {
   readonly session: Session
   readonly expiresMs: number
-  /** Local reads add the session's JSON, and a cookie that no request changes. */
-  readonly text?: string
+  /** The session's JSON. */
+  readonly text: string
+  /** Local reads add a cookie that no request changes. */
   readonly cookie?: Cookie | undefined
 }
 
@@ -53,6 +59,12 @@ interface Stored {
 /** What to do with an entry: write this value, succeed without a write (`keep`), or fail (`refuse`). */
 type Decision = { readonly value: string; readonly ttlMs: number } | 'keep' | 'refuse'
 
+/** `nowMs` is the leader's time. */
+interface Revised {
+  readonly isDone: boolean
+  readonly nowMs: number
+}
+
 export class Sessions {
   /** False with `disableTouch`. */
   readonly touches: boolean
@@ -64,6 +76,8 @@ export class Sessions {
   readonly #hashesKeys: boolean
   /** The calls of `#revise` in flight, which can take two attempts. The map orders reads after all other writes. */
   readonly #pending = new PendingWrites()
+  /** The ids with a renewal in the background. The app's write queue bounds the size of this set. */
+  readonly #renewing = new Set<string>()
 
   /** `what` names the public function, for error messages. */
   constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
@@ -125,7 +139,7 @@ export class Sessions {
     if (isDigest(id) || this.#pending.lastOf(id) !== undefined) return undefined
     try {
       const found = this.#map.knownExpiring(this.#hashesKeys ? digestOf(id) : id)
-      return found && { session: parseSession(found.value, id), expiresMs: found.expiresMs }
+      return found && foundOf(id, found)
     } catch {
       // `read` passes the error to the callback.
       return undefined
@@ -136,7 +150,7 @@ export class Sessions {
     return this.#pending.after(id, async () => {
       for (const key of this.keysOf(id)) {
         const found = await this.#map.getExpiring(key, this.#call)
-        if (found) return { session: parseSession(found.value, id), expiresMs: found.expiresMs }
+        if (found) return foundOf(id, found)
       }
       return undefined
     })
@@ -205,7 +219,42 @@ export class Sessions {
    * - Another request has changed the settings, and this request has not.
    */
   async renew(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
-    await this.#revise(id, ({ text, leftMs }) => {
+    await this.#revise(id, this.#renewal(cookie, loaded))
+  }
+
+  /** The same in the background, unless one is running. No read waits for it, and a later request repeats one that fails. */
+  renewAside(id: string, cookie: Cookie | undefined, loaded: Session | undefined): void {
+    if (this.#renewing.has(id)) return
+    this.#renewing.add(id)
+    void this.#attempt(id, this.#renewal(cookie, loaded), 'local', true)
+      .catch(this.onRenewalFailed)
+      .finally(() => this.#renewing.delete(id))
+  }
+
+  readonly onRenewalFailed = (error: unknown): void => {
+    if (!unreported.includes((error as { code?: unknown }).code)) this.report(error)
+  }
+
+  /**
+   * Renews a session whose data a request has not changed, without making that request wait. Returns false, and does nothing, if
+   * the request must wait: it has changed the cookie's settings or shortened its life, or the session is about to expire.
+   */
+  renewsAside(id: string, session: Session, loaded: Pick<Found, 'cookie' | 'expiresMs'>): boolean {
+    const fields = fieldsOfCookie(session)
+    // A field that is no JSON value is equal only in the copy.
+    const isSame =
+      haveSameSettings(fields, loaded.cookie) ||
+      haveSameSettings(copyOfCookie(session), loaded.cookie)
+    if (!isSame) return false
+    const [leftMs, ttlMs] = [loaded.expiresMs - this.#map.nowMs, this.ttlOf(fields)]
+    if (isWithinSlack(leftMs, ttlMs)) return true
+    if (leftMs < urgentRenewalMs || leftMs > ttlMs) return false
+    this.renewAside(id, copyOfCookie(session), loaded)
+    return true
+  }
+
+  #renewal(cookie: Cookie | undefined, loaded: Session | undefined): (stored: Stored) => Decision {
+    return ({ text, leftMs }) => {
       if (leftMs <= 0) return 'refuse'
       const stored = JSON.parse(text) as Session
       const ttlMs = this.ttlOf(cookie)
@@ -217,22 +266,12 @@ export class Sessions {
       return needsNoWrite
         ? 'keep'
         : { value: renewedText(stored, cookie, aheadMs), ttlMs: ttlMs + aheadMs }
-    })
+    }
   }
 
   /** Returns true if a session with this cookie, which expires in `leftMs`, needs no renewal. */
   lastsAsAsked(cookie: Cookie | undefined, leftMs: number): boolean {
     return isWithinSlack(leftMs, this.ttlOf(cookie))
-  }
-
-  /** Returns true if a request has just read its session, and neither its cookie nor its expiry calls for a renewal. */
-  needsNoRenewal(session: Session, loaded: Pick<Found, 'cookie' | 'expiresMs'>): boolean {
-    const fields = fieldsOfCookie(session)
-    // A field that is no JSON value is equal only in the copy.
-    const isSame =
-      haveSameSettings(fields, loaded.cookie) ||
-      haveSameSettings(copyOfCookie(session), loaded.cookie)
-    return isSame && this.lastsAsAsked(fields, loaded.expiresMs - this.#map.nowMs)
   }
 
   async remove(id: string): Promise<void> {
@@ -278,35 +317,41 @@ export class Sessions {
     return cookie?.expires ? new Date(cookie.expires).getTime() - systemClock.now() : this.#ttlMs
   }
 
-  /** Changes a session under whichever key it has. `nowMs` is the leader's time. */
-  #revise(
+  /** Changes a session under whichever key it has. */
+  #revise(id: string, decide: (stored: Stored) => Decision): Promise<Revised> {
+    // Try local reads first: one of the two keys is always absent, and only a refusal needs a quorum to confirm it.
+    const revising = this.#attempt(id, decide, 'local').then((first) =>
+      first.isDone ? first : this.#attempt(id, decide, 'linearizable'),
+    )
+    return this.#pending.track(id, revising)
+  }
+
+  async #attempt(
     id: string,
     decide: (stored: Stored) => Decision,
-  ): Promise<{ isDone: boolean; nowMs: number }> {
-    const attempt = async (read: 'local' | 'linearizable') => {
-      const at = (key: string) =>
-        this.#map.revise(
-          key,
-          (old, nowMs) => {
-            const next = old
-              ? decide({ key, text: old.value, leftMs: old.expiresMs - nowMs })
-              : 'refuse'
-            const result = { isDone: next !== 'refuse', nowMs }
-            return typeof next === 'string' ? { result } : { next, result }
-          },
-          { ...this.#call, read },
-        )
-      const results = await Promise.all(this.keysOf(id).map(at))
-      return (
-        results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
+    read: 'local' | 'linearizable',
+    isAside = false,
+  ): Promise<Revised> {
+    const at = (key: string): Promise<Revised> =>
+      this.#map.revise(
+        key,
+        (old, nowMs) => {
+          const next = old
+            ? decide({ key, text: old.value, leftMs: old.expiresMs - nowMs })
+            : 'refuse'
+          const result = { isDone: next !== 'refuse', nowMs }
+          return typeof next === 'string' ? { result } : { next, result }
+        },
+        { ...this.#call, read },
+        isAside,
       )
-    }
-    // Try local reads first: one of the two keys is always absent, and only a refusal needs a quorum to confirm it.
-    return this.#pending.track(
-      id,
-      attempt('local').then((first) => (first.isDone ? first : attempt('linearizable'))),
-    )
+    const results = await Promise.all(this.keysOf(id).map(at))
+    return results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
   }
+}
+
+function foundOf(id: string, { value, expiresMs }: { value: string; expiresMs: number }): Found {
+  return { session: parseSession(value, id), expiresMs, text: value }
 }
 
 function slackMsOf(ttlMs: number): number {

@@ -14,6 +14,7 @@ import {
 } from '@conclave/runtime'
 import { foreignChange } from '../http/foreign-change.ts'
 import { inspected } from '../../peer/monitoring/inspection.ts'
+import { currentOutageOf, waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import type { Peer, Status } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
 import { isShared } from '../../peer/host.ts'
@@ -33,7 +34,7 @@ import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
 import { mapPage } from './map-page.ts'
 import { html, type Markup } from './markup.ts'
-import { eventSection, overviewPage } from './overview-page.ts'
+import { eventSection, overviewPage, type OverviewFacts } from './overview-page.ts'
 import { schedulePage, schedulesPage } from './schedules-page.ts'
 import { RecentEvents } from './recent-events.ts'
 import { TreeReader, type Proofs } from './tree-reader.ts'
@@ -121,6 +122,12 @@ export function dashboard(
 
 /** How long the first render waits for the tree. The page's script fetches a slower result afterwards. */
 const firstScreenMs = 100
+/** How long a page waits for the tree while the shared storage is in trouble. Its headline must not wait for a timeout. */
+const outageWaitMs = 300
+const untilStorageIsBack = 'until the shared storage is back'
+
+/** What the overview shows of the tree. */
+type Lists = Pick<OverviewFacts, 'overview' | 'readMs' | 'problem' | 'keys'>
 
 function plain(status: number, body: string): Answer {
   return { status, type: 'text/plain', body }
@@ -179,8 +186,8 @@ class Pages {
   }
 
   /** Fails fast if a peer of `share()` has no leader, because its sessions would block. */
-  async #assertReadable(): Promise<void> {
-    if (!isShared(this.#peer) || (await this.#status()).ready) return
+  #assertReadable({ ready }: Status): void {
+    if (!isShared(this.#peer) || ready) return
     throw new Error('a shared peer shows it only while it has a leader')
   }
 
@@ -208,21 +215,29 @@ class Pages {
   }
 
   async #body(path: string | null, query: URLSearchParams, isPart: boolean): Promise<Markup> {
+    const status = await this.#status()
     // A closed peer has no current data about peers or locks, so show only past events.
-    if (this.#isClosed) return eventSection(this.#events.with((await this.#status()).lostSessions))
-    if (path !== null) return this.#znode(path, query)
-    const [job, schedules, key] = [query.get('job'), query.get('plans'), query.get('key')]
+    if (this.#isClosed) return eventSection(this.#events.with(status))
+    if (path === null && !query.has('job') && !query.has('plans'))
+      return this.#overview(status, query, isPart)
+    const reading = path === null ? this.#jobs(query) : this.#znode(path, query)
+    if (!waitsForStorage(status)) return reading
+    const unread = html`<p class="empty">This page cannot be read ${untilStorageIsBack}.</p>`
+    return (await Promise.race([reading, this.#after(outageWaitMs)])) ?? unread
+  }
+
+  /** Renders the page of a job, or one of stored schedules. */
+  async #jobs(query: URLSearchParams): Promise<Markup> {
+    const [job, schedules, key] = [query.get('job'), query.get('plans') ?? '', query.get('key')]
     try {
       if (job !== null) return await jobPage(await this.#tree.session(), this.#jobQuery(job, query))
-      if (schedules !== null && key !== null) {
+      if (key !== null) {
         return await schedulePage(await this.#tree.session(), key, this.#jobQuery(schedules, query))
       }
-      if (schedules !== null)
-        return await this.#schedules(schedules, query.get('after') ?? undefined)
+      return await this.#schedules(schedules, query.get('after') ?? undefined)
     } catch (error) {
       return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
     }
-    return this.#overview(query, isPart)
   }
 
   #jobQuery(path: string, query: URLSearchParams): JobQuery {
@@ -236,32 +251,39 @@ class Pages {
   }
 
   /** Renders the overview. Unless `waits` is set, does not wait for a slow tree: the page's script polls for that. */
-  async #overview(query: URLSearchParams, waits: boolean): Promise<Markup> {
+  async #overview(before: Status, query: URLSearchParams, waits: boolean): Promise<Markup> {
+    const lists = waitsForStorage(before)
+      ? await this.#lastLists(before)
+      : await this.#lists(before, query.get('find') ?? '', waits)
+    const status = await this.#status()
+    const events = this.#events.with(status)
+    return overviewPage({ ...lists, status, events, nowMs: this.#clock.wallMs(), query })
+  }
+
+  async #lists(status: Status, filter: string, waits: boolean): Promise<Lists> {
+    // If the previous scan of the tree was slow, show its result first.
+    const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     let overview: Overview | undefined
     let problem: string | undefined
     let keys: Markup[] = []
-    const filter = query.get('find') ?? ''
-    // If the previous scan of the tree was slow, show its result first.
-    const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     try {
-      await this.#assertReadable()
+      this.#assertReadable(status)
       overview = last?.overview ?? (await this.#newOverview(waits))
       if (overview !== undefined && filter !== '')
         keys = await findKeys(await this.#tree.session(), overview, filter, this.#clock.wallMs())
     } catch (error) {
       problem = messageOf(error)
     }
-    const status = await this.#status()
-    return overviewPage({
-      status,
-      overview,
-      readMs: last?.wallMs,
-      problem,
-      keys,
-      events: this.#events.with(status.lostSessions),
-      nowMs: this.#clock.wallMs(),
-      query,
-    })
+    return { overview, readMs: last?.wallMs, problem, keys }
+  }
+
+  async #lastLists(status: Status): Promise<Lists> {
+    await Promise.race([this.#tree.refreshInOutage(), this.#after(outageWaitMs)])
+    const { last } = this.#tree
+    const problem = last === undefined ? 'reads wait for the shared storage too' : undefined
+    // The tree stands still in an outage, although a lock may be lost and a job may end.
+    const readMs = last && Math.min(last.wallMs, currentOutageOf(status)?.sinceMs ?? Infinity)
+    return { overview: last?.overview, readMs, problem }
   }
 
   #newOverview(waits: boolean): Promise<Overview | undefined> {
@@ -308,6 +330,8 @@ class Pages {
       // The page's script sends a small form in a header, because Fastify refuses form bodies by default.
       const small = pageRequest.header('conclave-form')
       const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
+      if (currentOutageOf(await this.#status()) !== undefined)
+        return plain(503, `Nothing can be changed ${untilStorageIsBack}.`)
       return plain(200, await change(this.#tree, form))
     } catch (error) {
       return plain(409, changeProblem(error))

@@ -1,6 +1,7 @@
 /** The layout of every dashboard page: the HTML head, the navigation, and a headline on the ensemble's state. */
 import { createHash } from 'node:crypto'
 import type { Status } from '../../peer/api/peer.ts'
+import { waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import { pageScript } from './page-script.ts'
 import { pageStyle } from './page-style.ts'
 import { html, moment, trusted, type Markup } from './markup.ts'
@@ -59,7 +60,7 @@ export function mainPart(
   const warnings = isClosed ? [status.reason] : warningsOf(status)
   const viewer = status.id === 0 ? 'this replica' : `peer ${status.id}`
   const current = (one: string): Markup => (one === place ? html`aria-current="page"` : html``)
-  return html`<main data-title="${title}">
+  return html`<main data-title="${title}" ${waitsForStorage(status) && html`data-outage`}>
     <header>
       <nav aria-label="Pages">
         <a href="?" ${current('overview')}>Overview</a>

@@ -18,16 +18,17 @@ import { peerCards } from './peer-cards.ts'
 import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
 import { schedulesRows } from './schedules-page.ts'
 import type { RecentEvent } from './recent-events.ts'
+import { waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import { storeRows } from './store-rows.ts'
 import { laterOf, restartShownMs } from '../../peer/monitoring/other-peers.ts'
-import { capitalized, counted, listed, peers } from './words.ts'
+import { capitalized, counted, duration, listed, peers } from './words.ts'
 
 /** What the page shows. */
 export interface OverviewFacts {
   readonly status: Status
   /** `undefined` while the tree is still being read, or if the read has failed. `problem` then has the error. */
   readonly overview: Overview | undefined
-  /** Set if `overview` is a cached result that is being refreshed: when it was read, in ms since 1970. */
+  /** Set if `overview` is a cached result, because a new one is slow or waits for the shared storage: when it was read, in ms since 1970. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
   /** The keys of stored schedules and maps that match the filter. */
@@ -59,10 +60,10 @@ export function overviewPage(facts: OverviewFacts): Markup {
   const { overview, problem, events } = facts
   const filter = facts.query.get('find') ?? ''
   return html`
-    ${overview && jobsNotice(overview, facts.nowMs)} ${restartNotice(facts)}
+    ${overview && jobsNotice(overview, facts.readMs ?? facts.nowMs)} ${restartNotice(facts)}
     ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
-    ${overview && treeSections(overview, facts)}
+    ${overview && ageNotice(facts)} ${overview && treeSections(overview, facts)}
     ${
       overview === undefined &&
       problem === undefined &&
@@ -103,6 +104,14 @@ function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
   </p>`
 }
 
+function ageNotice({ status, readMs, nowMs }: OverviewFacts): Content {
+  if (readMs === undefined || !waitsForStorage(status)) return undefined
+  return html`<p class="notice warning" id="age">
+    The lists below are ${duration(nowMs - readMs)} old. They show the state at
+    ${moment(readMs, 'seconds')}.
+  </p>`
+}
+
 /** Says what may have been lost at the last restart of the ensemble, if that is recent. */
 function restartNotice({ status, nowMs }: OverviewFacts): Content {
   const restart = laterOf(status.lastRestart, status.reportedRestart)
@@ -123,8 +132,10 @@ function changeSection({ changes }: Status): Content {
 
 function treeSections(
   overview: Overview,
-  { status, query, keys = [], nowMs, readMs }: OverviewFacts,
+  { status, query, keys = [], readMs, ...facts }: OverviewFacts,
 ): Markup {
+  // A job is not overdue because the overview is old.
+  const nowMs = readMs ?? facts.nowMs
   const filter = query.get('find') ?? ''
   const wanted = filter.toLowerCase()
   const isShown = (...texts: readonly (string | undefined)[]): boolean =>
@@ -328,12 +339,15 @@ export function warningsOf(status: Status): readonly string[] {
   const { id, directoryId, discoveryFailure, diskFailure, otherEnsembles, backup } = status
   const { missingVoters = [] } = status
   const { failure: backupFailure, votersWithout = [] } = backup ?? {}
+  // Then the peer's reason and the state of the casting vote only repeat that cause.
+  const isWaiting = waitsForStorage(status)
   return [
     ...otherEnsembles
       .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
       .map(otherEnsembleWarning),
     // Skip the reason if the headline names missing voters, except with discovery, where it includes the remedy.
     !ready &&
+      !isWaiting &&
       (silentVoters.length === 0 || directoryId !== undefined) &&
       `${explainedReason(status)}.`,
     ready &&
@@ -341,13 +355,16 @@ export function warningsOf(status: Status): readonly string[] {
       missingVoters.length > 0 &&
       `Start ${peers(missingVoters)} again, or start new replicas.`,
     ...voterFindingsOf(status)
-      .filter(({ name }) => name !== 'missing voters')
+      .filter(({ name }) => name !== 'missing voters' && !isWaiting)
       .map(({ text }) => text.charAt(0).toUpperCase() + text.slice(1)),
-    discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
+    discoveryFailure !== undefined && !isWaiting && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
     diskFailure !== undefined && `This peer cannot write: ${diskFailure}`,
-    backupFailure !== undefined && `Nothing reaches the shared storage: ${backupFailure}`,
+    backupFailure !== undefined &&
+      (isWaiting
+        ? `Nothing is lost, and writes continue when it is back. The service ${backupFailure}`
+        : `Nothing reaches the shared storage: ${backupFailure}`),
     votersWithout.length > 0 && `The option backup is missing on ${peers(votersWithout)}.`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,

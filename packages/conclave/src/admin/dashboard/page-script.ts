@@ -78,6 +78,12 @@ const patch = (parent, before, after, end) => {
 
 const showTitle = () => (document.title = main.dataset.title + ' · Conclave')
 
+// The errors of changes during an outage no longer apply after it.
+const clearErrors = () => {
+  failed.hidden = true
+  for (const output of main.querySelectorAll('output')) output.textContent = ''
+}
+
 const poll = async () => {
   try {
     const address = new URL(location.href)
@@ -88,6 +94,7 @@ const poll = async () => {
     const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main[data-title]')
     if (next === null) throw new Error('this is another page now, perhaps a login')
     showTimes(next)
+    if (main.hasAttribute('data-outage') && !next.hasAttribute('data-outage')) clearErrors()
     update(main, next)
     showTitle()
     lostAt = undefined

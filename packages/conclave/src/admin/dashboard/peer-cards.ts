@@ -1,5 +1,5 @@
 /** Renders the dashboard's card for each peer: its role, its host, its lag behind the leader, and its event loop delay. */
-import type { PeerMember, PeerReport, Status } from '../../peer/api/peer.ts'
+import type { BackupStatus, PeerMember, PeerReport, Status } from '../../peer/api/peer.ts'
 import { html, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
 
@@ -45,7 +45,8 @@ function placeOf({ directoryId, role, zone }: PeerMember): string {
 }
 
 /** Only the leader knows the age. If it has never reached the backup, it counts from its election. */
-function describeBackup({ ageMs, failure }: NonNullable<Status['backup']>, isOwn: boolean): string {
+function describeBackup({ ageMs, failure, commitsWait }: BackupStatus, isOwn: boolean): string {
+  if (commitsWait && failure !== undefined) return 'waits for the shared storage'
   if (ageMs === undefined) return isOwn ? '' : 'its dashboard shows whether its uploads work'
   if (ageMs === 0) return 'shared storage up to date'
   return `shared storage ${failure === undefined ? '' : 'at least '}${duration(ageMs)} behind`

@@ -1,5 +1,5 @@
 /**
- * Records the dashboard's recent events: elections, processes that joined or left, and lost sessions. Recording starts
+ * Records the dashboard's recent events: elections, processes that joined or left, lost sessions, and outages of the shared storage. Recording starts
  * when the dashboard is created, and continues even if no page is open.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
@@ -7,7 +7,8 @@ import type { MemberChange } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import { electionChannel } from '../../platform/diagnostics.ts'
 import { inspected } from '../../peer/monitoring/inspection.ts'
-import type { LostSession, Peer, Status } from '../../peer/api/peer.ts'
+import type { LostSession, Peer, Status, StorageOutage } from '../../peer/api/peer.ts'
+import { outagesOf } from '../../peer/monitoring/storage-wait.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
 import { isShared } from '../../peer/host.ts'
 import type { LeaderTerm } from './sentence.ts'
@@ -15,7 +16,7 @@ import { capitalized, duration } from './words.ts'
 
 /** Something that has happened. */
 export interface RecentEvent {
-  readonly type: 'election' | 'process'
+  readonly type: 'election' | 'process' | 'storage'
   readonly atMs: number
   readonly tone: 'good' | 'bad'
   readonly text: string
@@ -70,10 +71,11 @@ export class RecentEvents {
     this.#hasSeenStatus = true
   }
 
-  /** Returns the recorded events merged with these lost sessions, newest first. */
-  with(lostSessions: readonly LostSession[]): readonly RecentEvent[] {
-    const lost = lostSessions.map((session) => lossOf(session, this.#names.get(session.id)))
-    return [...lost, ...this.#events].sort((a, b) => b.atMs - a.atMs)
+  /** Returns the recorded events merged with those that the status lists, newest first. */
+  with(status: Status): readonly RecentEvent[] {
+    const lost = status.lostSessions.map((one) => lossOf(one, this.#names.get(one.id)))
+    const ofStorage = outagesOf(status).flatMap(eventsOfOutage)
+    return [...lost, ...ofStorage, ...this.#events].sort((a, b) => b.atMs - a.atMs)
   }
 
   /** The current leader's term, or `undefined` without a leader. */
@@ -146,6 +148,18 @@ export class RecentEvents {
       (one) => one.type !== type || (count += 1) <= maxEvents,
     )
   }
+}
+
+function eventsOfOutage({ sinceMs, untilMs, cause }: StorageOutage): RecentEvent[] {
+  const type = 'storage'
+  const start = { type, atMs: sinceMs, tone: 'bad', text: 'The shared storage has failed' } as const
+  // While it lasts, the top of the page has the cause.
+  if (untilMs === undefined) return [start]
+  const text = `The shared storage is back, after ${duration(untilMs - sinceMs)}`
+  return [
+    { type, atMs: untilMs, tone: 'good', text },
+    { ...start, cause: capitalized(cause) },
+  ]
 }
 
 function lossOf(

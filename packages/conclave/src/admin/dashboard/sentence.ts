@@ -1,6 +1,7 @@
 /** Builds the dashboard's headline: the state of the ensemble in one sentence, as this peer sees it. */
 import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
 import type { PeerMember, Status } from '../../peer/api/peer.ts'
+import { currentOutageOf, waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
 const lossShownMs = 3_600_000
@@ -28,7 +29,13 @@ export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' 
   Partial<
     Pick<
       Status,
-      'otherEnsembles' | 'directoryId' | 'failuresTolerated' | 'missingVoters' | 'pair' | 'changes'
+      | 'otherEnsembles'
+      | 'directoryId'
+      | 'failuresTolerated'
+      | 'missingVoters'
+      | 'pair'
+      | 'changes'
+      | 'backup'
     >
   >
 
@@ -40,6 +47,11 @@ export function sentenceOf(status: SentenceStatus, term?: LeaderTerm, nowMs = In
   }
   // A replica without a server id has no links, so it knows nothing about the voters.
   if (status.id === 0) return { tone: 'bad', parts: ['This replica is not a member yet'] }
+  if (waitsForStorage(status)) {
+    const outage = currentOutageOf(status)
+    const since = outage === undefined ? [] : [' since ', outage.sinceMs]
+    return { tone: 'bad', parts: ['Writes wait for the shared storage', ...since] }
+  }
   const voters = status.members.filter(({ role }) => role === 'voter')
   const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
   const quorum = quorumFor(voters)

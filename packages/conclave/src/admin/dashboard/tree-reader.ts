@@ -36,6 +36,8 @@ export class TreeReader {
   #reading: Promise<Overview> | undefined
   #last: LastOverview | undefined
   #isReading = false
+  /** True if the reading in flight has waited for the shared storage, so that its duration says nothing about the tree. */
+  #isDelayed = false
   /** When the last reading ended, and how long it took. */
   #readEndedMs = -Infinity
   #tookMs = 0
@@ -96,12 +98,13 @@ export class TreeReader {
   overview(): Promise<Overview> {
     if (this.#reading !== undefined && (this.#isReading || this.#isFresh())) return this.#reading
     this.#isReading = true
+    this.#isDelayed = false
     const beganMs = this.#clock.nowMs()
     if (!isShared(this.#peer)) this.#readZxid = this.#peer.lastApplied
     const reading = this.#read().finally(() => {
       this.#isReading = false
       this.#readEndedMs = this.#clock.nowMs()
-      this.#tookMs = this.#readEndedMs - beganMs
+      if (!this.#isDelayed) this.#tookMs = this.#readEndedMs - beganMs
     })
     reading.then(
       (overview) => (this.#last = { overview, wallMs: this.#clock.wallMs() }),
@@ -121,6 +124,17 @@ export class TreeReader {
     // Defer the refresh, so that it does not delay this response. The page's script usually triggers it sooner.
     this.#clock.after(refreshDelayMs, () => void this.overview().catch(() => undefined))
     return this.#last
+  }
+
+  get last(): LastOverview | undefined {
+    return this.#last
+  }
+
+  /** Tries to refresh `last` while reads may get no answer. Never rejects. */
+  async refreshInOutage(): Promise<void> {
+    const reading = this.overview()
+    this.#isDelayed = true
+    await reading.catch(() => undefined)
   }
 
   #isFresh(): boolean {

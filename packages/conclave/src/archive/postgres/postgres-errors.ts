@@ -1,5 +1,6 @@
 /** Interprets the errors of PostgreSQL and its driver, and says what to do about them. */
 import { messageOf } from '@conclave/core/internal'
+import { StorageFullError } from '@conclave/storage'
 import type { PostgresTable } from '../url/postgres-options.ts'
 import { failure } from '../sdk/failure.ts'
 import { sqlName, statementsFor } from './postgres-statements.ts'
@@ -38,7 +39,8 @@ export function isSerializationFailure(error: unknown): boolean {
 export function postgresFailure(error: unknown, place: PostgresTable, isCreating: boolean): Error {
   if (error instanceof NoPassword) return error
   const advice = adviceOnStatement(error, place, isCreating) ?? adviceOnConnection(error, place)
-  return failure(advice, error)
+  const reported = failure(advice, error)
+  return codeOf(error) === '53100' ? new StorageFullError(reported.message) : reported
 }
 
 /** Says how to create a table that these publications would include. */

@@ -34,8 +34,8 @@ export class PostgresObjectStore implements ObjectStore {
   readonly #table: PostgresTable
   readonly #statements: Statements
   readonly #passwords: PostgresPasswords
-  /** Brief requests have their own connection, so a renewal of the head never waits behind a snapshot. */
-  readonly #lanes: Readonly<Record<RequestKind, PostgresLane>>
+  /** Bulk requests have their own connection, so no commit waits behind a snapshot. */
+  readonly #lanes: Readonly<Record<'brief' | 'bulk', PostgresLane>>
   #hasSeenTable = false
 
   constructor(table: PostgresTable) {
@@ -70,7 +70,7 @@ export class PostgresObjectStore implements ObjectStore {
   }
 
   async put(key: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
-    const kind = requestKinds.put(bytes)
+    const kind = requestKinds.put(key, bytes)
     await this.#run('put', newRow(key, bytes), kind, signal)
   }
 
@@ -80,8 +80,8 @@ export class PostgresObjectStore implements ObjectStore {
     version: string,
     signal?: AbortSignal,
   ): Promise<boolean> {
-    const kind = requestKinds.put(bytes)
-    return (await this.#run('putFenced', [...newRow(key, bytes), version], kind, signal)).length > 0
+    const values = [...newRow(key, bytes), version]
+    return (await this.#run('putFenced', values, requestKinds.putFenced, signal)).length > 0
   }
 
   async putAll(objects: ReadonlyMap<string, Uint8Array>, signal?: AbortSignal): Promise<void> {
@@ -160,7 +160,7 @@ export class PostgresObjectStore implements ObjectStore {
     kind: RequestKind,
     signal: AbortSignal | undefined,
   ): Promise<Row[]> {
-    const lane = this.#lanes[kind]
+    const lane = this.#lanes[kind === 'bulk' ? 'bulk' : 'brief']
     for (let attempt = 1; ; attempt += 1) {
       try {
         const rows = await lane.query(

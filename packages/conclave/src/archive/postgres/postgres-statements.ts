@@ -3,6 +3,9 @@
  *
  * A row records its *origin*: the run of the server, the database, and the file of the table. A restart, a failover, a restore
  * and a copy each change one of them. A version is the row's random id and the *current* origin, so none outlasts such an event.
+ *
+ * VACUUM FULL and CLUSTER change the file too, but lose no row. They keep a row's `xmin`, which a restore cannot. So the id of a
+ * swapped row ends with the transaction that has written it, and a row that still has that `xmin` is not inherited.
  */
 import type { PostgresTable } from '../url/postgres-options.ts'
 
@@ -62,17 +65,20 @@ function putFencedIn(table: string, version: string): NamedStatement {
 export function statementsFor({ schema, table }: PostgresTable): Statements {
   const name = `${sqlName(schema)}.${sqlName(table)}`
   // A copy from a template can take over the name of its database, but not the oid.
-  const origin = `concat_ws('-',
+  const place = `concat_ws('-',
     (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
-    (SELECT oid FROM pg_database WHERE datname = current_database()),
-    pg_relation_filenode('${name}'))`
+    (SELECT oid FROM pg_database WHERE datname = current_database()))`
+  const origin = `concat_ws('-', ${place}, pg_relation_filenode('${name}'))`
   const version = `id || '@' || ${origin}`
-  const inherited = `origin <> ${origin} AS inherited`
-  const insert = `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, $3, ${origin}, $4)
+  const isRewritten = `starts_with(origin, ${place} || '-') AND split_part(id, '.', 2) = xmin::text`
+  const inherited = `origin <> ${origin} AND NOT (${isRewritten}) AS inherited`
+  const swappedId = `$3::text || '.' || txid_current() % 4294967296`
+  const insert = (id: string): string =>
+    `INSERT INTO ${name} (prefix, key, id, origin, bytes) VALUES ($1, $2, ${id}, ${origin}, $4)
     ON CONFLICT (prefix, key) DO`
   // A write names `origin` only once: each use is planned anew.
   const written = `RETURNING id || '@' || origin AS version, ${flush}, ${showWarnings}`
-  const replace = `UPDATE ${name} SET id = $3, origin = split_part($5, '@', 2), bytes = $4
+  const replace = `UPDATE ${name} SET id = ${swappedId}, origin = split_part($5, '@', 2), bytes = $4
       WHERE ${atKey} AND ${version} = $5 ${written}`
   const mayCreate = `current_setting('transaction_read_only') = 'off' AND coalesce(
     has_schema_privilege(to_regnamespace('"${schema}"'), 'CREATE'), has_database_privilege(current_database(), 'CREATE'))`
@@ -93,12 +99,12 @@ export function statementsFor({ schema, table }: PostgresTable): Statements {
     ...onBackends(name),
     get: `SELECT encode(bytes, 'base64') AS bytes, ${version} AS version, ${inherited} FROM ${name} WHERE ${atKey}`,
     getAll: `SELECT key, encode(bytes, 'base64') AS bytes FROM ${name} WHERE prefix = $1 AND key = ANY ($2)`,
-    put: `${insert} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
+    put: `${insert('$3')} UPDATE SET id = $3, origin = excluded.origin, bytes = $4 ${written}`,
     putAll: `INSERT INTO ${name} (prefix, key, id, origin, bytes)
       SELECT $1::text, key, $3::text, ${origin}, bytes FROM unnest($2::text[], $4::bytea[]) AS given (key, bytes)
       ON CONFLICT (prefix, key) DO UPDATE SET id = $3, origin = excluded.origin, bytes = excluded.bytes ${written}`,
     putFenced: putFencedIn(name, version),
-    insert: `${insert} NOTHING ${written}`,
+    insert: `${insert(swappedId)} NOTHING ${written}`,
     replace,
     // Every part sees the rows from before the statement. A new prefix does not copy a large value.
     supplant: `WITH replaced AS (${replace}),

@@ -1,7 +1,7 @@
 /** Builds the error for a failed request: our advice, and what the server or its SDK has said. */
 import { env } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
-import { TransientError } from '@conclave/storage'
+import { StorageFullError, TransientError } from '@conclave/storage'
 
 const maxDetailLength = 600
 const secretVariable = /^(AWS|AZURE)_\w*(KEY|KEY_ID|SECRET|TOKEN|PASSWORD|CONNECTION_STRING)$/
@@ -16,6 +16,8 @@ const credentialForms = [
 export function failure(advice: string, said: unknown, status?: number): Error {
   const detail = withoutCredentials(detailOf(said)).replaceAll(/\s+/g, ' ').trim()
   const suffix = detail === '' ? '' : ` (${detail.slice(0, maxDetailLength)})`
+  if (status === 507)
+    return new StorageFullError(`the server's disk is full: free some space${suffix}`)
   return status === 429 || status === 503
     ? new TransientError(`the server is busy, or limits the rate of requests${suffix}`)
     : new Error(advice + suffix)

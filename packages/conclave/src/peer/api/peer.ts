@@ -78,8 +78,20 @@ export interface BackupStatus {
   readonly ageMs: number | undefined
   /** Why the leader cannot use the shared storage. With `commitsWait`, writes wait meanwhile, and every replica shows this. */
   readonly failure: string | undefined
+  /** With `commitsWait`: the last five outages that this replica has seen, newest first. */
+  readonly outages: readonly StorageOutage[]
   /** With discovery: the ids of the voters that lack the option. Nothing is backed up while one of them leads. */
   readonly votersWithout: readonly number[]
+}
+
+/** A time in which writes have waited for the shared storage, and calls have failed fast. */
+export interface StorageOutage {
+  /** When the first request failed or hung, in ms since 1970. */
+  readonly sinceMs: number
+  /** When the storage answered again, in ms since 1970; `undefined` while the outage lasts. */
+  readonly untilMs: number | undefined
+  /** Names the storage, and the last failure. */
+  readonly cause: string
 }
 
 /** The state of two voters that share a casting vote. */

@@ -25,6 +25,7 @@ import {
   CorruptionError,
   loadCurrent,
   packBackup,
+  StorageFullError,
   type Archive,
   type LoadedChain,
   type Log,
@@ -137,7 +138,11 @@ export class ArchiveWork {
   #answer(type: ArchiveEvent['type'], work: Promise<object>): Promise<ArchiveEvent> {
     const answered = work.then(
       (result): ArchiveEvent => ({ type, ...result }),
-      (error: unknown): ArchiveEvent => ({ type, failure: messageOf(error) }),
+      (error: unknown): ArchiveEvent => ({
+        type,
+        failure: messageOf(error),
+        ...(error instanceof StorageFullError && { isFull: true }),
+      }),
     )
     this.#running.add(answered)
     return answered.finally(() => this.#running.delete(answered))

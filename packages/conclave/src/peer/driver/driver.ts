@@ -20,6 +20,7 @@ import {
   type SessionEvent,
   type SessionId,
   type Timing,
+  type StorageTrouble,
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Transport, TransportListener } from '@conclave/net'
@@ -288,8 +289,8 @@ export class Driver implements SessionHost {
     this.#onHandedOver?.()
   }
 
-  get storageFailure(): string | undefined {
-    return this.#isStopped ? undefined : this.core.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#isStopped ? undefined : this.core.storageTrouble
   }
 
   /** Stops the peer permanently, leaves its data as it is, and reports the failure. */

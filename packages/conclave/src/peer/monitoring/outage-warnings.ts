@@ -28,6 +28,14 @@ export function pausedText(status: Status, sinceMs: number, isRewound: boolean):
   return `writes have paused on this replica since ${timeOf(sinceMs)}: ${cause}`
 }
 
+export function storageLostText(failure: string, sinceMs: number): string {
+  return `writes wait until the shared storage is back: since ${timeOf(sinceMs)}, the service ${failure}`
+}
+
+export function storageBackText({ backup }: Status, pause: EndedPause): string {
+  return `writes continue since ${timeOf(pause.untilMs)}, after they have waited ${durationOf(pause)} for the shared storage ${String(backup?.url)}. No acknowledged write is lost`
+}
+
 /** `hasSameStore` is false if the peer has replaced its store during the pause. */
 export function resumedText(status: Status, pause: EndedPause, hasSameStore: boolean): string {
   const resumed = `writes continue on this replica since ${timeOf(pause.untilMs)}, after a pause of ${durationOf(pause)}`

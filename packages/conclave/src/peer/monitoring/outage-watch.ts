@@ -1,6 +1,6 @@
 /**
  * Decides when a peer warns of a pause, of its end, of a missing voter, and of a lost failover. outage-warnings.ts has the texts. A *pause*
- * is a time in which a peer that has served is not ready, or applies none of the writes in its log.
+ * is a time in which a peer that has served is not ready, applies none of the writes in its log, or knows of an outage of the shared storage.
  *
  * Each event gets one warning, and a short failover only that of its missing voter. The watch has no timer: it samples
  * after the driver's steps. Its delays count only the time in which the peer has run, so a process that was frozen does
@@ -13,10 +13,13 @@ import {
   missingVotersText,
   pausedText,
   resumedText,
+  storageBackText,
+  storageLostText,
   voterName,
   type Absence,
   type EndedPause,
 } from './outage-warnings.ts'
+import { currentOutageOf, storageFailureOf, waitsForStorage } from './storage-wait.ts'
 import { noFailoverText } from './voter-findings.ts'
 import { waitReasonsOf } from './wait-reasons.ts'
 
@@ -48,6 +51,9 @@ const graceMs = { discovered: 3_000, listed: 60_000 }
 /** How long the failover may be gone. That outlasts a restart of a database, and the first backoffs of a replica that stalls. */
 const noFailoverMs = 10_000
 
+/** If writes wait for the storage again within `withinMs`, that wait ends only after `calmMs` without trouble. */
+const recurrence = { withinMs: 60_000, calmMs: 10_000 }
+
 /** A condition that lasts. `sinceMs` is on the wall clock. */
 interface Lasting {
   readonly sinceMs: number
@@ -60,10 +66,14 @@ export class OutageWatch {
   #sampledMs = -Infinity
   #last: { readonly status: Status; readonly wallMs: number } | undefined
   #hasServed = false
-  #pause: Lasting | undefined
+  /** `isOfStorage` is set once the storage was slow or failing during it. */
+  #pause: (Lasting & { isOfStorage?: true }) | undefined
   #cause: { readonly key: string; readonly sinceMs: number } | undefined
   #noFailover: Lasting | undefined
   #lastPause: EndedPause | undefined
+  /** A reported wait for the shared storage, and when it was last seen. */
+  #storageWait: EndedPause | undefined
+  #storageBackMs = -Infinity
   /** Bounded by the number of members. */
   readonly #absences = new Map<number, Lasting & Absence>()
 
@@ -75,7 +85,7 @@ export class OutageWatch {
 
   /** The start of the current pause, once it is reported. */
   get pausedSinceMs(): number | undefined {
-    return this.#pause?.isReported === true ? this.#pause.sinceMs : undefined
+    return this.#pause?.isReported === true ? this.#pause.sinceMs : this.#storageWait?.sinceMs
   }
 
   /** Call this after each step. `isUrgent` is true if the peer's readiness may have changed. */
@@ -91,9 +101,39 @@ export class OutageWatch {
     this.#noteAbsences(status, wallMs)
     this.#noteFailover(status, wallMs)
     const stalledSinceMs = this.#stalledSinceMs(status)
-    if (status.ready && stalledSinceMs === undefined) this.#onServing(status, wallMs)
+    if (this.#isStorageWait(status)) this.#onStorageWait(status, wallMs)
+    else if (status.ready && stalledSinceMs === undefined) this.#onServing(status, wallMs)
     else if (this.#hasServed) this.#onPaused(status, stalledSinceMs ?? wallMs, wallMs)
     this.#last = { status, wallMs }
+  }
+
+  /** Commits that are only slow make no outage, but can still pause the writes for long. */
+  #isStorageWait(status: Status): boolean {
+    if (!this.#hasServed || !waitsForStorage(status)) return false
+    if (currentOutageOf(status) !== undefined) return true
+    const isLong = this.#storageWait !== undefined || (this.#pause?.observedMs ?? 0) >= longPauseMs
+    return isLong && status.ready
+  }
+
+  #onStorageWait(status: Status, wallMs: number): void {
+    const beganMs = currentOutageOf(status)?.sinceMs ?? this.#pause?.sinceMs ?? wallMs
+    if (this.#storageWait === undefined) {
+      const text = storageLostText(storageFailureOf(status) ?? '', beganMs)
+      this.#parts.warn('CONCLAVE_BACKUP_FAILED', text)
+    }
+    this.#storageWait = { sinceMs: this.#storageWait?.sinceMs ?? beganMs, untilMs: wallMs }
+    if (this.#pause?.isReported === false) this.#pause = undefined
+  }
+
+  /** `isReported` is true if the end of a pause has just been reported. */
+  #maybeEndStorageWait(status: Status, wallMs: number, isReported: boolean): void {
+    const wait = this.#storageWait
+    if (wait === undefined) return
+    const recurs = wait.sinceMs - this.#storageBackMs < recurrence.withinMs
+    if (!isReported && recurs && wallMs - wait.untilMs < recurrence.calmMs) return
+    this.#storageWait = undefined
+    this.#storageBackMs = wallMs
+    if (!isReported) this.#parts.warn('CONCLAVE_RESUMED', storageBackText(status, wait))
   }
 
   #noteAbsences(status: Status, wallMs: number): void {
@@ -108,7 +148,10 @@ export class OutageWatch {
   }
 
   /** A pause has its own warning, and does not end this condition. */
-  #noteFailover({ ready, failoverFailure }: Status, wallMs: number): void {
+  #noteFailover(status: Status, wallMs: number): void {
+    const { ready, failoverFailure } = status
+    // Without the storage, writes have stopped already.
+    if (currentOutageOf(status) !== undefined) return void (this.#noFailover = undefined)
     if (!ready) return
     if (failoverFailure === undefined) return void (this.#noFailover = undefined)
     const lasting = (this.#noFailover ??= { sinceMs: wallMs, observedMs: 0, isReported: false })
@@ -128,10 +171,12 @@ export class OutageWatch {
   #onPaused(status: Status, sinceMs: number, wallMs: number): void {
     const observedMs = Math.min(wallMs - sinceMs, maxGapMs)
     const pause = (this.#pause ??= { sinceMs, observedMs, isReported: false })
+    if (waitsForStorage(status)) pause.isOfStorage = true
     if (pause.isReported) return
     const { key = '' } = waitReasonsOf(status)[0] ?? {}
     if (key !== this.#cause?.key) this.#cause = { key, sinceMs: wallMs }
-    const isSettled = wallMs - this.#cause.sinceMs >= settledCauseMs
+    // A failure of the storage soon counts as an outage, which has its own warning.
+    const isSettled = wallMs - this.#cause.sinceMs >= settledCauseMs && !waitsForStorage(status)
     if (pause.observedMs < (isSettled ? longPauseMs : 2 * longPauseMs)) return
     pause.isReported = true
     const { warn, isRewound } = this.#parts
@@ -148,10 +193,12 @@ export class OutageWatch {
       const ended = { sinceMs: pause.sinceMs, untilMs: wallMs }
       const hasSameStore = pause.sinceMs !== pausedSinceMs
       const isFailover = [...this.#absences.values()].some(({ isReported }) => !isReported)
-      const needsWarning = pause.isReported || (pause.observedMs >= longPauseMs && !isFailover)
+      const isLong = pause.observedMs >= longPauseMs && pause.isOfStorage !== true
+      const needsWarning = pause.isReported || (isLong && !isFailover)
       if (needsWarning) warn('CONCLAVE_RESUMED', resumedText(status, ended, hasSameStore))
       this.#lastPause = needsWarning ? undefined : ended
     }
+    this.#maybeEndStorageWait(status, wallMs, pause?.isReported === true)
     // After a long pause, the links to the other voters may still be coming up.
     const isUrgent = pause?.isReported === false && pause.observedMs >= noticeablePauseMs
     this.#maybeReportAbsences(status, isUrgent)

@@ -7,12 +7,15 @@ import type { Clock } from '@conclave/runtime'
 import type { WaitReason } from '../../platform/wait-reports.ts'
 import type { Status } from '../api/peer.ts'
 import { explainedReason } from './explained-reason.ts'
+import { currentOutageOf, waitsForStorage } from './storage-wait.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
   if (status.diskFailure !== undefined) return [named(status.diskFailure)]
-  const storageFailure = status.backup?.commitsWait === true ? status.backup.failure : undefined
-  if (ready && storageFailure !== undefined) return [named(`the service ${storageFailure}`)]
+  if (waitsForStorage(status) && (ready || currentOutageOf(status) !== undefined))
+    return [
+      named(`the service waits for its shared storage, and ${String(status.backup?.failure)}`),
+    ]
   // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')

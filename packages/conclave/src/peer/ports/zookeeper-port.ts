@@ -127,6 +127,9 @@ function hostOf(
     },
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
+    get storageTrouble() {
+      return driver.storageTrouble
+    },
     ensembleText: (needsAuth) => (needsAuth ? alarmsText : ensembleText)(peer.status()),
     save: (request) => driver.save(request),
     isCurrent: (path) => driver.isCurrent(path),

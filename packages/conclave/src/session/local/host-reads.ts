@@ -5,7 +5,7 @@ import type { ReplicaReading } from '../unordered-reads.ts'
 import type { SessionHost } from './session-host.ts'
 
 /** The part of a peer that such reads use. */
-export type ReadHost = Pick<SessionHost, 'state' | 'isCurrent' | 'storageFailure'>
+export type ReadHost = Pick<SessionHost, 'state' | 'isCurrent' | 'storageTrouble'>
 
 /** Returns the znode, or its absence, if the read is current and needs no other thread. */
 export function knownAt(

@@ -17,6 +17,7 @@ import {
   type SessionId as NumericSessionId,
   type WriteRequest,
   type Zxid,
+  type StorageTrouble,
 } from '@conclave/core/internal'
 import type {
   Bytes,
@@ -73,6 +74,7 @@ export class LocalSession implements SessionBackend, SessionListener {
       deadlineMs: () => host.deadlineMs(sessionId),
       afterDelivery: (callback: () => void) => host.afterDelivery(callback),
       stalledMs: () => host.stalledMs(),
+      storageTrouble: () => host.storageTrouble,
       unseen: host.unseen && (() => host.unseen?.(sessionId)),
     }
     this.life = new SessionLife(source, `session ${this.id}`)
@@ -90,8 +92,8 @@ export class LocalSession implements SessionBackend, SessionListener {
     return this.#host.limits
   }
 
-  get storageFailure(): string | undefined {
-    return this.#host.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#host.storageTrouble
   }
 
   get readOnly(): boolean {

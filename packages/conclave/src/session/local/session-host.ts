@@ -12,6 +12,7 @@ import type {
   SessionEvent,
   SessionId,
   Zxid,
+  StorageTrouble,
 } from '@conclave/core/internal'
 import type { CoordinationError } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
@@ -23,8 +24,7 @@ export interface SessionHost {
   readonly limits: Limits
   readonly clock: Clock
   readonly state: AppliedState
-  /** Why commits wait for the shared storage, such as "cannot use URL: cause". */
-  readonly storageFailure: string | undefined
+  readonly storageTrouble: StorageTrouble | undefined
   /**
    * Returns true if a later read of this znode from `state`, or of the whole tree, is linearizable without a sync (C12).
    * Each call makes the peer keep a read lease for a minute.

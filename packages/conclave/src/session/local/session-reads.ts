@@ -17,7 +17,7 @@ import {
 } from '@conclave/core/internal'
 import type { Call, ReadOptions, ReadResult } from '@conclave/core'
 import { checkPath } from '../../options/call-arguments.ts'
-import { cancellationError, withStorageFailure, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, withStorageTrouble, onCancelled } from '../../platform/cancellation.ts'
 import type { ReadAnswers, ReadType, SessionRead } from '../session-backend.ts'
 import { ReachedWaits } from './reached-waits.ts'
 import type { SessionListener, SessionHost } from './session-host.ts'
@@ -152,7 +152,7 @@ export class SessionReads {
         if (waiting !== undefined) waiting.run = undefined
         if (sync !== undefined) this.#forgetSync(sync)
         const so = 'nothing was read'
-        const explained = withStorageFailure(cancellation, this.#host)
+        const explained = withStorageTrouble(cancellation, this.#host)
         reject(cancellationError(explained, what, { outcome: 'not-applied', path, so }))
       })
       // Keep signal and timer until the answer is here: the peer's thread may be too busy to answer in time.

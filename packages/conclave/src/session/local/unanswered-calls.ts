@@ -17,7 +17,7 @@ import {
 import type { Call } from '@conclave/core'
 import {
   cancellationError,
-  withStorageFailure,
+  withStorageTrouble,
   onCancelled,
   type Cancellation,
 } from '../../platform/cancellation.ts'
@@ -25,7 +25,7 @@ import { describeWrite, refusalError } from '../refusals.ts'
 import { answerTo } from './session-results.ts'
 import type { SessionHost } from './session-host.ts'
 
-type Host = Pick<SessionHost, 'clock' | 'storageFailure'>
+type Host = Pick<SessionHost, 'clock' | 'storageTrouble'>
 
 /** A call in flight. Thousands can exist at once, so it stores nothing that can be derived. */
 interface UnansweredCall {
@@ -133,7 +133,7 @@ export class UnansweredCalls {
         reject(
           cancellation === undefined
             ? failure(subject, item.code, item.outcome, item.detail)
-            : cancelled(subject, withStorageFailure(cancellation, this.#host), item.outcome),
+            : cancelled(subject, withStorageTrouble(cancellation, this.#host), item.outcome),
         )
         break
       }

@@ -7,7 +7,12 @@
  * Invariants: C1 a write that fails says whether it was applied; S8 past its deadline the session is `suspended`; W4 a
  * change is delivered before anything that shows it.
  */
-import { CoordinationError, messageOf, type Limits } from '@conclave/core/internal'
+import {
+  CoordinationError,
+  messageOf,
+  type Limits,
+  type StorageTrouble,
+} from '@conclave/core/internal'
 import type { Call, Depth, ReadOptions, Scan, SessionId, Watch } from '@conclave/core'
 import { sessionIdText, type Chroot, type Client, type SessionEnding } from '@conclave/zookeeper'
 import { nextMicrotask, type Clock } from '@conclave/runtime'
@@ -73,7 +78,12 @@ export class RemoteSession implements SessionBackend {
     this.#nearby = options.nearby
     this.id = sessionIdText(client.sessionId)
     this.life = new SessionLife(
-      { clock, deadlineMs, afterDelivery: nextMicrotask },
+      {
+        clock,
+        deadlineMs,
+        afterDelivery: nextMicrotask,
+        storageTrouble: () => this.storageTrouble,
+      },
       `session ${this.id}`,
     )
     const order = new InOrder(() => client.lastZxid)
@@ -98,8 +108,9 @@ export class RemoteSession implements SessionBackend {
     return this.#client.timeoutMs
   }
 
-  get storageFailure(): string | undefined {
-    return this.#nearby?.()?.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    // A peer in this process knows it a heartbeat sooner.
+    return (this.#nearby?.() ?? this.#client).storageTrouble
   }
 
   /** Always misses, because a remote session has no local copy of the tree. */

@@ -2,7 +2,14 @@
  * Hosts the application's sessions if the peer runs in another thread. Sends their events to the peer's
  * thread, and hands that thread's messages to the sessions.
  */
-import type { CallId, Limits, SessionEvent, SessionId, Zxid } from '@conclave/core/internal'
+import type {
+  CallId,
+  Limits,
+  SessionEvent,
+  SessionId,
+  Zxid,
+  StorageTrouble,
+} from '@conclave/core/internal'
 import type { Call, CoordinationError } from '@conclave/core'
 import { sleptMs, type Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '@conclave/zookeeper'
@@ -23,7 +30,7 @@ export class ThreadHost implements SessionHost {
   readonly limits: Limits
   readonly clock: Clock
   readonly state: AppliedState
-  storageFailure: string | undefined
+  storageTrouble: StorageTrouble | undefined
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
   readonly #sharedStates = new Map<SessionId, SharedSessionState>()
@@ -118,8 +125,8 @@ export class ThreadHost implements SessionHost {
       case 'deliver':
         this.#deliver(message)
         break
-      case 'storage-failure':
-        this.storageFailure = message.failure
+      case 'storage-trouble':
+        this.storageTrouble = message.trouble
         break
       case 'lapsed':
         this.#sessions.onTimeMoved()
@@ -144,7 +151,7 @@ export class ThreadHost implements SessionHost {
   end(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.storageFailure = undefined
+    this.storageTrouble = undefined
     this.#cancelPulse?.()
     this.#sessions.endAll(error, unsent)
     this.#sharedStates.clear()

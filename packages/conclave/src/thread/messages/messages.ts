@@ -13,6 +13,7 @@ import type {
   SessionId,
   WatchEvent,
   Zxid,
+  StorageTrouble,
 } from '@conclave/core/internal'
 import type { Change, Depth, ReadResult } from '@conclave/core'
 import type { DatabaseLogin } from '../../archive/url/database-password.ts'
@@ -142,8 +143,8 @@ export type ToApplication =
       readonly args: readonly unknown[]
     }
   | { readonly type: 'diagnostics'; readonly channel: string; readonly message: unknown }
-  /** `SessionHost.storageFailure` has changed. */
-  | { readonly type: 'storage-failure'; readonly failure: string | undefined }
+  /** `SessionHost.storageTrouble` has changed. */
+  | { readonly type: 'storage-trouble'; readonly trouble: StorageTrouble | undefined }
   /** The driver has stopped, and sessions get no more answers. `unsent` calls never left the peer. */
   | {
       readonly type: 'sessions-gone'

@@ -19,6 +19,7 @@ import {
   type SessionEvent,
   type SessionId,
   type Zxid,
+  type StorageTrouble,
 } from '@conclave/core/internal'
 import type { CoordinationError } from '@conclave/core'
 import type { Driver } from '../../peer/driver/driver.ts'
@@ -59,7 +60,7 @@ export class ApplicationSessions implements GuestSessions {
   #awaited: Zxid[] = []
   #replica: Replica | undefined
   #lastApplied = zeroZxid
-  #storageFailure: string | undefined
+  #storageTrouble: StorageTrouble | undefined
 
   /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
   constructor(
@@ -164,9 +165,9 @@ export class ApplicationSessions implements GuestSessions {
   /** Publishes the read lease and what the peer has received, before it tells anybody of that (C12). */
   onStepped(): void {
     if (this.#driver === undefined) return
-    const { core, storageFailure: failure } = this.#driver
-    if (failure !== this.#storageFailure) this.#outbox.add({ type: 'storage-failure', failure })
-    this.#storageFailure = failure
+    const { core, storageTrouble: trouble } = this.#driver
+    if (trouble !== this.#storageTrouble) this.#outbox.add({ type: 'storage-trouble', trouble })
+    this.#storageTrouble = trouble
     const { lease } = this.#sharedState
     // Marks cost time for every write, and only a lease needs them.
     const { reads } = core

@@ -43,6 +43,23 @@ describe.each([
     expect(versions.filter((one) => one !== null)).toHaveLength(1)
   })
 
+  test.each([
+    ['VACUUM FULL TABLE', false],
+    ['CLUSTER TABLE USING order_pkey', false],
+    [
+      'CREATE TEMP TABLE rows AS SELECT * FROM TABLE; TRUNCATE TABLE; INSERT INTO TABLE SELECT * FROM rows',
+      true,
+    ],
+  ])('after %s, has an inherited head: %s', async (statements, isInherited) => {
+    const [url, table] = newTable()
+    const place = objectStoreAt(url)
+    const version = await place.swap('head', bytes, await place.swap('head', bytes, null))
+    await server.query(statements.replaceAll(/(?<!TEMP )TABLE/g, table))
+
+    expect((await place.getVersioned('head'))?.isInherited ?? false).toBe(isInherited)
+    expect(await place.swap('head', bytes, version)).toBeNull()
+  })
+
   test('cancels a statement that waits for a lock, and works afterwards', async () => {
     const [url, table] = newTable()
     const place = new PostgresObjectStore(archiveOption(url)?.place as PostgresTable)

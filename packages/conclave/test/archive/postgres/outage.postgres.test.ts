@@ -73,7 +73,7 @@ test.each([
       edits.subscriberCount('doc'),
     ])
   await expect.poll(() => first.peer.status().failuresTolerated, patience).toBe(1)
-  const [failed, paused] = [warningsOf('CONCLAVE_BACKUP_FAILED'), warningsOf('CONCLAVE_PAUSED')]
+  const [failed, resumed] = [warningsOf('CONCLAVE_BACKUP_FAILED'), warningsOf('CONCLAVE_RESUMED')]
   const restore = await begin()
   let ending: Promise<void> | undefined
   const end = () => (ending ??= restore())
@@ -84,11 +84,12 @@ test.each([
     session.create(`/late-${at}`, '', { timeoutMs: 4_000 }),
   ])
   for (const error of await Promise.all(writes.map(failureOf))) {
-    expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' })
+    expect(error.code).toBe('TIMEOUT')
+    // A map may still wait for the leader's time, and has then sent nothing.
+    if (error.path?.startsWith('/late') === true) expect(error.outcome).toBe('unknown')
     expect(error.message).toContain(label)
   }
-  await expect.poll(() => paused.filter((one) => one.includes(label)), patience).toHaveLength(2)
-  await expect.poll(() => failed.join(), patience).toContain('writes wait until')
+  await expect.poll(() => failed.filter((one) => one.includes(label)), patience).toHaveLength(2)
 
   // Beyond the lease, no replica can know that its data is the latest.
   await expect.poll(() => both.some(({ peer }) => !peer.status().ready), patience).toBe(true)
@@ -116,4 +117,5 @@ test.each([
     await expect.poll(failing, patience).toBe('0')
     expect(peer.status().backup).toMatchObject({ commitsWait: true, failure: undefined })
   }
+  await expect.poll(() => resumed.filter((one) => one.includes(label)), patience).toHaveLength(2)
 })

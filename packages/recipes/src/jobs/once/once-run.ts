@@ -40,7 +40,12 @@ import { certainty } from '../../support/ownership/ownership.ts'
 import { isUnsaved, SaveWait } from '../../support/calls/save-wait.ts'
 import type { Sessions } from '../../support/calls/sessions.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
-import { heldError, silenceError, type StorageWitness } from '../../support/calls/wait-timeout.ts'
+import {
+  mustAwaitStorage,
+  outageEnd,
+  type StorageWitness,
+} from '../../support/calls/storage-outage.ts'
+import { heldError, silenceError } from '../../support/calls/wait-timeout.ts'
 import { describeFailure, endedRecord, type StoredRun } from '../runs/run-record.ts'
 import { RunChanges, RunZnode, type Run, type Runner, type RunReading } from '../runs/run-znode.ts'
 import { beginIfExpired, hasExpired, type Begin } from './expiry.ts'
@@ -132,7 +137,7 @@ export class OnceRun<T> {
    * Performs the call, across sessions. `result` is for the caller. `ended` resolves when nothing is left to be stored,
    * which can be later.
    */
-  begin(sessions: Pick<Sessions, 'session' | 'storageFailure'>): {
+  begin(sessions: Pick<Sessions, 'session' | 'storageTrouble'>): {
     readonly result: Promise<T | undefined>
     readonly ended: Promise<void>
   } {
@@ -254,6 +259,7 @@ export class OnceRun<T> {
     try {
       const found = await this.#wait(session, znode, either)
       if (found !== undefined && !('version' in found)) return found
+      if (mustAwaitStorage(session)) await outageEnd(session, this.#context.runner.clock, either)
       const certain = await certainty(session, either)
       this.#replaced = found === undefined || this.#looksExpired(found) ? idle : found.stored
       if (found === undefined) return await this.#beginFirst(znode, certain, either)

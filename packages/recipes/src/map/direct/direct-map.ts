@@ -7,6 +7,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import { badOption, checkOptions } from '@conclave/runtime'
+import { isInOutage, type StorageWitness } from '../../support/calls/storage-outage.ts'
 import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkKey } from '../../table/layout.ts'
@@ -46,6 +47,7 @@ export class DirectMap<T = unknown> {
   readonly #name: string
   readonly #maxBytes: number
   readonly #index: SharedMap<string>
+  readonly #witness: StorageWitness
 
   /** @internal Call `app.map`. */
   constructor(
@@ -62,6 +64,7 @@ export class DirectMap<T = unknown> {
     const indexBytes = Math.max(capacityOf({}).maxBytes, indexBytesPerKey * maxKeys)
     this.#index = new SharedMap(tables, name, path, { ttlMs, maxKeys, maxBytes: indexBytes, evict })
     this.#maps = maps
+    this.#witness = tables.context.sessions
     this.#name = name
     this.#maxBytes = maxBytes
     maps.use(name, maxBytes)
@@ -69,7 +72,7 @@ export class DirectMap<T = unknown> {
 
   /**
    * Returns the latest value, or `undefined` if the key is absent or has expired, or if no process sends the value in time.
-   * Without a quorum it rejects, as in any map.
+   * Without a quorum it rejects, as in any map. In an outage of the shared storage, that is a miss too.
    */
   get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return this.#read(key, options, decode) as Promise<T | undefined>
@@ -84,9 +87,9 @@ export class DirectMap<T = unknown> {
   async ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
     const [isHit, ttlMs] = await Promise.all([
       this.has(key, options),
-      this.#index.ttl(key, options),
+      this.#confirmed(key, () => this.#index.ttl(key, options)),
     ])
-    return isHit ? ttlMs : undefined
+    return isHit ? (ttlMs ?? undefined) : undefined
   }
 
   /**
@@ -184,7 +187,8 @@ export class DirectMap<T = unknown> {
     const values = this.#values
     const before = values.peek(key)
     const deadlineMs = this.#maps.deadlineOf(options)
-    const id = await this.#index.get(key, options)
+    const id = await this.#confirmed(key, () => this.#index.get(key, options))
+    if (id === null) return undefined
     // A later write of this app may have replaced `before` already.
     const own = id && (values.find(key, id) ?? (before?.id === id ? before : undefined))
     if (own && !isFreed(own)) return use(own)
@@ -195,6 +199,17 @@ export class DirectMap<T = unknown> {
     const fetched = bytes && { id, bytes }
     values.swap(key, undefined, fetched)
     return fetched && !isFreed(fetched) ? use(fetched) : undefined
+  }
+
+  /** Reads a key of the index. Returns `null` if the key waits to be deleted, or if the shared storage keeps the read from an answer. */
+  #confirmed<Found>(key: string, read: () => Promise<Found>): Promise<Found | null> {
+    const { invalidations } = this.#maps
+    const isBlocked = isInOutage(this.#witness) && invalidations.isDeleting(this.#name, key)
+    if (isBlocked || invalidations.isClearing(this.#name)) return Promise.resolve(null)
+    return read().catch((error: unknown) => {
+      if (codeOf(error) !== 'TIMEOUT' || this.#witness.storageTrouble === undefined) throw error
+      return null
+    })
   }
 
   #encode(key: string, value: T): Uint8Array {
@@ -216,7 +231,7 @@ export class DirectMap<T = unknown> {
     options: Call | undefined,
     isOvertaken: boolean,
   ): Promise<never> {
-    if (!isOvertaken) this.#maps.invalidate(this.#name, (call) => this.delete(key, call))
+    if (!isOvertaken) this.#maps.invalidations.add(this.#name, this, key)
     // A read waits for the earlier writes of its key, within the caller's limits.
     if (codeOf(error) !== 'TIMEOUT')
       await this.#index.has(key, limitsOf(options)).catch(() => undefined)

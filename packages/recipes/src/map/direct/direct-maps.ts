@@ -1,39 +1,36 @@
 /** What the direct maps of one app share: their values, the exchange with other processes, and the limits of their writes. */
 import { CoordinationError, type Call } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
 import { badOption } from '@conclave/runtime'
 import { LRUCache } from 'lru-cache'
 import type { DirectRouter } from '../../channels/direct-router.ts'
 import { after, listen } from '../../support/abort-signals.ts'
 import { unbound } from '../../support/calls/binding.ts'
 import { PendingCall } from '../../support/calls/call-timeouts.ts'
-import { codeOf, isEnding } from '../../support/error-codes.ts'
 import { Fetcher } from './fetcher.ts'
 import { HeldValues } from './held-values.ts'
 import { Holders, type DirectMapsHost, type Wanted } from './holders.ts'
+import { Invalidations } from './invalidations.ts'
 
 /** An app uses at most this many maps at a time. Beyond it, the values of the one that was used least recently are dropped. */
 const maxMapCount = 1_000
 /** The limit of the values whose ids wait for the ensemble. */
 const maxWritingBytes = 64 * 1024 * 1024
-/** This many deletions after a failed `set` wait for the end of an outage. More would fill the write queue of all maps. */
-const maxWaitingDeletions = 10_000
 /** The longest wait for a value, also behind other transfers. */
 const maxFetchMs = 4_000
 
 export class DirectMaps {
+  readonly invalidations: Invalidations
   readonly #host: DirectMapsHost
   readonly #router: DirectRouter
   readonly #byName = new LRUCache<string, HeldValues>({ max: maxMapCount })
   readonly #holders: Holders
   readonly #fetcher: Fetcher
   #writingBytes = 0
-  #deletionCount = 0
-  #reportedCode: string | undefined
 
   constructor(host: DirectMapsHost, router: DirectRouter) {
     this.#host = host
     this.#router = router
+    this.invalidations = new Invalidations(host)
     const find = ([map, key, id]: Wanted) => this.#byName.get(map)?.find(key, id)?.bytes
     this.#holders = new Holders(host, router, find)
     this.#fetcher = new Fetcher(this.#holders)
@@ -84,30 +81,6 @@ export class DirectMaps {
     }
     this.#writingBytes += bytes
     return () => void (this.#writingBytes -= bytes)
-  }
-
-  /**
-   * Deletes a key after its `set` has failed, and reports if that fails too. The caller's limits and ownership do not apply:
-   * they may be why it has failed, and a deletion can only cause a miss.
-   */
-  invalidate(name: string, remove: (call: Call) => Promise<unknown>): void {
-    const timeoutMs = this.#deletionCount < maxWaitingDeletions ? Infinity : undefined
-    this.#deletionCount += 1
-    unbound(() => remove({ timeoutMs }))
-      .then(
-        () => (this.#reportedCode = undefined),
-        (error: unknown) => this.#onNotDeleted(name, error),
-      )
-      .finally(() => (this.#deletionCount -= 1))
-      .catch(() => undefined)
-  }
-
-  #onNotDeleted(name: string, cause: unknown): void {
-    const code = codeOf(cause) ?? 'ABORTED'
-    if (isEnding(cause) || code === this.#reportedCode) return
-    this.#reportedCode = code
-    const message = `map ${name} may still have the old value of a key whose set has failed: ${messageOf(cause)}`
-    this.#host.onError(new CoordinationError(code, message, { cause }), `map ${name}`)
   }
 
   /** Resolves like the promise, or with `undefined` at the deadline. */

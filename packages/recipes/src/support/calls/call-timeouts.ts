@@ -8,13 +8,17 @@ import { messageOf, TransientSet } from '@conclave/core/internal'
 import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import { explainSilence, type StorageWitness } from './wait-timeout.ts'
+import { isInOutage, maxOutageMs, type StorageWitness } from './storage-outage.ts'
+import { explainSilence, gaveUp } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
 const tickMs = 250
-/** Replaces the default timeout during a known outage. Not 0, so that a retry loop yields to the event loop. */
+/** Replaces the default timeout while an answer is unlikely. */
 const failFastMs = 50
+
+/** What a call needs for its answer: a `commit`, the confirmation of a `quorum`, or only its `replica`. */
+export type Need = 'commit' | 'quorum' | 'replica'
 
 interface TimeoutHost extends StorageWitness {
   readonly clock: Clock
@@ -82,7 +86,7 @@ export class PendingCall<T> {
   /** Rejects with a `WaitTimeout`. */
   giveUp(ms: number, host: TimeoutHost): void {
     const why = explainSilence(host, this.isSent ? 'unknown' : 'not-applied')
-    const message = `${this.what} got no answer within ${ms} ms and gave up: ${why}`
+    const message = `${gaveUp(this.what, ms)}: ${why}`
     const error = new CoordinationError('TIMEOUT', withNote(host.clock, message), this.#details())
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
   }
@@ -114,9 +118,11 @@ export interface TimedCall extends Call {
 export interface CallTimeoutOptions {
   /** The timeout of a call without `timeoutMs`; `Infinity` for none. */
   readonly limitMs?: number
+  /** If true, that timeout is `maxOutageMs` instead, and runs only during an outage of the shared storage. */
+  readonly limitsOnlyOutages?: boolean
   /**
    * Returns whether the session's lease is valid. If given, calls fail fast from the first timeout until it returns
-   * true.
+   * true, and during an outage of the shared storage.
    */
   readonly isCertain?: () => boolean
   /** Rejects a call that has waited for `ms`. By default, the error says why no quorum has answered. */
@@ -126,6 +132,7 @@ export interface CallTimeoutOptions {
 export class CallTimeouts {
   readonly #host: TimeoutHost
   readonly #limitMs: number
+  readonly #limitsOnlyOutages: boolean
   readonly #calls = new TransientSet<WaitingCall>()
   /** Timeouts count timer ticks instead of elapsed time, so that a blocked event loop does not cause them. */
   #tick = 0
@@ -139,11 +146,12 @@ export class CallTimeouts {
   /** Once `closing` has aborted, the timer stops as soon as no call is pending. */
   constructor(
     host: TimeoutHost,
-    { limitMs = defaultLimitMs, isCertain, giveUp }: CallTimeoutOptions,
+    { limitMs = defaultLimitMs, limitsOnlyOutages = false, isCertain, giveUp }: CallTimeoutOptions,
   ) {
     this.#giveUp = giveUp ?? ((call, ms) => call.giveUp(ms, host))
     this.#isCertain = isCertain
-    this.#limitMs = limitMs
+    this.#limitMs = limitsOnlyOutages ? maxOutageMs : limitMs
+    this.#limitsOnlyOutages = limitsOnlyOutages
     this.#host = host
     listen(host.closing, () => this.#maybeStop())
   }
@@ -154,6 +162,7 @@ export class CallTimeouts {
    */
   begin<T>(
     what: string,
+    need: Need,
     options: TimedCall | undefined,
     path?: string,
     onSettled?: () => void,
@@ -172,9 +181,11 @@ export class CallTimeouts {
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
       after(this.#host.clock, timeoutMs, call.over, () => this.#giveUp(call, timeoutMs))
     }
-    if (this.#isKnownOutage() && hasDefault && options?.neverFailsFast !== true) {
-      after(this.#host.clock, failFastMs, call.over, () => {
-        if (this.#isKnownOutage()) this.#giveUp(call, failFastMs)
+    const shortMs = this.#failFastMsFor(need)
+    if (shortMs !== undefined && hasDefault && options?.neverFailsFast !== true) {
+      // Even 0 takes a timer, so that a retry loop yields to the event loop.
+      after(this.#host.clock, Math.max(1, shortMs), call.over, () => {
+        if (this.#failFastMsFor(need) !== undefined) this.#giveUp(call, shortMs)
       })
     }
     if (signal?.aborted === true) call.cancel(signal.reason)
@@ -198,6 +209,17 @@ export class CallTimeouts {
     this.#maybeStop()
   }
 
+  /** Returns the time that a call gets instead of the default timeout, if it is unlikely to be answered. */
+  #failFastMsFor(need: Need): number | undefined {
+    const trouble = this.#host.storageTrouble
+    if (trouble?.isOutage !== true || this.#isCertain === undefined)
+      return this.#isKnownOutage() ? failFastMs : undefined
+    if (need === 'commit' || !this.#isCertain()) return 0
+    if (need === 'replica') return undefined
+    // While the lease lasts, only a read that waits for a write of its key gets no answer.
+    return trouble.stopsReads ? 0 : failFastMs
+  }
+
   #isKnownOutage(): boolean {
     return (this.#hasTimedOut &&= this.#isCertain?.() === false)
   }
@@ -211,7 +233,7 @@ export class CallTimeouts {
   #startTimer(): void {
     this.#timer = link()
     after(this.#host.clock, tickMs, this.#timer, () => {
-      this.#tick += 1
+      if (!this.#limitsOnlyOutages || isInOutage(this.#host)) this.#tick += 1
       // A call times out if both its start and the last reply were at or before this tick.
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {

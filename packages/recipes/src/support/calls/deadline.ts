@@ -9,9 +9,11 @@ import {
   type Abortable,
   type LinkedSignal,
 } from '../abort-signals.ts'
-import { withNote, type Clock } from '../clock.ts'
+import { startTimer, withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import type { StorageWitness } from './wait-timeout.ts'
+import { isInOutage, maxOutageMs, type StorageWitness } from './storage-outage.ts'
+
+const outageTickMs = 1_000
 
 /**
  * A time budget that all waits of one call share. Time between the waits, such as in the application's callback, is not
@@ -24,6 +26,7 @@ export class Deadline {
   readonly #what: string
   #leftMs: number
   #witness: StorageWitness | undefined
+  #outageLeftMs = Infinity
 
   /** `what` prefixes error messages, such as `lock /a`. `cancelling` is a second signal that acts like the caller's. */
   constructor(call: Call | undefined, clock: Clock, what: string, cancelling?: Abortable) {
@@ -40,6 +43,12 @@ export class Deadline {
     return this
   }
 
+  /** Also gives a call without `timeoutMs` the limit `maxOutageMs`, which runs only during an outage of that storage. */
+  limitedInOutagesOf(witness: StorageWitness): this {
+    if (this.timeoutMs === undefined) this.#outageLeftMs = maxOutageMs
+    return this.explainedBy(witness)
+  }
+
   /**
    * Waits with a signal that aborts with `ABORTED` when the caller cancels, and with `TIMEOUT` when no time is left.
    */
@@ -48,18 +57,14 @@ export class Deadline {
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
     const isLimited = this.#leftMs !== Infinity
     const beganMs = isLimited ? this.#clock.now() : 0
-    if (isLimited) {
-      after(this.#clock, this.#leftMs, limits, () => {
-        const failure = this.#witness?.storageFailure
-        const why = failure === undefined ? '' : ` (the service ${failure})`
-        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms${why}; try again, or wait longer`
-        limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
-      })
-    }
+    if (isLimited) after(this.#clock, this.#leftMs, limits, () => this.#timeOut(limits))
+    if (this.#outageLeftMs !== Infinity) this.#countOutage(limits)
     try {
       return await wait(limits)
     } catch (error) {
-      throw isLimited && limits.aborted ? asTimeout(error, limits.reason) : error
+      throw limits.aborted && (isLimited || this.#outageLeftMs < 0)
+        ? asTimeout(error, limits.reason)
+        : error
     } finally {
       limits.release()
       // The clock can go back.
@@ -78,6 +83,24 @@ export class Deadline {
         return undefined
       }),
     )
+  }
+
+  #timeOut(limits: LinkedSignal): void {
+    const cause = this.#witness?.storageTrouble?.cause
+    const why =
+      cause === undefined ? '' : ` (the service waits for its shared storage, and ${cause})`
+    const message = `${this.#what} was cancelled after ${String(this.timeoutMs ?? maxOutageMs)} ms${why}; try again, or wait longer`
+    limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
+  }
+
+  #countOutage(limits: LinkedSignal): void {
+    const tick = (): void => {
+      if (isInOutage(this.#witness ?? {})) this.#outageLeftMs -= outageTickMs
+      if (this.#outageLeftMs < 0) this.#timeOut(limits)
+      else cancel = startTimer(this.#clock, outageTickMs, tick)
+    }
+    let cancel = startTimer(this.#clock, outageTickMs, tick)
+    limits.onRelease(() => cancel())
   }
 
   #cancelWith(signal: Abortable, limits: LinkedSignal): void {

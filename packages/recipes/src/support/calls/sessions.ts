@@ -3,7 +3,7 @@
  * `App` gets a new session after each expiry.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, type StorageTrouble } from '@conclave/core/internal'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { link, whenAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { Backoff } from '../backoff.ts'
@@ -14,7 +14,8 @@ import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import type { Admission } from './admission.ts'
 import type { Bindings } from './binding.ts'
-import { asWaitTimeout, type StorageWitness } from './wait-timeout.ts'
+import type { StorageWitness } from './storage-outage.ts'
+import { asWaitTimeout } from './wait-timeout.ts'
 
 /** The backoff after a failure that leaves the session alive, such as `BUSY`. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -44,8 +45,10 @@ export interface Sessions extends StorageWitness {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T>
+  /** Like `during`, for a call that waits only for the ensemble. Without `timeoutMs`, it gives up in a long outage of the shared storage. */
+  reading: Sessions['during']
   /**
-   * Like `during`, for a write. A write that began before shutdown may continue until the flush deadline. That of an
+   * Like `reading`, for a write. A write that began before shutdown may continue until the flush deadline. That of an
    * owner's callback is cancelled when the owner's session ends.
    */
   writing: Sessions['during']
@@ -108,8 +111,12 @@ class OneSession implements Sessions {
     this.entropy = entropy
   }
 
-  get storageFailure(): string | undefined {
-    return this.#session.storageFailure
+  get storageTrouble(): StorageTrouble | undefined {
+    return this.#session.storageTrouble
+  }
+
+  get alive(): AbortSignal {
+    return this.#session.alive
   }
 
   readonly session = (signal: Abortable): Promise<Session> => {
@@ -130,7 +137,14 @@ class OneSession implements Sessions {
       .during(({ signal }) => task(signal))
   }
 
-  readonly writing: Sessions['during'] = (...call) => this.during(...call).catch(asWaitTimeout)
+  readonly reading: Sessions['during'] = async (name, call, task) => {
+    checkCallOptions(call, readKeys)
+    return new Deadline(call, this.clock, name)
+      .limitedInOutagesOf(this)
+      .during(({ signal }) => task(signal))
+  }
+
+  readonly writing: Sessions['during'] = (...call) => this.reading(...call).catch(asWaitTimeout)
 
   eachSession(
     name: string,

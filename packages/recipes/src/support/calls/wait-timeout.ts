@@ -2,9 +2,10 @@
  * Builds the `TIMEOUT` errors of waits. They say whether another holder or an unresponsive ensemble was the cause. They
  * name no option, because the limit may be a default.
  */
-import { CoordinationError, type Session } from '@conclave/core'
+import { CoordinationError } from '@conclave/core'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
+import type { StorageWitness } from './storage-outage.ts'
 
 /** The `TIMEOUT` of a wait for a lock, a leadership or `once`. */
 export interface WaitTimeout extends CoordinationError {
@@ -16,9 +17,6 @@ export interface WaitTimeout extends CoordinationError {
 
 /** The usual reason why an ensemble does not answer. */
 export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
-
-/** What knows why the service waits for its shared storage: a session, or a provider of sessions. */
-export type StorageWitness = Pick<Session, 'storageFailure'>
 
 /** A replica names the cause once its writes have paused for some seconds. */
 const seeLogs = "If this lasts, the replicas' logs say why, in the warning CONCLAVE_PAUSED"
@@ -33,13 +31,20 @@ export interface Wait {
 
 /** Says why a call has got no answer. `reason` applies unless the storage is known to fail. */
 export function explainSilence(
-  { storageFailure }: StorageWitness,
+  { storageTrouble }: StorageWitness,
   outcome: CoordinationError['outcome'],
   reason = `${noQuorum}, or it is overloaded, or its shared storage is down`,
 ): string {
-  if (storageFailure === undefined) return `${reason}; try again later. ${seeLogs}`
+  if (storageTrouble === undefined) return `${reason}; try again later. ${seeLogs}`
   const result = outcome === 'unknown' ? 'The call may still take effect' : 'The call had no effect'
-  return `the service waits for its shared storage, and continues when that is back. ${result}. The service ${storageFailure}`
+  return `the service waits for its shared storage, and continues when that is back. ${result}. The service ${storageTrouble.cause}`
+}
+
+/** Says how a call has ended without an answer: after `ms`, or at once for 0. */
+export function gaveUp(what: string, ms: number | undefined): string {
+  return ms === 0
+    ? `${what} was refused`
+    : `${what} got no answer within ${String(ms)} ms and gave up`
 }
 
 /** Returns the error for a wait behind `holder`. */
@@ -64,7 +69,7 @@ export function silenceError(
     details.outcome === 'unknown'
       ? '. Until the ensemble answers, this call may still block others'
       : ''
-  const message = `${what} got no answer within ${String(timeoutMs)} ms and gave up: ${explainSilence(witness, details.outcome, reason)}${rest}`
+  const message = `${gaveUp(what, timeoutMs)}: ${explainSilence(witness, details.outcome, reason)}${rest}`
   const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }

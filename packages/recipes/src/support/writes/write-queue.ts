@@ -19,6 +19,7 @@ import type { Admission } from '../calls/admission.ts'
 import { BacklogRoom } from '../calls/backlog-room.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
+import { isInOutage, outageEnd } from '../calls/storage-outage.ts'
 
 /**
  * How many microtasks to yield after a batch, so that its callers can submit their next calls. Slower callers join a
@@ -83,7 +84,9 @@ export class WriteQueue<
     this.timeouts = new CallTimeouts(sessions, options)
     // Register the flush. That fails only if the app is already closed, and then every call is rejected too.
     const flush = (over: AbortSignal): Promise<void> => this.#flush(over)
-    unbound(() => sessions.writing(options.name, undefined, flush)).catch(() => undefined)
+    unbound(() => sessions.writing(options.name, { timeoutMs: Infinity }, flush)).catch(
+      () => undefined,
+    )
   }
 
   /** Returns the lane of a path. Do not keep it: an idle one can be dropped. */
@@ -115,7 +118,7 @@ export class WriteQueue<
     const lane = this.lane(path)
     this.#count += count
     this.#bytes += bytes
-    const call = this.timeouts.begin<Result>(what, options, path, () => {
+    const call = this.timeouts.begin<Result>(what, 'commit', options, path, () => {
       this.#count -= count
       this.#bytes -= bytes
       lane.onSettled()
@@ -256,7 +259,10 @@ export class Lane<
     const { clock, entropy, drained } = sessions
     const step = (session: Session): Promise<void> =>
       retry({ session, clock, entropy }, () => this.#step(session, drained.signal))
-    const write = (): Promise<void> => inSession(sessions, drained, step)
+    const write = (): Promise<void> =>
+      isInOutage(sessions)
+        ? outageEnd(sessions, clock, drained).then(write)
+        : inSession(sessions, drained, step)
     this.isBusy = true
     do {
       this.#wokenCount = 0

@@ -13,6 +13,7 @@ import type {
   SessionId,
   WireWatches,
   Zxid,
+  StorageTrouble,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { SaveProgress, SaveRequest } from '../../messages/saves.ts'
@@ -100,6 +101,7 @@ export interface EndpointHost {
   /** The applied state. It only changes between two turns of the event loop. */
   readonly replica: Replica
   readonly status: HostStatus
+  readonly storageTrouble?: StorageTrouble | undefined
   /** The watches of all ZooKeeper clients on this peer. Only the core changes them. */
   readonly watches: WireWatches
   /** Returns true if the session may have one more watch after all queued events. */

@@ -62,6 +62,11 @@ export class HeadAccess {
     return this.#request !== null
   }
 
+  /** When the request in flight was sent; `Infinity` if there is none. */
+  get sentMs(): number {
+    return this.#request?.sentMs ?? Infinity
+  }
+
   get isWriting(): boolean {
     return this.#request?.kind === 'write'
   }

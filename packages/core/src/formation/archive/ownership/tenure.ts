@@ -1,7 +1,7 @@
 /**
  * What one leader does with the archive during its epoch. As the head's *owner*, it renews the head, uploads its log, and
  * closes the head when it is the last to leave. Otherwise it stops serving, and claims the head. tenure-states.ts
- * chooses the state, and this file acts in it.
+ * chooses the state, and this file acts in it. renewed-head.ts composes the head, and saving/appends.ts stores the commits.
  *
  * The leader serves only while the marker in the tree is open. It opens the marker after it has written an open head,
  * and closes the head after the chain has the closed marker.
@@ -12,20 +12,13 @@
  * rise; B6 an ensemble that has read the head of its successor does not serve; U14 an epoch has one writer of the head;
  * B12 a write is saved only by an acknowledged request of the owner, at its own version of the head; U16 an owner that a database has forgotten takes the head back.
  */
-import type { Random } from '../../../random.ts'
-import { graceIn, noHost } from '../../../state/archive-marker.ts'
-import type { Replica } from '../../../state/replica.ts'
-import type { ArchiveOptions, Chain, Head, HeadPairing } from '../../../step/archive.ts'
-import type { ZabState } from '../../../zab/state.ts'
+import type { Chain, Head } from '../../../step/archive.ts'
 import type { UnsavedPages } from '../../../zab/unsaved-pages.ts'
-import type { Zab } from '../../../zab/zab.ts'
 import { epochOf, type Zxid } from '../../../zxid.ts'
 import { sessionMarginMs } from '../../support/timing.ts'
 import type { Claim } from './claim.ts'
-import type { HeadAccess } from '../head/head-access.ts'
 import type { HeadGap } from '../head/head-gap.ts'
 import { assertSaved } from '../support/invariants.ts'
-import type { Lease } from './lease.ts'
 import { isClosedMarker, type MarkerAccess } from '../head/marker-access.ts'
 import { emptyStartWarning, replacedChainWarning } from '../support/notices.ts'
 import { completesCopy, isLeftBehind, moveBlockerOf } from '../head/move.ts'
@@ -41,7 +34,6 @@ import {
   isFromOperator,
   isHeir,
   joinLineages,
-  keptGraceOf,
   loggedData,
   outdatedGeneration,
   ownerOf,
@@ -50,36 +42,18 @@ import {
   type OwnData,
 } from '../head/own-data.ts'
 import type { ArchiveBlocker } from '../support/reasons.ts'
-import type { Roster } from './roster.ts'
+import { renewedHead, type RenewalParts } from './renewed-head.ts'
+import { Appends } from '../saving/appends.ts'
 import { SaveRequests } from '../saving/save-requests.ts'
 import { planTransition, type TenureFacts, type TenureState } from './tenure-states.ts'
-import {
-  foreignPollMs,
-  headHoldMs,
-  lowLeaseMs,
-  paceOf,
-  pollMs,
-  renewMs,
-  retryMs,
-  sessionGraceMs,
-} from '../support/timing.ts'
+import { foreignPollMs, headHoldMs, paceOf, pollMs, renewMs, retryMs } from '../support/timing.ts'
 import type { Uploads } from '../saving/uploads.ts'
 
-export interface TenureParts {
-  readonly state: ZabState
-  readonly zab: Zab
-  readonly options: ArchiveOptions
-  readonly random: Random
-  readonly replica: () => Replica
-  readonly wallMs: () => number
-  readonly access: HeadAccess
+export interface TenureParts extends RenewalParts {
   readonly gap: HeadGap
   readonly claim: Claim
   readonly uploads: Uploads
   readonly marker: MarkerAccess
-  readonly roster: Roster
-  /** Only if a chain may replace the data. */
-  readonly lease: Lease | null
   /** False if a restore cannot replace the store, even an empty one. */
   readonly mayRestore: boolean
 }
@@ -103,6 +77,7 @@ export class Tenure {
   readonly #overwrite: Overwrite
   /** Only if commits wait for the archive. */
   readonly #unsaved: UnsavedPages | null
+  readonly #appends: Appends | null
   /** The data of a leader that is not established, with the pages that it has not applied. */
   #logged: OwnData | undefined
   /** The last write that an acknowledged head of this ensemble has named. */
@@ -127,6 +102,7 @@ export class Tenure {
     this.requests = new SaveRequests(parts)
     this.#overwrite = new Overwrite(parts)
     this.#unsaved = parts.zab.unsaved
+    this.#appends = this.#unsaved && new Appends(parts, this.#unsaved)
     this.epoch = parts.state.currentEpoch
     this.sinceMs = this.#confirmAfterMs = parts.state.nowMs
     const inherited = parts.state.history.epochEnds().find(({ last }) => epochOf(last) < this.epoch)
@@ -175,10 +151,8 @@ export class Tenure {
 
   /** Appends the pages that a quorum has. Call this at the end of every step. */
   append(): void {
-    const { access, uploads } = this.#parts
-    const { reading } = access
-    const unsaved = this.#unsaved
-    if (unsaved === null || uploads.isExtending || unsaved.quorumUpTo <= unsaved.savedUpTo) return
+    if (this.#appends?.isDue !== true) return
+    const { reading } = this.#parts.access
     if (reading?.head && reading.version === this.#uploadsUnder) this.#upload(reading.head)
   }
 
@@ -443,7 +417,12 @@ export class Tenure {
     if (state === 'closing') this.#maybeMark(head, data, data.last)
     const mayUpload = state !== 'closed' && hasOwnMarker(head, data) && this.#hasWritten(head)
     if (access.isAcknowledged) this.#noteNamed(head)
-    this.#maybeRenew(state, head, data)
+    const renewal = this.#planRenewal(state, head, data)
+    this.#isRenewalDue = renewal.need === 'now'
+    if (renewal.need === 'routine' && mayUpload && this.#appends?.hasTurn === true)
+      this.#upload(head)
+    this.#isRenewalDue = renewal.need !== 'none'
+    if (this.#isRenewalDue && this.#appends?.holdsHead !== true) this.#renew(renewal.next)
     if (mayUpload && access.reading?.head) this.#uploadsUnder = access.reading.version
     if (mayUpload) this.#upload(head)
     const failure = access.failure ?? uploads.failure
@@ -463,6 +442,7 @@ export class Tenure {
     if (upTo > this.#namedUpTo) assertSaved(upTo, access.reading, state.ensembleId)
     this.#namedUpTo = upTo
     this.#unsaved?.onSaved(upTo)
+    if (this.#unsaved !== null && this.savedUpTo >= this.#unsaved.quorumUpTo) uploads.onAllSaved()
     this.#saved = {
       last: Math.max(chain.end.last, this.#unsaved?.savedUpTo ?? 0),
       upToMs: Math.max(this.#saved?.upToMs ?? 0, chain.upToMs),
@@ -487,41 +467,43 @@ export class Tenure {
   }
 
   #upload(head: Head): void {
-    const { access, gap, uploads } = this.#parts
+    const { gap, uploads } = this.#parts
     const chain = uploads.chainFor(head)
     const last = chain?.end.last ?? 0
     const isUrgent = this.#isClosing || last < this.#ending.upTo
-    if (this.#unsaved === null) {
-      // Callers share one upload, which begins as soon as the head may be written again.
-      const isAwaited = chain === head.chain && gap.isOver && last < this.requests.upTo
-      return uploads.step(head, { isUrgent, isAwaited })
+    if (this.#appends !== null) {
+      if (!this.#isRenewalDue) this.#appends.step(head, isUrgent)
+      return
     }
-    // An append needs the version that this leader has written last, and the chain which that names.
-    const isHeadDue = this.#isRenewalDue || access.isWriting || chain?.id !== head.chain?.id
-    if (isHeadDue || !access.isAcknowledged || !access.reading?.head) return
-    const append = { upTo: this.#unsaved.quorumUpTo, version: access.reading.version }
-    uploads.step(head, { isUrgent, isAwaited: true, append })
+    // Callers share one upload, which begins as soon as the head may be written again.
+    const isAwaited = chain === head.chain && gap.isOver && last < this.requests.upTo
+    uploads.step(head, { isUrgent, isAwaited })
   }
 
-  #maybeRenew(state: OwnerState, head: Head, data: OwnData): void {
-    const { access, uploads, lease, marker } = this.#parts
+  /** Returns the next head, and whether to write it. A `routine` write is due only by its time. */
+  #planRenewal(
+    state: OwnerState,
+    head: Head,
+    data: OwnData,
+  ): { readonly next: Head; readonly need: 'none' | 'routine' | 'now' } {
+    const { access, uploads, marker } = this.#parts
     const { nowMs } = this.#parts.state
     const chain = uploads.chainFor(head)
     const uploader = chain === head.chain ? head.uploader : data.ensembleId
     const completes = this.#hasWritten(head) && completesCopy(head, chain, marker)
     const copiedFrom = completes ? undefined : head.copiedFrom
     const next = this.#renewed({ ...head, chain, uploader, copiedFrom }, data, state === 'closed')
-    const isDue = next.isClosed
-      ? !head.isClosed
-      : !this.#isConfirmed(head) || nowMs >= access.writtenMs + this.#intervalBetween(head, next)
+    const isDue = next.isClosed ? !head.isClosed : !this.#isConfirmed(head)
     const outlastsHold = next.sessionMs > Math.max(head.sessionMs, headHoldMs - sessionMarginMs)
-    this.#isRenewalDue =
-      isDue || outlastsHold || completes || this.#mustName(head, chain) || !access.isAcknowledged
-    // A write beside an append would make that fail.
-    const isAppending = lease !== null && uploads.isExtending && lease.leftMs >= lowLeaseMs
-    if (!this.#isRenewalDue || isAppending) return
+    if (isDue || outlastsHold || completes || this.#mustName(head, chain) || !access.isAcknowledged)
+      return { next, need: 'now' }
+    const isOld = !next.isClosed && nowMs >= access.writtenMs + this.#intervalBetween(head, next)
+    return { next, need: isOld ? 'routine' : 'none' }
+  }
+
+  #renew(next: Head): void {
     // This write may take effect even if it fails, so only a later one can confirm an open head.
-    if (next.isClosed) this.#confirmAfterMs = nowMs + 1
+    if (next.isClosed) this.#confirmAfterMs = this.#parts.state.nowMs + 1
     this.#write(next)
   }
 
@@ -549,61 +531,8 @@ export class Tenure {
     return paceOf(options)[isSame ? 'renewMs' : 'headGapMs']
   }
 
-  /** Returns the head with this leader's epoch, sessions and profile, and without a claim. */
   #renewed(head: Head, data: OwnData, isClosed: boolean): Head {
-    const { state, roster, options, lease, wallMs } = this.#parts
-    const { sessionMs = 0 } = data
-    const hasLease = lease !== null
-    const replicaCount = state.members.filter(({ hasLeft }) => hasLeft === undefined).length
-    const hasGrace = hasLease && replicaCount > 1 && !isClosed
-    const graceMs = hasGrace ? sessionGraceMs : this.#inheritedGraceMs
-    const profile = {
-      epoch: this.epoch,
-      replicaCount,
-      ...(hasLease && this.#hasEveryLock(head, data) && { holdMs: paceOf(options).holdMs }),
-      ...(graceMs > 0 && { graceMs }),
-      fingerprints: options.publishesFingerprints ? options.fingerprintsFor(head.service) : [],
-      applicationSchema: options.applicationSchema,
-      route: options.route,
-      ...(options.isRegistry && { leader: state.options.formation?.directoryId }),
-      ...(options.isDatabase && { origin: options.origin }),
-      members: state.options.formation && roster.members,
-      renewedAtMs: Math.floor(wallMs()),
-      savedUpToMs: Math.floor(this.#saved?.upToMs ?? 0),
-    }
-    const own = { name: options.name, epoch: this.epoch, claimant: 0, sessionMs, profile }
-    return {
-      ...head,
-      ...own,
-      isClosed,
-      ...(options.isRegistry && { pairing: this.#pairingFor(head) }),
-    }
-  }
-
-  /** Returns true if the chain and its tail lack no committed write. They may after an upgrade, or if a database has gone back (U15). */
-  #hasEveryLock({ chain, uploader }: Head, { ensembleId, isPristine }: OwnData): boolean {
-    const { state, access } = this.#parts
-    const { reading } = access
-    const before = reading?.head && reading.inherited === undefined ? reading.head : undefined
-    if (isPristine || (before && (before.isClosed || keptGraceOf(before) !== undefined)))
-      return true
-    return uploader === ensembleId && (chain?.end.last ?? 0) >= state.lastCommitted
-  }
-
-  /** The grace that this ensemble owes to the sessions of a former owner, and passes on to its successor (U15). */
-  get #inheritedGraceMs(): number {
-    const { zab, replica } = this.#parts
-    if (zab.status.phase !== 'broadcast') return this.#logged?.marker?.graceMs ?? 0
-    const { tree, sessions } = replica()
-    const graceMs = graceIn(tree)
-    const isOwed = graceMs > 0 && [...sessions.sessions()].some(({ host }) => host === noHost)
-    return isOwed ? graceMs : 0
-  }
-
-  /** Passes the record of the casting vote on (U12). A head without it gets a new nonce, which no pair names (U13). */
-  #pairingFor({ pairing }: Head): HeadPairing {
-    const { state, random } = this.#parts
-    const { ensembleId } = state
-    return pairing?.ensembleId === ensembleId ? pairing : { ensembleId, nonce: random.identifier() }
+    const own = { epoch: this.epoch, isClosed, logged: this.#logged }
+    return renewedHead(this.#parts, head, data, { ...own, savedUpToMs: this.#saved?.upToMs ?? 0 })
   }
 }

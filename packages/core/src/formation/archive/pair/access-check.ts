@@ -93,7 +93,7 @@ export class AccessCheck {
   }
 
   /** `isOwning` is true on a leader that serves, and has read its head. */
-  step(isOwning: boolean): void {
+  step(isOwning: boolean, isAppending: boolean): void {
     const { state, zab, options, access, lease } = this.#parts
     const isPaired = state.voters.length === 2
     const needsProof = this.#needsProof
@@ -102,7 +102,8 @@ export class AccessCheck {
       this.#noteOwnRequests()
       if (isOwning && needsProof) access.read('check', proofRetryMs)
       // The leader's renewals are checks too, but a pair has no vote from a restart of its database until the next one.
-      if (isOwning && isPaired && options.isDatabase)
+      // An append notices that too.
+      if (isOwning && isPaired && options.isDatabase && !isAppending)
         access.read('check', paceOf(options).checkMs.pair)
       return
     }

@@ -50,8 +50,7 @@ export class SaveRequests {
     for (const [id, learner] of this.#zab.servedLearners ?? []) {
       if (learner.stage !== 'synced' || this.#announced.get(learner) === outage) continue
       this.#announced.set(learner, outage)
-      const failure = outage?.slice(0, maxFailureLength) ?? null
-      this.#state.send(id, { type: 'save-reply', upTo, failure })
+      this.#state.send(id, { type: 'save-reply', upTo, failure: outage ?? null })
     }
   }
 

@@ -2,8 +2,7 @@
  * Decides what a leader uploads to the archive, and when: the pages since the end of the chain, or a snapshot that
  * begins a new chain. A chain that has lost an object is replaced.
  *
- * Pages that wait for their commit are *appended*: they go from memory, and count as saved if the head still has its version
- * afterwards (B12). Other uploads read from the disk, and count once a head names them.
+ * Pages that wait for their commit go through appends.ts. Other uploads read from the disk, and count once a head names them.
  *
  * One upload runs at a time, unless somebody waits for a save. Then the old chain grows while the snapshot is uploaded,
  * and the new chain catches up before a head names it.
@@ -17,12 +16,12 @@ import {
   backoffMs,
   checkChainMs,
   lastCheckMs,
-  maxAppendBurst,
   maxBytesPerMs,
   maxRunCountOf,
   minLogBytes,
   paceOf,
   renewMs,
+  rewarnMs,
 } from '../support/timing.ts'
 
 interface UploadParts {
@@ -33,18 +32,22 @@ interface UploadParts {
   readonly wallMs: () => number
 }
 
+export type AppendResult = 'sent' | 'throttled' | 'not-in-memory'
+
 export interface Demand {
   /** A peer is about to stop: no limit of the rate applies, and a long chain is not compacted. */
   readonly isUrgent: boolean
   /** Somebody waits for a save: the pages are uploaded now, even beside a snapshot. */
   readonly isAwaited: boolean
-  /** For appends: how far a quorum has the log, and the version of the head that this leader has written. */
-  readonly append?: { readonly upTo: Zxid; readonly version: string } | undefined
+  /** For appends: how far a quorum has the log, and how to extend a chain up to there. */
+  readonly append?: { readonly upTo: Zxid; readonly send: (chain: Chain) => AppendResult }
 }
 
 interface Transfer {
   readonly sentMs: number
   readonly isAppend?: true
+  /** True for a snapshot that only shortens the chain, while appends continue. */
+  readonly isCompaction?: boolean
   isStale?: true
   /** For a snapshot that has not begun: it waits for the checkpoint of this zxid. */
   awaits?: { readonly zxid: Zxid; readonly upToMs: number } | undefined
@@ -52,6 +55,8 @@ interface Transfer {
 
 /** What a znode needs in a snapshot besides its path and data. */
 const recordBytes = 64
+/** So many snapshots fail in a row before a warning. */
+const warnedCompactionCount = 3
 
 export class Uploads {
   /** Why the last upload has failed. */
@@ -69,14 +74,13 @@ export class Uploads {
   #firstUpTo: number | undefined
   /** The end of the chain in the last head. */
   #namedLast = 0
-  /** The appends that the limit of their rate allows, as of that time. */
-  #credit = { count: maxAppendBurst, atMs: 0 }
   #log: Transfer | null = null
   #snapshot: Transfer | null = null
   #nextMs = -Infinity
   #nextSnapshotMs = -Infinity
   #failedMs = -Infinity
   #failureCount = 0
+  readonly #compactionFailures = { count: 0, warnedMs: -Infinity }
   #nextCheckMs: number | undefined
   /** How long a leader that stops waits for a check of the chain. */
   #checkWaitMs = lastCheckMs
@@ -99,6 +103,11 @@ export class Uploads {
 
   get isExtending(): boolean {
     return this.#log !== null
+  }
+
+  /** When the pages in flight were sent; `Infinity` if there are none. */
+  get logSentMs(): number {
+    return this.#log?.sentMs ?? Infinity
   }
 
   isIncomplete(chain: Chain | null): boolean {
@@ -127,6 +136,11 @@ export class Uploads {
     this.#uploaded = this.#lagging = this.#tail = null
     this.#nextMs = -Infinity
     this.#firstUpTo = this.failure = undefined
+  }
+
+  /** A failed append may have been stored, and then nothing repeats it. */
+  onAllSaved(): void {
+    this.failure = undefined
   }
 
   onTail(chain: Chain | null): void {
@@ -158,16 +172,34 @@ export class Uploads {
     if (type === 'log-uploaded') this.#log = null
     else this.#snapshot = null
     if (transfer === null || transfer.isStale) return undefined
-    this.failure = failure
-    this.#failureCount = failure === undefined ? 0 : this.#failureCount + 1
-    if (failure !== undefined) {
-      this.failedSentMs = transfer.sentMs
-      this.#failedMs = this.#nextMs = this.#parts.state.nowMs
-    } else if (chain === undefined) return 'conflict'
-    else if (type === 'snapshot-uploaded' || chain.id === this.#lagging?.id) this.#lagging = chain
-    else this.#uploaded = chain
+    if (transfer.isCompaction === true) this.#noteCompaction(failure)
+    else this.#noteResult(transfer, failure)
+    if (failure === undefined) {
+      if (chain === undefined) return 'conflict'
+      if (type === 'snapshot-uploaded' || chain.id === this.#lagging?.id) this.#lagging = chain
+      else this.#uploaded = chain
+    }
     this.#maybeSwitch()
     return transfer.isAppend && chain
+  }
+
+  #noteResult({ sentMs }: Transfer, failure: string | undefined): void {
+    this.failure = failure
+    this.#failureCount = failure === undefined ? 0 : this.#failureCount + 1
+    if (failure === undefined) return
+    this.failedSentMs = sentMs
+    this.#failedMs = this.#nextMs = this.#parts.state.nowMs
+  }
+
+  /** Its failure delays no commit. It may only lack a second connection. */
+  #noteCompaction(failure: string | undefined): void {
+    const { state, options } = this.#parts
+    const failures = this.#compactionFailures
+    failures.count = failure === undefined ? 0 : failures.count + 1
+    if (failures.count < warnedCompactionCount || state.nowMs < failures.warnedMs + rewarnMs) return
+    failures.warnedMs = state.nowMs
+    const message = `no snapshot reaches ${options.label}, so it grows, and a restore takes longer. Writes continue. The cause: ${String(failure)}`
+    state.outbox.add({ type: 'warn', code: 'CONCLAVE_BACKUP_FAILED', message })
   }
 
   onChecked(incompleteId: string | undefined): void {
@@ -200,8 +232,9 @@ export class Uploads {
       ? !needsSnapshot
       : this.#snapshot === null && (isUrgent || backlogBytes <= renewMs * maxBytesPerMs)
     if (chain === null || !extendsChain) return
-    if (append !== undefined && chain.id === head.chain?.id && this.#append(chain, append)) return
-    if (logged <= chain.end.last) return
+    const result = chain.id === head.chain?.id ? append?.send(chain) : undefined
+    if (result === 'sent') this.#log = { sentMs: nowMs, isAppend: true }
+    if (result === 'sent' || result === 'throttled' || logged <= chain.end.last) return
     const { uploadMs } = paceOf(options)
     this.#nextMs = nowMs + Math.min(Math.max(uploadMs, backlogBytes / maxBytesPerMs), renewMs)
     this.#log = { sentMs: nowMs }
@@ -215,28 +248,11 @@ export class Uploads {
     return tail.end.last > chain.end.last && tail.end.last < upTo ? tail : chain
   }
 
-  /** Returns false if the pages are no longer in memory. */
-  #append(chain: Chain, { upTo, version }: NonNullable<Demand['append']>): boolean {
-    const { state, options, wallMs } = this.#parts
-    const { nowMs, history, outbox } = state
-    const pages = history.pagesAfter(chain.end.last)?.filter(({ last }) => last <= upTo)
-    if (pages === undefined) return false
-    if (options.appendsPerSecond < Infinity) {
-      const earned = ((nowMs - this.#credit.atMs) / 1_000) * options.appendsPerSecond
-      const count = Math.min(maxAppendBurst, this.#credit.count + earned)
-      if (count < 1) return true
-      this.#credit = { count: count - 1, atMs: nowMs }
-    }
-    this.#log = { sentMs: nowMs, isAppend: true }
-    outbox.add({ type: 'append-pages', chain, pages, version, upToMs: wallMs() })
-    return true
-  }
-
   /** Begins a new chain if this one is too long, or cannot be continued. Returns true in the second case. */
   #planSnapshot(
     chain: Chain | null,
     backlogBytes: number,
-    { isUrgent, isAwaited }: Demand,
+    { isUrgent, isAwaited, append }: Demand,
   ): boolean {
     const { state, options, checkpoints, replica, wallMs } = this.#parts
     const { nowMs } = state
@@ -253,7 +269,8 @@ export class Uploads {
     if (isOutgrown && isAllowed && this.#snapshot === null) {
       this.#nextMs = nowMs + pace.uploadMs
       this.#nextSnapshotMs = nowMs + Math.max(dataBytes / maxBytesPerMs, isAwaited ? renewMs : 0)
-      this.#snapshot = { sentMs: nowMs, awaits: { zxid: lastApplied, upToMs: wallMs() } }
+      const awaits = { zxid: lastApplied, upToMs: wallMs() }
+      this.#snapshot = { sentMs: nowMs, awaits, isCompaction: append !== undefined && !isNeeded }
       this.#lagging = null
       if (checkpoints.writtenUpTo < lastApplied) checkpoints.request()
     }

@@ -14,7 +14,7 @@ export const claimAfterMs = 20_000
 export const usualSessionMs = 10_000
 /** A leader of several members confirms sessions for this long beyond its lease, which outlasts the failover of a database. */
 export const sessionGraceMs = 60_000
-/** A renewal waits for an append in flight, unless the lease has less than this left. */
+/** With less than this left of the lease, a renewal waits only for the first append since the last renewal. */
 export const lowLeaseMs = 5_000
 /** The appends that may follow each other at any rate, if their average rate is limited. */
 export const maxAppendBurst = 1_000
@@ -58,8 +58,10 @@ export const firstAskMs = 2_000
 const calmMs = 500
 /** The same while a peer waits for a save. */
 export const busyMs = 20
-/** A save that takes this long counts as an outage in errors and in the status. It is below the 4 s of a call. */
+/** Errors and the status name the storage once a save has taken this long. It is below the 4 s of a call. */
 export const slowSaveMs = 2_000
+/** An outage begins no sooner than this after a request has last succeeded. */
+export const silenceMs = 4_000
 /** A failure causes a warning if it lasts this long, or if nothing has worked yet. It is repeated after `rewarnMs`. */
 export const warnAfterMs = 30_000
 export const rewarnMs = 600_000
@@ -95,6 +97,8 @@ export interface Pace {
   readonly calmMs: number
   /** The delay after a request for the head has failed while the ensemble serves. */
   readonly retryMs: number
+  /** Requests must fail or hang for this long before an outage begins. An idle leader sends the first of them late. */
+  readonly outageAfterMs: number
   /** The interval at which a follower checks its access. A bucket charges for each request, and an idle connection to a database closes after 15 s. */
   readonly checkMs: { readonly pair: number; readonly larger: number }
   /** A chain gets a new snapshot after one run for each `bytes` of data, but after at least `min` runs, and at most `max`. */
@@ -111,6 +115,7 @@ const paces = {
     headGapMs,
     calmMs,
     retryMs,
+    outageAfterMs: silenceMs,
     checkMs: { pair: 60_000, larger: 600_000 },
     // Each run costs a restore a request, however small it is.
     runs: { bytes: 8 * 1024, min: 100, max: 1_000 },
@@ -124,6 +129,7 @@ const paces = {
     headGapMs: 0,
     calmMs: 250,
     retryMs: 1_000,
+    outageAfterMs: 2_500,
     checkMs: { pair: 1_000, larger: renewMs },
     // A restore reads many runs at once. So snapshots add at most 1 KiB of WAL to a run, whatever the size of the data.
     runs: { bytes: 1024, min: 2_000, max: Infinity },

@@ -1,0 +1,160 @@
+/** What the calls of an app do once its session knows of an outage of the shared storage. */
+import type { Session } from 'conclave'
+import { join } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import { expect, onTestFinished, test } from 'vitest'
+
+const cause = 'cannot use postgres://db.internal/shop: the server is down'
+const refused = {
+  code: 'TIMEOUT',
+  outcome: 'not-applied',
+  message: expect.stringContaining('db.internal') as string,
+}
+
+/** The ensemble still commits, so a call that does not wait shows. */
+async function shop() {
+  const group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  onTestFinished(() => group.close())
+  const session = await app.session()
+  const announce = (value: Session['storageTrouble']): void =>
+    void Object.defineProperty(session, 'storageTrouble', { value, configurable: true })
+  return {
+    group,
+    app,
+    session,
+    begin: (stopsReads = false) => announce({ cause, isOutage: true, stopsReads }),
+    end: () => announce(undefined),
+  }
+}
+
+test('calls with the short default limit are refused at once, and reads continue', async () => {
+  const { group, app, begin } = await shop()
+  const [prices, logins] = [app.map('prices'), app.limiter('logins', { limit: 5, perMs: 1_000 })]
+  await prices.set('tea', 3)
+  begin()
+  const calls = [prices.set('tea', 4), logins.take('ada'), app.tryLock('invoice', () => 1)]
+  const settled = Promise.allSettled(calls)
+  await group.advance(30)
+
+  expect(await Promise.race([settled, group.advance(1)])).toMatchObject(
+    calls.map(() => ({ reason: refused })),
+  )
+  expect(await prices.get('tea')).toBe(3)
+})
+
+test('calls with a longer limit wait before the log, and continue in their order', async () => {
+  const { group, app, begin, end } = await shop()
+  const [schedules, brief] = [app.schedules('mails'), { timeoutMs: 2_000 }]
+  const rate = await app.value('rate', { initial: 0, parse: Number })
+  begin()
+  const failing = Promise.allSettled([
+    app.map('prices').set('tea', 3, brief),
+    app.topic('news').publish('text', brief),
+    app.counter('orders').add(1, brief),
+    app.lock('invoice', () => 1, brief),
+    app.once('migration', () => 1, brief),
+    rate.update(() => 1, brief),
+    schedules.set('late', '@daily', brief),
+  ])
+  const order: number[] = []
+  const waiting = Promise.all([1, 2, 3].map((at) => app.lock('invoice', () => order.push(at))))
+  await group.advance(2_500)
+  for (const result of await failing) expect(result).toMatchObject({ reason: refused })
+  end()
+  await group.advance(200)
+  await waiting
+
+  expect([order, await schedules.get('late')]).toEqual([[1, 2, 3], undefined])
+  expect([await app.counter('orders').get(), await app.map('prices').has('tea')]).toEqual([
+    0,
+    false,
+  ])
+})
+
+test('calls without a limit give up after 30 s, except locks, once, and those with Infinity', async () => {
+  const { group, app, begin, end } = await shop()
+  const rate = await app.value('rate', { initial: 0, parse: Number })
+  const job = app.schedule('report', '@yearly', () => undefined)
+  await job.resume()
+  begin()
+  let failedCount = 0
+  const limited = [
+    app.counter('orders').add(1),
+    rate.update(() => 1),
+    app.schedules('mails').set('ada', '@daily'),
+    job.pause(),
+    app.forceRelease('invoice'),
+  ].map((call) => expect(call.finally(() => (failedCount += 1))).rejects.toMatchObject(refused))
+  const waiting = Promise.all([
+    app.counter('orders').add(2, { timeoutMs: Infinity }),
+    app.lock('invoice', () => 'locked'),
+    app.once('migration', () => 'migrated'),
+  ])
+  await group.advance(29_000)
+  expect(failedCount).toBe(0)
+  await group.advance(3_000)
+  expect(failedCount).toBe(limited.length)
+  await Promise.all(limited)
+  await group.advance(60_000)
+  end()
+  await group.advance(200)
+
+  expect(await waiting).toEqual([2, 'locked', 'migrated'])
+})
+
+test('a lock that waits in an outage continues in the next session, although the last one has not heard of the end', async () => {
+  const { group, app, session, begin } = await shop()
+  begin()
+  const locked = app.lock('invoice', () => 'locked')
+  await group.advance(500)
+  await session.close()
+  await group.advance(1_000)
+
+  expect(await Promise.race([locked, group.advance(1)])).toBe('locked')
+})
+
+test('a counter and a value outwait a lost quorum of any length', async () => {
+  await using group = await ensemble()
+  await using app = await join(group.peer(1), '/shop', {
+    clock: group.clock,
+    onError: () => undefined,
+  })
+  const rate = await app.value('rate', { initial: 0, parse: Number })
+  group.partition([1], [2], [3])
+  const waiting = Promise.all([app.counter('orders').add(1), rate.update(() => 1)])
+  await group.advance(60_000)
+  group.heal()
+
+  expect(await waiting).toEqual([1, 1])
+})
+
+test('a direct map forgets the old value of a key whose set was refused', async () => {
+  const { group, app, begin, end } = await shop()
+  const pages = app.map('pages', { direct: true })
+  await pages.set('/', 'old')
+  begin()
+  const refusals = Promise.allSettled([pages.set('/', 'new'), pages.set('/', 'newer')])
+  await group.advance(5)
+  expect(await refusals).toMatchObject([{ reason: refused }, { reason: refused }])
+  expect(await pages.get('/')).toBeUndefined()
+  end()
+  await group.advance(500)
+
+  expect(await pages.keys()).toEqual([])
+  await pages.set('/', 'newest')
+  expect(await pages.get('/')).toBe('newest')
+})
+
+test('a read of a key with an expiry needs no write, even the first of a process', async () => {
+  const { group, app, session } = await shop()
+  const writer = await join(group.peer(1), '/shop', { clock: group.clock })
+  await writer.map('codes').set('lasting', 1, { ttlMs: 86_400_000 })
+  await writer.map('codes').set('expired', 2, { ttlMs: 1_000 })
+  await group.advance(2_000)
+  session.set = () => new Promise(() => undefined)
+  const reads = Promise.all(['lasting', 'expired'].map((key) => app.map('codes').get(key)))
+  await group.advance(100)
+
+  expect(await reads).toEqual([1, undefined])
+})
