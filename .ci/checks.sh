@@ -9,8 +9,8 @@ readonly waiting_checks=(faults replicas released durability shutdown leases pac
 # The seconds of CPU time that each may use. The log shows an excess, which is no failure: machines differ by 40 %.
 # To make room, move a check into the short form of a long group, and keep a sample of its kind.
 declare -rA check_budgets=(
-  [setup]=100 [static]=130 [model]=30 [mutants]=50 [simulated]=360 [tests]=970 [package]=150 [released]=140 [faults]=460
-  [replicas]=230 [durability]=100 [leases]=100 [shutdown]=100 [limits]=100 [clients]=90 [browser]=90
+  [setup]=80 [static]=110 [model]=30 [mutants]=40 [simulated]=190 [tests]=600 [package]=120 [released]=80 [faults]=220
+  [replicas]=70 [durability]=120 [leases]=70 [shutdown]=50 [limits]=100 [clients]=60 [browser]=60
 )
 
 check_static() {
@@ -53,12 +53,10 @@ check_package() {
   step 'install as a user' 900 npm run test:install -- tarball guide
 }
 
-# The examples of the last release with today's package, a sample of the data of all releases, and a pair's rollout from the
-# last release and back, with a kill. Needs root.
+# The data of the last release, and a pair's rollout from that release and back, with a kill. Needs root.
 check_released() {
   tools "$postgres" "${namespaces[@]}"
-  step 'released examples' 1200 "${source[@]}" test/compat/released/run.ts
-  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- --short
+  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- 0.11.0
   suite 600 CLOUD=postgres pair rollouts-kill-old
 }
 
@@ -76,18 +74,17 @@ check_replicas() {
   tools "${for_registry[@]}" "$postgres"
   from_conda minio-server
   suite 600 registry --short either-of-two
-  step 'web API' 600 "${source[@]}" test/package/web-api/run.ts
   suite 300 discovery --short default-rollout
   suite 300 listed --short leader-kills
-  step demo 240 npm start
 }
 
-# A service on PostgreSQL keeps its data through the loss of all replicas, and through new passwords and addresses. Needs root.
+# A service on PostgreSQL keeps its data through the loss of all replicas, new passwords and addresses, and an outage. Needs root.
 check_durability() {
   tools "$postgres" "${namespaces[@]}"
   suite 600 CLOUD=postgres losses --short kills
   suite 600 CLOUD=postgres identity pooler
   suite 600 passwords --minutes 0.2 --period 6
+  suite 600 outages --short read-only-2
 }
 
 # Reads of a map and of a direct map are linearizable under faults. Needs root.

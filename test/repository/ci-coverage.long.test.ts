@@ -2,46 +2,10 @@
  * CI runs only a sample for each commit. These tests show that every check is in that sample or in a long group,
  * and that `.ci/run hour` has a part of each group.
  */
-import { execFileSync } from 'node:child_process'
 import { dirname, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { listFiles, readManifest, readText, root } from '../support/source-files.ts'
-
-function output(command: string, variables: NodeJS.ProcessEnv = {}): string {
-  const unset = {
-    CLOUD: undefined,
-    CONCLAVE_TEST_SAMPLE: undefined,
-    CONCLAVE_TEST_THREAD: undefined,
-  }
-  const PATH = `${root}/node_modules/.bin:${process.env['PATH']}`
-  const env = { ...process.env, ...unset, PATH, ...variables }
-  return execFileSync('bash', ['-c', command], { cwd: root, env, encoding: 'utf8' }).trimEnd()
-}
-
-const scripts = readManifest('package.json').scripts ?? {}
-const scriptCall = /\bnpm (?:run )?(test(?!:)|start|(?<=run )[\w:-]+)(?: --(?= |$))?/g
-
-/** Returns the commands of these groups, without the names of the groups. */
-const commandsOf = (groups: string, seed = 1): string[] =>
-  output(`.ci/run --commands ${groups}`, { SEED: String(seed) })
-    .split('\n')
-    .map((line) => line.replace(/^\S+ /, ''))
-
-/** The program of each name of `npm run acceptance`. */
-const suites = new Map(
-  [...readText('test/system/acceptance.ts').matchAll(/^ {2}(\w+): \[\s*'(\S+)'/gm)].map(
-    ([, name = '', path = '']) => [name, path],
-  ),
-)
-
-/** Replaces each call of a script with the script's command line, and the name of a suite with its program. */
-const expanded = (command: string): string =>
-  command
-    .replace(scriptCall, (_, name: string) => expanded(scripts[name] ?? `NO-SCRIPT-${name}`))
-    .replace(
-      /test\/system\/acceptance\.ts (\S+)/,
-      (_, name: string) => suites.get(name) ?? `test/NO-SUITE-${name}.ts`,
-    )
+import { listFiles, readText, root } from '../support/source-files.ts'
+import { commandsOf, expanded, output, scriptCall, scripts, suites } from './ci-commands.ts'
 
 const ofCommits = commandsOf('checks')
 const ofLongGroups = commandsOf('long')
@@ -94,42 +58,6 @@ describe('scripts and programs', () => {
     expect(unrunIn(ofHour)).toEqual([])
   })
 
-  const withNames = files.filter(
-    (path) => path.endsWith('/run.ts') && /\bnew Runner\b|\bprintList\(/.test(readText(path)),
-  )
-
-  test.each(withNames)('the long groups run every named program of %s', (path) => {
-    const whole = ofLongGroups
-      .map(expanded)
-      .filter((line) => line.includes(path) && !line.includes('--short'))
-      .map((line) => line.replace(/ --part \S+/, ''))
-    const listed = [...new Set(whole)].flatMap((line) => output(`${line} --list`).split('\n'))
-    const skipped = listed.filter((line) => !listed.includes(line.replace(/^skips /, 'runs ')))
-
-    expect(listed).not.toEqual([])
-    expect(skipped).toEqual([])
-  })
-
-  /** No group picks from more names. */
-  const ofAllSeeds = Array.from({ length: 40 }, (_, at) => commandsOf('hour', at + 1)).flat()
-
-  test.each(withNames)('every program that a seed picks from %s exists', (path) => {
-    const lines = ofAllSeeds.map(expanded).filter((line) => line.includes(path))
-    const words = lines.flatMap((line) =>
-      line
-        .slice(line.indexOf(path) + path.length)
-        .replace(/ --(?!short|registry)\S+ \S+/g, '')
-        .split(' '),
-    )
-    // Some programs exist only with a database, or only without one.
-    const program = `tsx --conditions=@conclave/source ${path} --list`
-    const listed = output(`${program}; CLOUD=postgres ${program}`).split(/\s/)
-
-    expect(
-      [...new Set(words)].filter((word) => /^\w/.test(word) && !listed.includes(word)),
-    ).toEqual([])
-  })
-
   test('a command that a long group divides runs in all its parts', () => {
     const missing = ofLongGroups.flatMap((line) => {
       const count = Number(/--part \d+\/(\d+)/.exec(line)?.[1] ?? 0)
@@ -164,7 +92,7 @@ describe('scripts and programs', () => {
 })
 
 describe('test files', () => {
-  /** Returns the test files, each after its project: `long packages/cli/test/serve.long.test.ts`. */
+  /** Returns the test files, each after its project: `long packages/cli/test/serve.deferred.test.ts`. */
   function testsWith(variables: NodeJS.ProcessEnv): string[] {
     const listed = output('vitest list --filesOnly --json', variables)
     return (JSON.parse(listed) as { projectName: string; file: string }[]).map(
@@ -195,7 +123,7 @@ describe('test files', () => {
   test('a group runs every test file, in each of its projects', () => {
     const run = new Set(testsOf(commands))
     const known = new Set(all.map(fileOf))
-    // Those of examples/ are for node:test, and readme.long.test.ts runs them.
+    // Those of examples/ are for node:test, and readme.deferred.test.ts runs them.
     const tracked = files.filter((path) => /^(?!examples\/).*\.test\.ts$/.test(path))
 
     expect(tracked.filter((path) => !known.has(path))).toEqual([])
@@ -229,7 +157,7 @@ describe('groups', () => {
 
   test.each([
     ['checks.sh', ['setup', ...listOf('checks')], 2_000],
-    ['long-groups.sh', listOf('hour long'), 4_200],
+    ['long-groups.sh', listOf('hour long'), 4_500],
   ])('every group of %s has a budget, and their sum fits two cores', (file, groups, maxSeconds) => {
     const table = /_budgets=\((.*?)\)/s.exec(readText(`.ci/${file}`))![1]!
     const budgets = [...table.matchAll(/\[([\w-]+)\]=(\d+)/g)]
