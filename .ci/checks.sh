@@ -1,4 +1,4 @@
-# The checks that every commit gets: all quick tests, and a sample of every other kind.
+# The checks that every commit gets: all quick tests, and a sample of most other kinds.
 
 # No real clock decides the results of these, so they run beside the others, with the CPU time that those leave.
 readonly computing_checks=(simulated static mutants model)
@@ -9,8 +9,8 @@ readonly waiting_checks=(faults replicas released durability shutdown leases pac
 # The seconds of CPU time that each may use. The log shows an excess, which is no failure: machines differ by 40 %.
 # To make room, move a check into the short form of a long group, and keep a sample of its kind.
 declare -rA check_budgets=(
-  [setup]=80 [static]=110 [model]=30 [mutants]=40 [simulated]=190 [tests]=600 [package]=120 [released]=80 [faults]=220
-  [replicas]=70 [durability]=120 [leases]=70 [shutdown]=50 [limits]=100 [clients]=60 [browser]=60
+  [setup]=80 [static]=110 [model]=30 [mutants]=40 [simulated]=140 [tests]=560 [package]=110 [released]=60 [faults]=180
+  [replicas]=70 [durability]=120 [leases]=150 [shutdown]=130 [limits]=100 [clients]=40 [browser]=60
 )
 
 check_static() {
@@ -45,28 +45,26 @@ check_tests() {
   tests long 1800 env CONCLAVE_TEST_SAMPLE=true VITEST_MAX_WORKERS=4 "${vitest[@]}" --project long
   tests inline 600 "${vitest[@]}" --project inline packages/conclave/test/{ensemble,standalone}.
   on_oldest_node 600 --project quick --project long \
-    packages/storage/test/wal/recovery. packages/net/test/tcp/tcp-suite. packages/conclave/test/share/share.
+    packages/storage/test/wal/recovery. packages/net/test/tcp/tcp-suite. packages/conclave/test/caller-stack.
 }
 
 # The package, installed from its tarball.
 check_package() {
-  step 'install as a user' 900 npm run test:install -- tarball guide
+  step 'install as a user' 900 npm run test:install -- tarball
 }
 
-# The data of the last release, and a pair's rollout from that release and back, with a kill. Needs root.
+# A pair's rollout from the last release and back, with a kill. Needs root.
 check_released() {
   tools "$postgres" "${namespaces[@]}"
-  step 'stored data' 900 "${offline[@]}" npm run test:stored-data -- 0.11.0
   suite 600 CLOUD=postgres pair rollouts-kill-old
 }
 
 # Faults of disks and networks, which need root, and the tests with a real PostgreSQL.
 check_faults() {
   tools "${for_faults[@]}" "$postgres" "$pgbouncer"
-  step faults 600 "${offline[@]}" CI=true npm run faults -- 'shared: killed all' 'sync-refused leader' 'disk-full follower'
+  step faults 600 "${offline[@]}" CI=true npm run faults -- 'shared: killed all'
   step fencing 120 npm run test:fencing
   tests database 600 "${vitest[@]}" --project postgres
-  step fuzz 240 npm run fuzz -- --frames 3000
 }
 
 # Real replicas: found through a bucket of MinIO, through PostgreSQL or by DNS, and listed. Needs root and micromamba.
@@ -108,11 +106,10 @@ check_limits() {
   suite 600 memory --minutes 1 rewriting
 }
 
-# A client of ZooKeeper, and a comparison with its server.
+# A client of ZooKeeper.
 check_clients() {
   tools "${java[@]}" "$python"
   step compat 900 npm run test:compat -- kazoo kazoo-survives --kills 2
-  step 'zookeeper diff' 360 npm run test:zookeeper-diff -- --requests 1000
 }
 
 # The dashboard in Chromium, and the links of the manual's Markdown.

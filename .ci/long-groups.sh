@@ -375,9 +375,10 @@ short_examples() {
   step chat 300 "${source[@]}" test/package/chat/run.ts
 }
 
-# Clients of ZooKeeper.
+# Clients of ZooKeeper, and a comparison with its server.
 short_all-clients() {
   tools "${for_clients[@]}"
+  step 'zookeeper diff' 360 npm run test:zookeeper-diff -- --requests 1000 --seed $seed
   step clients 900 npm run test:compat -- --kills 2 \
     $(pick 2 kazoo-{recipes,shares} java curator{,-shares} zkcli c cli_mt go examples sasl{,-session} {java,curator,zkcli,c,go,node}-survives)
 }
@@ -404,7 +405,7 @@ long_all-released() {
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
-short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 tools keyv git folder fresh-clone); }
+short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools keyv git folder fresh-clone); }
 long_all-installs() { step 'every way to install' $hour npm run test:install; }
 
 # Other runtimes, Windows under Wine, and development servers.
