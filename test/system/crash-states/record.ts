@@ -39,6 +39,8 @@ export function record(name: string, scratch: string): Recording {
   const recorder = new Recorder(directory, facts)
   for (const number of (lives[name] ?? []).keys()) {
     const traced = ['-f', '-xx', '-s', '200000000', '--seccomp-bpf', '-o', report]
+    // Node 26 sets up a ring for epoll despite the variable. Without one, no write can pass unseen.
+    traced.push('-e', 'inject=io_uring_setup:error=ENOSYS')
     const { args, env } = lived(name, number, join(directory, peerPath), facts)
     const { status, signal, stderr, error } = spawnSync(
       'strace',

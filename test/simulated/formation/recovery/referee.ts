@@ -130,7 +130,9 @@ export class Referee {
       if (isNewer) this.fail('F15: a recovery beside a newer log')
     }
     if (epoch < epochOf(own.last) + skippedEpochs) this.fail('F18: a recovery skips too few epochs')
-    if (epoch > this.#highestEpoch + 5 * skippedEpochs) this.fail('F18: a recovery wastes epochs')
+    // A leader that crashes at once can write an epoch into the head that no look has seen.
+    const highestEpoch = Math.max(this.#highestEpoch, this.#service.bucket?.head?.epoch ?? 0)
+    if (epoch > highestEpoch + 5 * skippedEpochs) this.fail('F18: a recovery wastes epochs')
   }
 
   #onBegun({ ensembleId, configuration }: Announcement): void {
