@@ -146,6 +146,22 @@ test('a direct map forgets the old value of a key whose set was refused', async 
   expect(await pages.get('/')).toBe('newest')
 })
 
+test('a direct map that waits to be cleared still refuses a bad key', async () => {
+  const { group, app, begin } = await shop()
+  const pages = app.map('pages', { direct: true })
+  await pages.set('/', 'old')
+  begin()
+  const sets = Array.from({ length: 10_001 }, (_, index) => pages.set(`/${index}`, 'new'))
+  const refusals = Promise.allSettled(sets)
+  await group.advance(5)
+  await refusals
+
+  expect(await pages.get('/')).toBeUndefined()
+  const long = 'k'.repeat(100_000)
+  await expect(pages.get(long)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+  await expect(pages.ttl(long)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+})
+
 test('a read of a key with an expiry needs no write, even the first of a process', async () => {
   const { group, app, session } = await shop()
   const writer = await join(group.peer(1), '/shop', { clock: group.clock })

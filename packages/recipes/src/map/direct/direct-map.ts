@@ -188,7 +188,11 @@ export class DirectMap<T = unknown> {
     const before = values.peek(key)
     const deadlineMs = this.#maps.deadlineOf(options)
     const id = await this.#confirmed(key, () => this.#index.get(key, options))
-    if (id === null) return undefined
+    if (id === null) {
+      // The index may not have seen the key.
+      checkKey(key, `map ${this.#name}`)
+      return undefined
+    }
     // A later write of this app may have replaced `before` already.
     const own = id && (values.find(key, id) ?? (before?.id === id ? before : undefined))
     if (own && !isFreed(own)) return use(own)
