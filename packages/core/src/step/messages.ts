@@ -16,6 +16,9 @@ import type { Zxid } from '../zxid.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
+/** The version of the protocol that these messages make up. 0.11.0 speaks version 10. */
+export const protocolVersion = 11
+
 /** The role that a peer reports to others. */
 export type Role = 'looking' | 'leader' | 'follower' | 'observer'
 

@@ -33,7 +33,7 @@ import { NotedLeases } from './noted-leases.ts'
 import { hasFoundingPage } from './lost-stores.ts'
 import { History } from './history.ts'
 import { SilenceDeadline } from './silence-deadline.ts'
-import type { Message } from '../step/messages.ts'
+import { protocolVersion, type Message } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { StateMachine } from './state-machine.ts'
 
@@ -104,6 +104,8 @@ export class ZabState {
   /** The ensemble id that the store still had, even if all else was lost; or 0. */
   readonly #recoveredEnsembleId: EnsembleId
   readonly #links = new Set<PeerId>()
+  /** The version of the protocol on the latest link to each peer. */
+  readonly #versions = new Map<PeerId, number>()
   /** The directories that linked peers have named in their handshakes. */
   readonly #directories = new Map<PeerId, DirectoryId | undefined>()
   /** The append of the last committed configuration. */
@@ -381,8 +383,9 @@ export class ZabState {
     )
   }
 
-  linkUp(peer: PeerId, directoryId?: DirectoryId): void {
+  linkUp(peer: PeerId, directoryId?: DirectoryId, version = protocolVersion): void {
     this.#links.add(peer)
+    this.#versions.set(peer, version)
     this.#directories.set(peer, directoryId)
     this.outbox.welcome(peer)
   }
@@ -401,6 +404,11 @@ export class ZabState {
 
   isLinked(peer: PeerId): boolean {
     return this.#links.has(peer)
+  }
+
+  /** Returns true if the latest link to the peer has the latest version of the protocol. 0.11.0 does not speak it. */
+  speaksLatest(peer: PeerId): boolean {
+    return this.#versions.get(peer) === protocolVersion
   }
 
   get links(): ReadonlySet<PeerId> {

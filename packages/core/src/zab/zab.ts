@@ -182,9 +182,9 @@ export class Zab implements Agreement {
     this.#settle()
   }
 
-  onLinkUp(peer: PeerId, directoryId?: DirectoryId): void {
+  onLinkUp(peer: PeerId, directoryId?: DirectoryId, version?: number): void {
     const state = this.#state
-    state.linkUp(peer, directoryId)
+    state.linkUp(peer, directoryId, version)
     this.#earlyFollowerInfos.delete(peer)
     if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
     else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)

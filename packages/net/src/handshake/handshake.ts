@@ -23,7 +23,13 @@
  *
  * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME.
  */
-import { assert, isBoundToOther, type EnsembleId, type PeerId } from '@conclave/core/internal'
+import {
+  assert,
+  isBoundToOther,
+  protocolVersion,
+  type EnsembleId,
+  type PeerId,
+} from '@conclave/core/internal'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RandomBytes } from '../entropy.ts'
 import type { Frame, FrameName } from '../frame.ts'
@@ -41,7 +47,7 @@ import type { RefusalCode, RefusalFacts, VersionRange } from '../refusal.ts'
 import type { Identity } from '../transport.ts'
 
 /** The versions of the peers' protocol that this code supports. A link uses the highest that both sides have. */
-export const protocolVersions: VersionRange = { min: 10, max: 10 }
+export const protocolVersions: VersionRange = { min: 10, max: protocolVersion }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {

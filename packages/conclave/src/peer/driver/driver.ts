@@ -134,9 +134,9 @@ export class Driver implements SessionHost {
 
   /** Turns the transport's callbacks into events. The transport may call it before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer, { directoryId }) => {
+    onLinkUp: (peer, { directoryId, protocolVersion }) => {
       this.#listener.onLink(peer, true)
-      this.#enqueue({ type: 'link-up', peer, directoryId })
+      this.#enqueue({ type: 'link-up', peer, directoryId, protocolVersion })
     },
     onLinkDown: (peer, reason) => {
       this.#listener.onLink(peer, false)
