@@ -11,9 +11,36 @@ function forbid(selector, message) {
   return { create: (context) => ({ [selector]: (node) => context.report({ node, message }) }) }
 }
 
+/** What opens a handle that keeps the process alive, by module. */
+const openers = {
+  'node:http': ['createServer'],
+  'node:https': ['createServer'],
+  'node:net': ['Server', 'Socket', 'connect', 'createConnection', 'createServer'],
+  'node:tls': ['connect'],
+  'node:worker_threads': ['Worker'],
+}
+
+function demandOwnHandles(context) {
+  const names = new Set()
+  return {
+    ImportSpecifier: ({ parent, imported, local }) => {
+      if (openers[parent.source.value]?.includes(imported.name)) names.add(local.name)
+    },
+    'CallExpression, NewExpression': (node) => {
+      if (!names.has(node.callee.name) || node.parent.callee?.name === 'ownHandle') return
+      // TLS on top of a socket shares that socket's handle.
+      if (node.arguments[0]?.properties?.some(({ key }) => key?.name === 'socket')) return
+      const message =
+        'Wrap it in ownHandle() of @conclave/runtime, or it keeps the process alive after a stop signal.'
+      context.report({ node, message })
+    },
+  }
+}
+
 export default {
   meta: { name: 'conclave' },
   rules: {
+    'own-handles': { create: demandOwnHandles },
     'no-default-export': forbid(
       'ExportDefaultDeclaration',
       'Use a named export, so that it has the same name everywhere.',

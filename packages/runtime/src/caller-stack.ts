@@ -3,25 +3,37 @@
  * fires, so its own stack has only Conclave's frames.
  */
 import { CoordinationError } from '@conclave/core/internal'
+import { beginCall } from './process-hold.ts'
 
-/** Settles like `call`. A `CoordinationError` also gets the frames of the functions that await the result. */
+/**
+ * Settles like `call`, and counts it as pending until then. A `CoordinationError` also gets the frames of the functions
+ * that await the result.
+ */
 export function withCaller<T>(call: Promise<T>): Promise<T> {
-  return call.catch(addCaller)
+  const endCall = beginCall()
+  const onRejected = (error: unknown): never => {
+    endCall()
+    addCaller(error, onRejected)
+    throw error
+  }
+  return call.then((result) => {
+    endCall()
+    return result
+  }, onRejected)
 }
 
 /** V8 finds the awaiting functions through the promise, so nothing has to be captured for a call that succeeds. */
-function addCaller(error: unknown): never {
+function addCaller(error: unknown, handler: (error: unknown) => never): void {
   if (isOurs(error) && typeof error.stack === 'string') {
     const { stack } = error
     const here: { stack?: unknown } = {}
-    Error.captureStackTrace(here, addCaller)
+    Error.captureStackTrace(here, handler)
     // Skip duplicate frames: an error can pass through several calls, or reject several.
     const frames = String(here.stack)
       .split('\n')
       .filter((line) => /^\s+at /.test(line) && !line.includes('(node:') && !stack.includes(line))
     Reflect.set(error, 'stack', [stack, ...frames].join('\n'))
   }
-  throw error
 }
 
 function isOurs(error: unknown): error is CoordinationError {

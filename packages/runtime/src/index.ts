@@ -51,6 +51,16 @@ export {
 export { editDistance } from './edit-distance.ts'
 export { freeBuffer } from './free-buffer.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
+export {
+  beginCall,
+  forgetTimer,
+  holdProcess,
+  isOwnHandle,
+  letGoOfProcess,
+  ownHandle,
+  ownTimer,
+  takeHoldOfProcess,
+} from './process-hold.ts'
 export { nextMicrotask, nextTick, startImmediate, startTimeout } from './real-timers.ts'
 export { routeName, Routes, type Route } from './routes.ts'
 export { shortAscii } from './short-ascii.ts'

@@ -7,6 +7,7 @@
  */
 import timers from 'node:timers'
 import { scheduler } from 'node:timers/promises'
+import { forgetTimer, ownTimer } from './process-hold.ts'
 import { warn } from './warning.ts'
 
 /** The globals, or `node:timers`. Jest and Vitest replace the first, and `node:test` both. */
@@ -31,8 +32,18 @@ export function startImmediate(callback: () => void): () => void {
 
 /** Like `setTimeout`. The returned function cancels the timer. */
 export function startTimeout(source: Timeouts, ms: number, callback: () => void): () => void {
-  const start = ({ setTimeout, clearTimeout }: Timeouts, fire: () => void): (() => void) =>
-    arm(fire, (run) => setTimeout(run, ms), clearTimeout)
+  const start = ({ setTimeout, clearTimeout }: Timeouts, fire: () => void): (() => void) => {
+    let timer: NodeJS.Timeout
+    const onDue = (): void => {
+      forgetTimer(timer)
+      fire()
+    }
+    const cancel = arm(onDue, (run) => (timer = ownTimer(setTimeout(run, ms))), clearTimeout)
+    return () => {
+      forgetTimer(timer)
+      cancel()
+    }
+  }
   if (source.setTimeout === loaded.setTimeout) return start(source, callback)
   return firstOf(callback, (fire) => [start(source, fire), start(loaded, fire)])
 }

@@ -6,8 +6,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
 import { Socket, type Server } from 'node:net'
 import { nextTick } from 'node:process'
-import { machineClock, type CancelTimer } from '@conclave/runtime'
-import { ownServers } from '../platform/own-servers.ts'
+import { isOwnHandle, machineClock, type CancelTimer } from '@conclave/runtime'
 import { Http2Sessions, isHttp2Server } from './http2-sessions.ts'
 
 /** How long a closed server keeps a connection on which the client may already be sending its next request. */
@@ -114,7 +113,7 @@ export class HttpServers {
   #follow(server: Server): boolean {
     if (this.#servers.has(server)) return true
     // Servers of both node:http and node:https have `keepAliveTimeout`.
-    if (ownServers.has(server) || !(isHttp2Server(server) || 'keepAliveTimeout' in server))
+    if (isOwnHandle(server) || !(isHttp2Server(server) || 'keepAliveTimeout' in server))
       return false
     this.#servers.add(server)
     server.on('secureConnection', this.#onSecured).on('close', this.#forgetClosed)

@@ -1,7 +1,7 @@
 /** Starts threads that run thread/worker-side/program.ts: for a peer, or for reading a large snapshot. */
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
-import { processMemory } from '@conclave/runtime'
+import { ownHandle, processMemory } from '@conclave/runtime'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
 import { workerScript, type WorkerScript } from './worker-script.ts'
 
@@ -20,18 +20,20 @@ function youngMibOf(job: ThreadJob): number {
 /** Starts a thread. The caller handles its events. */
 export async function startProgramThread(job: ThreadJob, id: number): Promise<Worker> {
   const script = withPlugAndPlay(await workerScript())
-  return new Worker('file' in script ? script.file : script.text, {
-    eval: 'text' in script,
-    name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
-    workerData: job,
-    // Deno applies limits differently, and kills the whole process when one is reached.
-    ...('Deno' in globalThis
-      ? {}
-      : { resourceLimits: { maxYoungGenerationSizeMb: youngMibOf(job) } }),
-    // Options of the application's process, such as loaders, must not affect the thread.
-    execArgv: process.execArgv.filter((flag) => flag === '--enable-source-maps'),
-    env: { ...environment(), [heapFlagsVariable]: heapFlags() },
-  })
+  return ownHandle(
+    new Worker('file' in script ? script.file : script.text, {
+      eval: 'text' in script,
+      name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
+      workerData: job,
+      // Deno applies limits differently, and kills the whole process when one is reached.
+      ...('Deno' in globalThis
+        ? {}
+        : { resourceLimits: { maxYoungGenerationSizeMb: youngMibOf(job) } }),
+      // Options of the application's process, such as loaders, must not affect the thread.
+      execArgv: process.execArgv.filter((flag) => flag === '--enable-source-maps'),
+      env: { ...environment(), [heapFlagsVariable]: heapFlags() },
+    }),
+  )
 }
 
 /**

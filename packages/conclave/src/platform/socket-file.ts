@@ -20,7 +20,7 @@ import { connect, Socket, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { isError } from '@conclave/core/internal'
-import { startImmediate, machineClock, type CancelTimer } from '@conclave/runtime'
+import { machineClock, ownHandle, startImmediate, type CancelTimer } from '@conclave/runtime'
 
 /** The names of the socket files in the data directory of a running peer. */
 export const clientsSocket = 'clients.address'
@@ -169,7 +169,7 @@ async function removeStale(path: string): Promise<void> {
   const address = addressIn(path)
   if (address === undefined || basename(address) !== socketName) return
   const isStale = await new Promise<boolean>((resolve) => {
-    const socket = connect(address, () => resolve(false))
+    const socket = ownHandle(connect(address, () => resolve(false)))
     socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'))
     socket.once('connect', () => socket.destroy())
   })
@@ -189,7 +189,7 @@ function addressIn(path: string): string | undefined {
  * with an error that says so.
  */
 export function connectToFile(path: string): Socket {
-  const socket = new Socket()
+  const socket = ownHandle(new Socket())
   socket.prependOnceListener('error', (error: NodeJS.ErrnoException) => {
     const { code } = error
     if (code === 'ENOENT' || code === 'ECONNREFUSED') error.message = `no peer is running here`

@@ -5,6 +5,7 @@
 import { formatAddress, type PeerId } from '@conclave/core/internal'
 import { connect, type Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
+import { ownHandle } from '@conclave/runtime'
 import type { Connection } from './connection.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
 import type { RemoteHello, DiallerHandshake } from '../handshake/handshake.ts'
@@ -109,7 +110,7 @@ export class Attempt {
     let socket: Socket
     const lookup = this.#options.lookups?.for(() => !this.#over)
     try {
-      socket = connect({ host, port, ...keepAlive, ...(lookup && { lookup }) })
+      socket = ownHandle(connect({ host, port, ...keepAlive, ...(lookup && { lookup }) }))
     } catch {
       // The port is invalid. The check of the options reports that; here the peer is only out of reach.
       this.#fail()

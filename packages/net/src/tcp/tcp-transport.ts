@@ -19,7 +19,7 @@ import {
   type ProbeResult,
 } from '@conclave/core/internal'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { nextTick, machineClock, type Clock } from '@conclave/runtime'
+import { machineClock, nextTick, ownHandle, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
 import { keepAlive, type AttemptOptions, type ProvedConnection } from './attempt.ts'
@@ -104,7 +104,7 @@ export async function openTcpTransport(
   options: TcpTransportOptions,
   listener: TransportListener,
 ): Promise<ListeningTransport> {
-  const server = createServer({ ...keepAlive })
+  const server = ownHandle(createServer({ ...keepAlive }))
   if (options.listen !== null) await listen(server, options.listen)
   return new TcpTransport(server, options, listener)
 }

@@ -202,7 +202,11 @@ export class AppLocks {
         this.#take({ ...target, requestIn }, wait),
       )
       if (held !== undefined)
-        this.#reconnecting.keepOwning(what, this.#superviseHandle(what, held, call))
+        this.#reconnecting.keepOwning(
+          what,
+          this.#superviseHandle(what, held, call),
+          call.ttlMs !== undefined,
+        )
       return held
     })
   }
@@ -331,10 +335,10 @@ export class AppLocks {
     mode: Mode,
     take: (wait: Wait) => Promise<T>,
   ): Promise<T> {
-    const { admission, clock, closing } = this.#reconnecting
+    const { admission, clock, lockWaitEnd } = this.#reconnecting
     const tryMs = isInOutage(this.#reconnecting) ? 0 : briefTimeoutMs
     const timeoutMs = call.timeoutMs ?? (mode === 'try' ? tryMs : undefined)
-    const deadline = new Deadline({ signal: call.signal, timeoutMs }, clock, what, closing)
+    const deadline = new Deadline({ signal: call.signal, timeoutMs }, clock, what, lockWaitEnd)
     const limit: Limit = (wait) =>
       deadline.during(wait).catch((error: unknown) => {
         throw this.#explained(error, { what, path }, deadline)
@@ -432,6 +436,7 @@ export class AppLocks {
     )
     const { ttlMs } = call
     if (ttlMs !== undefined) {
+      over.onRelease(listen(this.#reconnecting.expiringEnd, () => over.abort(undefined)))
       after(clock, ttlMs, over, () => {
         const message = `${what} was released after ${String(ttlMs)} ms (ttlMs)`
         held.ending.abort(new CoordinationError('TIMEOUT', message), 'asked')

@@ -381,7 +381,11 @@ export class App<Peer = any> implements AsyncDisposable {
     const candidate = new Candidate(work, fn)
     const campaign: SupervisedWork = (session, stopping, supervisor) =>
       candidate.lead(new Election(session, path, this.#queueOptions), supervisor, stopping)
-    const task = this.#reconnecting.eachSession(work, campaign, { isEndless: true, identity: [fn] })
+    const task = this.#reconnecting.eachSession(work, campaign, {
+      isEndless: true,
+      identity: [fn],
+      retires: true,
+    })
     void task.ended.finally(() => candidate.unbind())
     return task.handle()
   }
@@ -423,7 +427,7 @@ export class App<Peer = any> implements AsyncDisposable {
     }
     const problem = (): Problem | undefined => partitioner?.problem
     return this.#reconnecting
-      .eachSession(`partitions ${name}`, share, { problem, identity: [work] })
+      .eachSession(`partitions ${name}`, share, { problem, identity: [work], retires: true })
       .handle()
   }
 

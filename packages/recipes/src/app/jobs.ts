@@ -91,6 +91,7 @@ export async function runOnce<T>(
     admission,
     caller: reconnecting.bindings.current(),
   }
+  reconnecting.refuseClosed(what)
   reconnecting.refuseOwning(what)
   admission.refuseIfFull(what)
   const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)

@@ -5,7 +5,14 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { messageOf, TransientMap, type StorageTrouble } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
+import {
+  briefStepMs,
+  callKeys,
+  checkCallOptions,
+  onAbort,
+  readKeys,
+  withCaller,
+} from '@conclave/runtime'
 import {
   after,
   link,
@@ -75,7 +82,11 @@ export class ReconnectingSession {
   readonly closing = link()
   /** Aborts after `closing`, once all work has ended. Until then, callbacks can still use the session. */
   readonly drained = link()
-  readonly interruptions = new CloseInterruptions(this.closing)
+  /** Aborts at a stop signal after the grace period, or with `closing`. It ends the tasks that have `retires`. */
+  readonly retiring = link(this.closing)
+  readonly interruptions = new CloseInterruptions(this.closing, this.retiring)
+  /** Aborts some seconds into a shutdown, when the handles with `ttlMs` are freed. */
+  readonly expiringEnd = link()
   readonly bindings = new Bindings()
   readonly admission = new Admission('locks, barriers and other calls that write')
   readonly durables = new Admission('calls of durable()')
@@ -94,6 +105,8 @@ export class ReconnectingSession {
    * Writes that began before `closing` get `flushMs` to finish. This aborts at that *flush deadline*, and cancels them.
    */
   readonly #flushed = link()
+  /** Aborts `handleMs` after `closing`. From then on, not even a run that cannot stop gets a lock. */
+  readonly #overdue = link(this.drained)
   /** The current session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #currentSession: Session | undefined
@@ -112,7 +125,7 @@ export class ReconnectingSession {
   constructor(first: Session | undefined, options: ReconnectingOptions) {
     this.#options = options
     this.#reloadable = options.origin && new ReloadableTasks(options.origin)
-    this.grace = new Grace(options.clock)
+    this.grace = new Grace(options.clock, this.drained)
     this.onError = safely('onError', (error: unknown, work: string) =>
       unbound(() => options.onError(error, work)),
     )
@@ -151,6 +164,11 @@ export class ReconnectingSession {
 
   get isClosing(): boolean {
     return this.closing.aborted
+  }
+
+  /** The signal that ends the caller's wait for a lock. A run that cannot stop early needs its locks to finish. */
+  get lockWaitEnd(): LinkedSignal {
+    return this.interruptions.isInUnstoppableRun ? this.#overdue : this.closing
   }
 
   get invocations(): Invocation[] {
@@ -216,7 +234,8 @@ export class ReconnectingSession {
     const isUnique = options?.identity !== undefined
     if (isUnique) refuseSecond(name, named)
     else if (named.size === leakCount) this.#reportLeak(name)
-    const repeated = new RepeatedWork({ name, work, ...options }, this.closing, this)
+    const ending = options?.retires === true ? this.retiring : this.closing
+    const repeated = new RepeatedWork({ name, work, ...options }, ending, this)
     if (isUnique) this.#reloadable?.add(repeated)
     this.#works.set(name, named.add(repeated))
     void this.#track(name, repeated.ended).finally(() => {
@@ -290,12 +309,11 @@ export class ReconnectingSession {
 
   /**
    * Like `owning`, for work that continues after the call has returned, such as a held handle. Errors go to `onError`.
+   * The grace period waits only briefly for a handle that `expires`, which must end at `expiringEnd`.
    */
-  keepOwning(name: string, rest: Promise<unknown>): void {
-    this.#track(
-      name,
-      this.grace.during(() => rest),
-    ).catch((error: unknown) => this.onError(error, name))
+  keepOwning(name: string, rest: Promise<unknown>, expires = false): void {
+    const owned = expires ? this.grace.duringExpiring(rest) : this.grace.during(() => rest)
+    this.#track(name, owned).catch((error: unknown) => this.onError(error, name))
   }
 
   /** Returns true if the current code may have been started by the callback `name` of the task `work`. */
@@ -320,8 +338,8 @@ export class ReconnectingSession {
 
   /** Like `refuseClosed`, for a new ownership. At the end of the grace period, only a running callback gets one. */
   refuseOwning(name: string): void {
-    if (this.isClosing || (this.grace.isWindingDown && this.bindings.current() === undefined))
-      this.#refuse(name)
+    const isLate = this.grace.isWindingDown && this.bindings.current() === undefined
+    if (isLate || (this.isClosing && this.lockWaitEnd.aborted)) this.#refuse(name)
   }
 
   #refuse(name: string): never {
@@ -332,6 +350,13 @@ export class ReconnectingSession {
 
   callbacksEnded(): Promise<unknown> {
     return Promise.all(this.#supervisors().map((one) => one.ended()))
+  }
+
+  /** Stops the runs of jobs, the leaders and the partitions, also later ones. Resolves when their callbacks have ended. */
+  retire(): Promise<unknown> {
+    this.retiring.abort(closingError())
+    const stopped = this.#allWorks().filter(({ isStopped }) => isStopped)
+    return Promise.all([this.stopRuns(), ...stopped.map(({ ended }) => ended)])
   }
 
   /** Stops the jobs that are running. Resolves when their runs have ended. */
@@ -348,7 +373,8 @@ export class ReconnectingSession {
       callback()
     }
     if (!this.isClosing) this.handleMs = handleMs
-    this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
+    this.grace.begin()
+    this.closing.abort(closingError())
     return (this.#closed ??= this.#close(flushMs))
   }
 
@@ -366,6 +392,8 @@ export class ReconnectingSession {
     const endFlush = (): void => this.#flushed.abort(this.closing.reason)
     after(this.clock, flushMs, this.drained, endFlush)
     this.drained.onRelease(endFlush)
+    after(this.clock, this.handleMs, this.drained, () => this.#overdue.abort(this.closing.reason))
+    this.#endExpiringLater()
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
     this.drained.abort(closedError())
     await this.#currentSession?.close().catch((error: unknown) => {
@@ -375,6 +403,15 @@ export class ReconnectingSession {
       else if (!isEnding(error)) throw error
     })
     if (this.lastMessages !== undefined) await this.lastMessages
+  }
+
+  /** Waits for the callbacks first, because one may be working under such a handle. */
+  #endExpiringLater(): void {
+    after(this.clock, briefStepMs, this.#overdue, () => {
+      if (this.grace.expired.aborted && this.callbacks.length === 0)
+        this.expiringEnd.abort(undefined)
+      else this.#endExpiringLater()
+    })
   }
 
   #outageReason(): string {
@@ -487,6 +524,10 @@ function refuseSecond(name: string, named: ReadonlySet<RepeatedWork>): void {
   if ([...named].every(({ isStopped }) => isStopped)) return
   const message = `${name} was started twice on this app, and a name is one task: give each task its own name, or stop() the first one before`
   throw new CoordinationError('BAD_ARGUMENT', message)
+}
+
+function closingError(): CoordinationError {
+  return new CoordinationError('SESSION_CLOSED', 'the app is closing')
 }
 
 function closedError(): CoordinationError {

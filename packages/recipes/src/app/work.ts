@@ -84,6 +84,8 @@ export interface RepeatedWorkOptions extends WorkOptions {
    * reload has replaced it.
    */
   readonly identity?: readonly unknown[]
+  /** True for a task that a stop signal ends after the runs of jobs, while the app stays open. */
+  readonly retires?: boolean
 }
 
 /** What repeated work needs of its app. */

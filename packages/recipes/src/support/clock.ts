@@ -2,6 +2,7 @@
  * The time that recipes use. Only this file reads it from the platform; everything else takes a `Clock`, so
  * that tests can control the time.
  */
+import { forgetTimer, ownTimer } from '@conclave/runtime'
 
 // Captured at load time, because a test environment may replace the globals later.
 const { AbortController } = globalThis
@@ -46,10 +47,7 @@ const noLongerNeeded = new Error('the timer is no longer needed')
  */
 export function startTimer(clock: Clock, ms: number, callback: () => void): () => void {
   // Fast path: most timers are cancelled, and aborting a `sleep` would cost more than the rest of the call.
-  if (clock === systemClock && ms <= maxTimerMs) {
-    const handle = setTimeout(callback, ms)
-    return () => clearTimeout(handle)
-  }
+  if (clock === systemClock && ms <= maxTimerMs) return startSystemTimer(ms, callback)
   const stopping = new AbortController()
   clock.sleep(ms, stopping.signal).then(
     () => stopping.signal.aborted || callback(),
@@ -58,19 +56,31 @@ export function startTimer(clock: Clock, ms: number, callback: () => void): () =
   return () => stopping.abort(noLongerNeeded)
 }
 
+function startSystemTimer(ms: number, callback: () => void): () => void {
+  const handle = setTimeout(() => {
+    forgetTimer(handle)
+    callback()
+  }, ms)
+  ownTimer(handle)
+  return () => {
+    forgetTimer(handle)
+    clearTimeout(handle)
+  }
+}
+
 function timer(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted()
     const abort = (): void => {
-      clearTimeout(handle)
+      cancel()
       // Pass on the abort reason unchanged, even if it is not an Error.
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       reject(signal?.reason)
     }
-    const handle = setTimeout(() => {
+    const cancel = startSystemTimer(ms, () => {
       signal?.removeEventListener('abort', abort)
       resolve()
-    }, ms)
+    })
     signal?.addEventListener('abort', abort, { once: true })
   })
 }

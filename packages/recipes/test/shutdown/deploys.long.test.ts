@@ -28,10 +28,11 @@ describe('a run that returns during close()', () => {
       (app, run, work) => work().then(() => app.counter('a').add(1, run).catch(ignore)),
     ],
     ['reads the signal of its lock', 'interrupted', (app) => app.lock('a', serve)],
+    ['takes a lock afterwards', 'done', (app, _, work) => work().then(() => app.lock('a', ignore))],
     [
-      'is refused a lock',
+      'is refused a once',
       'interrupted',
-      (app, _, work) => work().then(() => app.lock('a', ignore).catch(ignore)),
+      (app, _, work) => work().then(() => app.once('a', ignore).catch(ignore)),
     ],
     ['has a call aborted', 'interrupted', (app) => app.barrier('a', 2).catch(ignore)],
     [

@@ -135,6 +135,7 @@ class LogThread {
 
   /** Internal: use `start`. */
   constructor(source: string) {
+    // oxlint-disable-next-line conclave/own-handles -- it keeps the process alive only during a call
     this.#worker = new Worker(source, {
       eval: true,
       name: 'conclave-log',

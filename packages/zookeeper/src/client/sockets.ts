@@ -2,7 +2,7 @@
 import { lookup as dnsLookup } from 'node:dns'
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
-import { nextTick, startImmediate } from '@conclave/runtime'
+import { nextTick, ownHandle, startImmediate } from '@conclave/runtime'
 import { AddressTurns } from './address-turns.ts'
 import type { ServerAddress } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
@@ -23,7 +23,10 @@ export function socketDial(
     const turns = turnsOf.get(server) ?? new AddressTurns(lookup)
     turnsOf.set(server, turns)
     const target = { ...turns.next(), ...server }
-    const socket = tls === undefined ? connectTcp(target) : connectTls(tlsOptions(target, tls))
+    const socket =
+      tls === undefined
+        ? ownHandle(connectTcp(target))
+        : ownHandle(connectTls(tlsOptions(target, tls)))
     socket.once('connect', () => {
       turns.onOpen()
     })

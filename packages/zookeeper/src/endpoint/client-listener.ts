@@ -10,6 +10,7 @@ import {
   type Server as TlsServer,
 } from 'node:tls'
 import { CoordinationError, type Identity } from '@conclave/core/internal'
+import { ownHandle } from '@conclave/runtime'
 
 export interface ListenPlace {
   /** `::` is every address of this machine, IPv4 and IPv6. */
@@ -100,7 +101,7 @@ export class ClientListener {
 /** Creates a server for clients. They begin with a TLS handshake if there is a `tlsServer`. The caller listens. */
 export function clientServer(owner: ListenerOwner, tlsServer: TlsServer | null = null): Server {
   const options = { pauseOnConnect: tlsServer === null, allowHalfOpen: tlsServer === null }
-  return createServer(options, (socket) => {
+  return ownHandle(createServer(options)).on('connection', (socket) => {
     // A reset before the owner adds its own error listener would otherwise crash the process.
     socket.on('error', () => undefined)
     if (!owner.admits(socket)) socket.destroy()

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
-import { machineClock } from '@conclave/runtime'
+import { machineClock, ownHandle } from '@conclave/runtime'
 import type * as Sdk from 'pg'
 import {
   isSocket,
@@ -78,6 +78,7 @@ export class PostgresSession {
     })
     // The option `binary: false` does not override the application's `pg.defaults.binary`.
     Object.assign(this.#client, { binary: false })
+    ownHandle(this.#socket)
     this.#client.on('error', () => (this.#isBroken = true))
     // Its text is translated, and harmless warnings have its code 01000 too.
     this.#client.on('notice', ({ routine, message = '' }) => {

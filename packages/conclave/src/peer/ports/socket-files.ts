@@ -13,8 +13,8 @@ import { join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import type { Relay } from '@conclave/net'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
+import { ownHandle } from '@conclave/runtime'
 import type { ClientSessions } from '../driver/client-sessions.ts'
-import { ownServers } from '../../platform/own-servers.ts'
 import { acceptRelayClients } from '../../platform/relay-socket.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../../platform/socket-file.ts'
 
@@ -29,8 +29,7 @@ export async function openSocketFiles(
   answerAdmin: RequestListener,
   relay: Relay,
 ): Promise<void> {
-  const admin = createServer(answerAdmin)
-  ownServers.add(admin)
+  const admin = ownHandle(createServer(answerAdmin))
   acceptRelayClients(admin, (stream) => relay.serve(stream))
   const connections = new Set<Socket>()
   admin.on('connection', (socket) => {

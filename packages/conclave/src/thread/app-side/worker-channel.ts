@@ -6,7 +6,7 @@
 import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads'
 import { CoordinationError, zeroZxid, type Zxid, TransientMap } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { onAbort, type Clock } from '@conclave/runtime'
+import { onAbort, ownHandle, type Clock } from '@conclave/runtime'
 import type { SharedPeerState } from '../messages/shared-state.ts'
 import type {
   Mail,
@@ -101,6 +101,8 @@ export class WorkerChannel {
       this.#inbox.push(unpackMail(packet))
       if (!this.#isScheduled) this.#readMail()
     })
+    // After the listener, whose addition makes the port keep the process alive.
+    ownHandle(port)
   }
 
   /**

@@ -5,6 +5,7 @@
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
+import { beginCall } from '@conclave/runtime'
 import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
@@ -39,6 +40,7 @@ export class PendingCall<T> {
   isSettled = false
   readonly #path: string | undefined
   readonly #onSettled: () => void
+  readonly #endCall = beginCall()
   #resolve: (result: T) => void = ignore
   #reject: (error: unknown) => void = ignore
   #over: LinkedSignal | undefined
@@ -105,6 +107,7 @@ export class PendingCall<T> {
   #settle(): boolean {
     if (this.isSettled) return false
     this.isSettled = true
+    this.#endCall()
     this.#onSettled()
     return true
   }

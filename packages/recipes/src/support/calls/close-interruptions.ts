@@ -16,6 +16,10 @@ import { CallerValue } from './caller.ts'
 
 /** What the shutdown has done to one callback. */
 export interface InterruptionWatch {
+  /** Set for the run of a job: its signal. */
+  readonly runSignal: LinkedSignal | undefined
+  /** Aborts when the callback has ended. */
+  readonly over: Abortable
   /** The number of subscriptions and tasks that had been started when the callback began. */
   readonly startedCount: number
   /** True if the callback has read the end of a subscription that the shutdown has ended. */
@@ -30,6 +34,7 @@ export class CloseInterruptions {
   /** True once the shutdown has aborted a leader or a partition. */
   hasEndedLasting = false
   readonly #closing: Abortable
+  readonly #retiring: Abortable
   readonly #shutdown = createController()
   /** The watches of the calling callback, and of the callbacks around it. */
   readonly #callers = new CallerValue<readonly InterruptionWatch[]>()
@@ -41,8 +46,10 @@ export class CloseInterruptions {
   /** The highest number among those that the shutdown has ended. */
   #newestInterrupted = 0
 
-  constructor(closing: Abortable) {
+  /** `retiring` aborts when the shutdown ends leaders and partitions, at the latest with `closing`. */
+  constructor(closing: Abortable, retiring: Abortable) {
     this.#closing = closing
+    this.#retiring = retiring
     // A program may have put the signal into a variable long before its callback begins.
     observeUse(this.#shutdown.signal, () => this.#onShutdownSignalUsed())
   }
@@ -51,6 +58,22 @@ export class CloseInterruptions {
   get shutdownSignal(): AbortSignal {
     this.#onShutdownSignalUsed()
     return this.#shutdown.signal
+  }
+
+  /** True if the caller belongs to a running job or `once`. */
+  get isInJob(): boolean {
+    return this.#callers.get()?.some(({ over }) => !over.aborted) === true
+  }
+
+  /** True if the caller belongs to a run that has taken no signal, and so cannot stop early. */
+  get isInUnstoppableRun(): boolean {
+    const isUnstoppable = ({
+      runSignal,
+      over,
+      hasTakenShutdownSignal,
+    }: InterruptionWatch): boolean =>
+      runSignal?.isExposed === false && !over.aborted && !hasTakenShutdownSignal
+    return this.#callers.get()?.some(isUnstoppable) === true
   }
 
   /** Aborts `shutdownSignal`. Its listeners run at once. */
@@ -74,7 +97,7 @@ export class CloseInterruptions {
 
   /** Notes that the signal of a leader or a partition was aborted. */
   onLastingAborted(): void {
-    this.hasEndedLasting ||= this.#closing.aborted
+    this.hasEndedLasting ||= this.#retiring.aborted
   }
 
   /**
@@ -84,7 +107,8 @@ export class CloseInterruptions {
   onBackgroundStarted(over: LinkedSignal): void {
     const number = (this.#startedCount += 1)
     over.onRelease(() => {
-      if (this.#closing.aborted) this.#newestInterrupted = Math.max(this.#newestInterrupted, number)
+      if (this.#retiring.aborted)
+        this.#newestInterrupted = Math.max(this.#newestInterrupted, number)
     })
   }
 
@@ -97,8 +121,9 @@ export class CloseInterruptions {
   }
 
   /** Begins to watch a callback. Pass the result to `call`, together with the callback. */
-  watch(): InterruptionWatch {
-    return { startedCount: this.#startedCount, hasReadEnd: false, hasTakenShutdownSignal: false }
+  watch(over: Abortable, runSignal: LinkedSignal | undefined): InterruptionWatch {
+    const startedCount = this.#startedCount
+    return { runSignal, over, startedCount, hasReadEnd: false, hasTakenShutdownSignal: false }
   }
 
   /** Invokes the callback, which runs until `over` aborts. */

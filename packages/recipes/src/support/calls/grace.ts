@@ -1,4 +1,5 @@
 /** The grace period of a shutdown (`graceMs`): calls and job runs in progress may finish, and no new job run starts. */
+import { after, link, orAborted, type LinkedSignal } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { Wakeup } from '../wakeup.ts'
 
@@ -6,15 +7,24 @@ import { Wakeup } from '../wakeup.ts'
  * The polling interval. Blocked calls keep the grace period open this long, because one may be about to get its lock.
  */
 const pollMs = 250
+/** The interval of `earlierEnded`, which nothing wakes. */
+const finePollMs = 25
 /** How long new calls alone keep the grace period open. A loop of locks would otherwise use it up, and be aborted midway. */
 const tailMs = 2_000
+/** How long a handle with `ttlMs` delays a shutdown. It may have been left to expire. */
+const expiringMs = 5_000
 
 export class Grace {
+  /** Aborts when handles with `ttlMs` no longer count as calls in progress. */
+  readonly expired = link()
   readonly #clock: Clock
+  readonly #drained: LinkedSignal
   readonly #wakeup: Wakeup
   #runningCount = 0
   /** How many of the running calls have begun after `give`. */
   #lateCount = 0
+  /** How many of the running calls have begun before `earlierEnded`; `undefined` until that is called. */
+  #earlierCount: number | undefined
   /** Since when only those have been running. */
   #tailSinceMs: number | undefined
   /** How many of the running calls are blocked on another owner. */
@@ -26,8 +36,10 @@ export class Grace {
   /** The runs of jobs among the running calls, with their names. */
   readonly #runs = new Map<Promise<unknown>, string>()
 
-  constructor(clock: Clock) {
+  /** `drained` aborts when the app has no work left. */
+  constructor(clock: Clock, drained: LinkedSignal) {
     this.#clock = clock
+    this.#drained = drained
     this.#wakeup = new Wakeup(clock)
   }
 
@@ -48,12 +60,15 @@ export class Grace {
 
   /** Stops new job runs already, before `give` waits for the running ones. Returns the time of the first call. */
   begin(): number {
+    if (this.#sinceMs === undefined)
+      after(this.#clock, expiringMs, this.#drained, () => this.expired.abort(undefined))
     return (this.#sinceMs ??= this.#clock.now())
   }
 
   /** Runs a call, and counts it as in progress. `run` must span its first write to its last. */
   async during<T>(run: () => Promise<T>): Promise<T> {
     const late = this.#over === undefined ? 0 : 1
+    const isEarlier = this.#earlierCount === undefined
     this.#runningCount += 1
     this.#lateCount += late
     try {
@@ -61,9 +76,16 @@ export class Grace {
     } finally {
       this.#runningCount -= 1
       this.#lateCount -= late
+      if (isEarlier && this.#earlierCount !== undefined) this.#earlierCount -= 1
       this.#changeCount += 1
       if (this.hasBegun && this.#runningCount === 0) this.#wakeup.wake()
     }
+  }
+
+  /** Like `during`, for a handle with `ttlMs`. It counts only until `expired` aborts. */
+  duringExpiring<T>(held: Promise<T>): Promise<T> {
+    this.during(() => orAborted(held, this.expired)).catch(() => undefined)
+    return held
   }
 
   /** Like `during`, for the run of a job. */
@@ -98,12 +120,30 @@ export class Grace {
     return this.#over
   }
 
+  /**
+   * Resolves when the calls that are running now have ended, when all calls are blocked, or when `isOver` returns true.
+   * Unlike `give`, it neither waits for later calls nor leads to their refusal.
+   */
+  async earlierEnded(isOver: () => boolean): Promise<void> {
+    this.#earlierCount ??= this.#runningCount
+    let blockedPollCount = 0
+    while (this.#earlierCount > 0 && blockedPollCount < pollMs / finePollMs && !isOver()) {
+      const changeCount = this.#changeCount
+      await this.#clock.sleep(finePollMs)
+      blockedPollCount = this.#isBlockedSince(changeCount) ? blockedPollCount + 1 : 0
+    }
+  }
+
+  #isBlockedSince(changeCount: number): boolean {
+    return this.#waitingCount === this.#runningCount && this.#changeCount === changeCount
+  }
+
   async #wait(untilMs: number, cannotFinish: () => boolean): Promise<void> {
     while (this.#runningCount > 0 && this.#clock.now() < untilMs && !cannotFinish()) {
       if (this.#lateCount === this.#runningCount) this.#tailSinceMs ??= this.#clock.now()
       const changeCount = this.#changeCount
       await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + pollMs))
-      if (this.#waitingCount === this.#runningCount && this.#changeCount === changeCount) return
+      if (this.#isBlockedSince(changeCount)) return
     }
   }
 }

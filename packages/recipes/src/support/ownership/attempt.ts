@@ -148,8 +148,12 @@ export class Attempt {
     this.invocation = invocation
     this.binding =
       invocation.binding ?? Binding.of(invocation.name, invocation.session, invocation.signal)
-    const { rerun, signal, stopping, limits } = invocation
-    if (rerun !== undefined) this.#interruptionWatch = supervisor.interruptions?.watch()
+    const { kind, rerun, signal, stopping, limits } = invocation
+    if (rerun !== undefined)
+      this.#interruptionWatch = supervisor.interruptions?.watch(
+        this.over,
+        kind === 'run' ? signal : undefined,
+      )
     if (limits?.abandonAfterMs !== undefined) {
       this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
     }
