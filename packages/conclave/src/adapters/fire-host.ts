@@ -34,7 +34,8 @@ export function fireHostOf(source: App | Session): FireHost {
     path: '/',
     renewsSessions: false,
     session: () => Promise.resolve(source),
-    waitsForStorage: () => source.storageTrouble !== undefined,
+    // A session that has ended never hears of the trouble's end.
+    waitsForStorage: () => source.storageTrouble !== undefined && !source.alive.aborted,
     isClosed: () => false,
     duringGrace: (_, run) => run(),
     onError: warnOfError,

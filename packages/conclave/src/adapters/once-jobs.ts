@@ -7,6 +7,7 @@ import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
 import {
   claimFire,
+  claimPathOf,
   fireHostOf,
   FireWaits,
   CoordinationError,
@@ -223,7 +224,9 @@ export class OnceJobs {
     const host = fireHostOf(this.#app)
     const fire = { parent: `${this.#app.path}/fires`, key: `${name}:${plannedAt.toISOString()}` }
     this.#waits ??= new FireWaits(host, timeoutMs)
-    const claim = this.#waits.during(name, (wait) => claimFire(host, { ...fire, keepMs, wait }))
+    const claim = this.#waits.during(name, claimPathOf(fire), (wait) =>
+      claimFire(host, { ...fire, keepMs, wait }),
+    )
     return (await claim) === true
   }
 

@@ -2,6 +2,7 @@
 import type { Session } from 'conclave'
 import { runCoordinator } from 'conclave/node-cron'
 import { expect, test } from 'vitest'
+import { fireHostOf } from '../../src/adapters/fire-host.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 const at = (second: number): string => `report:2026-12-19T03:00:0${second}.000Z`
@@ -45,4 +46,23 @@ test('a late process does not repeat a time whose claim has expired', async () =
   end()
 
   expect(await lateAnswer).toBe(false)
+})
+
+test('a late process does not repeat a time that a process of 0.11.0 has claimed, which records no latest fire', async () => {
+  const [old, late] = await sessions()
+  announceOutage(late)
+  const answer = runCoordinator(late, { timeoutMs: 300 }).shouldRun(at(1), 1)
+  await old.create(`/fires/${at(1)}`, 'a claim', { parents: true })
+
+  expect(await answer).toBe(false)
+})
+
+test('a session that has ended in an outage keeps no fire waiting', async () => {
+  const [session] = await sessions()
+  announceOutage(session)
+  const host = fireHostOf(session)
+  expect(host.waitsForStorage()).toBe(true)
+  await session.close()
+
+  expect(host.waitsForStorage()).toBe(false)
 })

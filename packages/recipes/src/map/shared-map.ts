@@ -356,8 +356,7 @@ export class SharedMap<T = unknown> {
   }
 
   #find(key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    checkKey(key, this.#name)
-    if (options !== undefined) checkConsistency(checkCallOptions(options, readKeys)['read'])
+    checkRead(key, options, this.#name)
     return this.#table.reads.find(`a read of ${this.#name}`, key, options)
   }
 
@@ -432,4 +431,10 @@ function prefixOf(options: unknown, otherKeys = callKeys): string {
   const { prefix = '' } = checkCallOptions(options, ['prefix', ...otherKeys])
   if (typeof prefix === 'string') return prefix
   throw badSecretOption('prefix', prefix, 'expected a string')
+}
+
+/** Throws if the key or an option of a read is invalid. */
+export function checkRead(key: string, options: ReadOptions | undefined, name: string): void {
+  checkKey(key, name)
+  if (options !== undefined) checkConsistency(checkCallOptions(options, readKeys)['read'])
 }

@@ -117,8 +117,9 @@ export class ExactWriter {
       for (;;) {
         signal.throwIfAborted()
         // After a conflict, the local peer already has the winning write. Only a lost reply needs a linearizable read.
-        const read = change.inDoubt === undefined ? 'local' : 'linearizable'
-        let stored = await this.#read(session, { read, signal })
+        let stored = await (change.inDoubt === undefined
+          ? this.#readAhead(session, signal)
+          : this.#read(session, { read: 'linearizable', signal }))
         // The children of `writers` are tickets: writers that have lost a race queue there, so that none starves.
         const ticketCount =
           change.inDoubt === undefined ? stored.writers?.stat.numChildren : undefined
@@ -224,6 +225,17 @@ export class ExactWriter {
       session.find(this.#writersPath, options),
     ])
     return { value, writers }
+  }
+
+  /** Does not wait for the session's other writes, which would cost a commit. The version checks catch a stale result. */
+  async #readAhead(session: Session, signal: AbortSignal): Promise<Stored> {
+    const { unordered } = session
+    if (unordered !== undefined) {
+      const reads = [this.#path, this.#writersPath].map((path) => unordered.find(path, 'local'))
+      const [value, writers] = await orAborted(Promise.all(reads), signal)
+      if (value !== 'unavailable' && writers !== 'unavailable') return { value, writers }
+    }
+    return this.#read(session, { read: 'local', signal })
   }
 
   async #commit(

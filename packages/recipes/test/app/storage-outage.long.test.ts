@@ -146,7 +146,7 @@ test('a direct map forgets the old value of a key whose set was refused', async 
   expect(await pages.get('/')).toBe('newest')
 })
 
-test('a direct map that waits to be cleared still refuses a bad key', async () => {
+test('a direct map that waits to be cleared still refuses a bad key or option', async () => {
   const { group, app, begin } = await shop()
   const pages = app.map('pages', { direct: true })
   await pages.set('/', 'old')
@@ -160,6 +160,7 @@ test('a direct map that waits to be cleared still refuses a bad key', async () =
   const long = 'k'.repeat(100_000)
   await expect(pages.get(long)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
   await expect(pages.ttl(long)).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+  await expect(pages.get('/', { read: 'stale' as 'local' })).rejects.toThrow(/stale/)
 })
 
 test('a read of a key with an expiry needs no write, even the first of a process', async () => {
@@ -173,4 +174,14 @@ test('a read of a key with an expiry needs no write, even the first of a process
   await group.advance(100)
 
   expect(await reads).toEqual([1, undefined])
+})
+
+test('a counter and a value read their znodes without waiting for the other writes of the session', async () => {
+  const { group, app, session } = await shop()
+  const rate = await app.value('rate', { initial: 0, parse: Number })
+  session.find = () => new Promise(() => undefined)
+  const results = Promise.all([app.counter('orders').add(2), rate.update(() => 3)])
+  await group.advance(100)
+
+  expect(await Promise.race([results, group.advance(1)])).toEqual([2, 3])
 })

@@ -24,6 +24,22 @@ test.each([
   expect(bucket.head!.counter).toBeGreaterThan(counter)
 })
 
+test('a write that has waited for the lease goes before the next renewal', async () => {
+  const { world, bucket, pods } = await onDatabase(1)
+  const session = await pods[0]!.replica.peer.session()
+  world.isWriting = false
+  bucket.delayMsOf = () => 6_000
+  bucket.delaysOnlyWrites = true
+  await world.advance(45_000)
+  const create = () => session.create('/slow-', '', { sequential: true, timeoutMs: 60_000 })
+  await create()
+  const sinceMs = world.nowMs
+  for (let count = 0; count < 3; count += 1) await create()
+
+  // One renewal and one append for each.
+  expect(world.nowMs - sinceMs).toBeLessThan(3 * 13_000)
+})
+
 describe('an outage', () => {
   test.each(['refuses', 'hangs', 'read-only'] as const)(
     'of a database that %s is known to every replica after 4 s, and ends with it',

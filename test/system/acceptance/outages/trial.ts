@@ -147,8 +147,8 @@ function checkEveryTrouble(seen: Seen): void {
   for (const line of log) console.log(`| ${line}`)
   // A commit that has begun in the trouble still takes its time.
   assert(resumedMs < 3_000 + commitMs + slackMs, 'writes resume late')
-  // The default limit runs from the last answer, so it does not end a call while slow commits work off a backlog.
-  const limited = commitMs === 0 ? [...writes, ...reads] : reads
+  // Commits of up to 2 s are no trouble, so a write outwaits the backlog that they work off.
+  const limited = commitMs > 0 && commitMs <= 2_000 ? reads : [...writes, ...reads]
   assert(durationOf(limited) < 4_500 + commitMs + slackMs, 'a call has outlasted the default limit')
   assert(durationOf([seen.brief]) < 2_200 + slackMs, 'a call has outlasted its timeoutMs')
   assert(grownBytes < 64 * 2 ** 20, 'the heap has grown')
@@ -170,7 +170,9 @@ function checkOutage(seen: Seen): void {
   console.log(
     `from ${seconds(fromMs)} on, a write, a client's write, Express and Fastify end within ${slowestMs.join(', ')} ms`,
   )
-  assert(Math.max(...slowestMs) <= 100, 'a call has not failed fast')
+  const late = [writes, ofClient, ...pages].flat().filter((one) => durationOf([one]) > 100)
+  const lateAt = late.map((one) => seconds(one.beganMs - seen.beganMs)).join(', ')
+  assert(Math.max(...slowestMs) <= 100, `the calls at ${lateAt} have not failed fast`)
   for (const { error } of [...writes, ...ofClient, seen.brief]) {
     assert.deepEqual([error?.code, error?.outcome], ['TIMEOUT', 'not-applied'])
     assert(error?.message.includes(storage.name), error?.message)

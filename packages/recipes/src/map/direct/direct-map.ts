@@ -12,7 +12,7 @@ import { packValue, unpackValue } from '../../support/encoding/message-pack.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkKey } from '../../table/layout.ts'
 import { capacityOf, type Tables } from '../../table/table.ts'
-import { SharedMap, type MapWriteOptions, type PrefixOptions } from '../shared-map.ts'
+import { checkRead, SharedMap, type MapWriteOptions, type PrefixOptions } from '../shared-map.ts'
 import type { DirectMaps } from './direct-maps.ts'
 import { isFreed, sizeOf, type Held, type HeldValues } from './held-values.ts'
 
@@ -189,8 +189,8 @@ export class DirectMap<T = unknown> {
     const deadlineMs = this.#maps.deadlineOf(options)
     const id = await this.#confirmed(key, () => this.#index.get(key, options))
     if (id === null) {
-      // The index may not have seen the key.
-      checkKey(key, `map ${this.#name}`)
+      // The index may not have seen the call.
+      checkRead(key, options, `map ${this.#name}`)
       return undefined
     }
     // A later write of this app may have replaced `before` already.

@@ -1,7 +1,7 @@
 /**
  * Times out calls that get no reply from the ensemble. All calls with the default timeout share one timer, so a call
  * costs little more than its promise. That timeout measures lack of progress, not time in the queue: every reply from a
- * quorum restarts it for all pending calls.
+ * quorum restarts it for all pending calls, unless the shared storage is slow.
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
@@ -9,7 +9,7 @@ import { beginCall } from '@conclave/runtime'
 import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import { isInOutage, maxOutageMs, type StorageWitness } from './storage-outage.ts'
+import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
 import { explainSilence, gaveUp } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
@@ -121,7 +121,7 @@ export interface TimedCall extends Call {
 export interface CallTimeoutOptions {
   /** The timeout of a call without `timeoutMs`; `Infinity` for none. */
   readonly limitMs?: number
-  /** If true, that timeout is `maxOutageMs` instead, and runs only during an outage of the shared storage. */
+  /** If true, such a call instead gives up after `maxOutageMs` in outages of the shared storage. */
   readonly limitsOnlyOutages?: boolean
   /**
    * Returns whether the session's lease is valid. If given, calls fail fast from the first timeout until it returns
@@ -140,6 +140,8 @@ export class CallTimeouts {
   /** Timeouts count timer ticks instead of elapsed time, so that a blocked event loop does not cause them. */
   #tick = 0
   #answeredTick = 0
+  /** The last tick at which the shared storage was in trouble. */
+  #troubleTick = -Infinity
   readonly #giveUp: NonNullable<CallTimeoutOptions['giveUp']>
   readonly #isCertain: (() => boolean) | undefined
   /** True from a timeout until the next reply, or until the lease is seen to be valid. */
@@ -153,7 +155,7 @@ export class CallTimeouts {
   ) {
     this.#giveUp = giveUp ?? ((call, ms) => call.giveUp(ms, host))
     this.#isCertain = isCertain
-    this.#limitMs = limitsOnlyOutages ? maxOutageMs : limitMs
+    this.#limitMs = limitsOnlyOutages ? Infinity : limitMs
     this.#limitsOnlyOutages = limitsOnlyOutages
     this.#host = host
     listen(host.closing, () => this.#maybeStop())
@@ -174,8 +176,16 @@ export class CallTimeouts {
     const hasDefault = timeoutMs === undefined && this.#limitMs !== Infinity
     const call: PendingCall<T> = new PendingCall<T>(what, path, () => {
       if (hasDefault) this.#forget(call)
+      endCharge?.()
       onSettled?.()
     })
+    const endCharge =
+      timeoutMs === undefined && this.#limitsOnlyOutages
+        ? chargeOutages(this.#host, this.#host.clock, {
+            leftMs: maxOutageMs,
+            giveUp: () => this.#giveUp(call, maxOutageMs),
+          })
+        : undefined
     if (hasDefault) {
       call.sinceTick = this.#tick
       this.#calls.add(call)
@@ -196,9 +206,9 @@ export class CallTimeouts {
     return call
   }
 
-  /** Notes that a quorum has answered. */
+  /** Notes that a quorum has answered. An answer that ends a wait for the storage is no progress: slow commits would let a backlog wait without end. */
   onAnswer(): void {
-    this.#answeredTick = this.#tick
+    if (this.#tick > this.#troubleTick) this.#answeredTick = this.#tick
     this.#hasTimedOut = false
   }
 
@@ -236,7 +246,8 @@ export class CallTimeouts {
   #startTimer(): void {
     this.#timer = link()
     after(this.#host.clock, tickMs, this.#timer, () => {
-      if (!this.#limitsOnlyOutages || isInOutage(this.#host)) this.#tick += 1
+      this.#tick += 1
+      if (this.#host.storageTrouble !== undefined) this.#troubleTick = this.#tick
       // A call times out if both its start and the last reply were at or before this tick.
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {

@@ -9,11 +9,9 @@ import {
   type Abortable,
   type LinkedSignal,
 } from '../abort-signals.ts'
-import { startTimer, withNote, type Clock } from '../clock.ts'
+import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
-import { isInOutage, maxOutageMs, type StorageWitness } from './storage-outage.ts'
-
-const outageTickMs = 1_000
+import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
 
 /**
  * A time budget that all waits of one call share. Time between the waits, such as in the application's callback, is not
@@ -58,15 +56,18 @@ export class Deadline {
     const isLimited = this.#leftMs !== Infinity
     const beganMs = isLimited ? this.#clock.now() : 0
     if (isLimited) after(this.#clock, this.#leftMs, limits, () => this.#timeOut(limits))
-    if (this.#outageLeftMs !== Infinity) this.#countOutage(limits)
+    const budget = { leftMs: this.#outageLeftMs, giveUp: () => this.#timeOut(limits) }
+    if (this.#witness !== undefined && budget.leftMs !== Infinity)
+      limits.onRelease(chargeOutages(this.#witness, this.#clock, budget))
     try {
       return await wait(limits)
     } catch (error) {
-      throw limits.aborted && (isLimited || this.#outageLeftMs < 0)
+      throw limits.aborted && (isLimited || budget.leftMs < 0)
         ? asTimeout(error, limits.reason)
         : error
     } finally {
       limits.release()
+      this.#outageLeftMs = budget.leftMs
       // The clock can go back.
       const waitedMs = isLimited ? Math.max(0, this.#clock.now() - beganMs) : 0
       this.#leftMs = Math.max(0, this.#leftMs - waitedMs)
@@ -91,16 +92,6 @@ export class Deadline {
       cause === undefined ? '' : ` (the service waits for its shared storage, and ${cause})`
     const message = `${this.#what} was cancelled after ${String(this.timeoutMs ?? maxOutageMs)} ms${why}; try again, or wait longer`
     limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
-  }
-
-  #countOutage(limits: LinkedSignal): void {
-    const tick = (): void => {
-      if (isInOutage(this.#witness ?? {})) this.#outageLeftMs -= outageTickMs
-      if (this.#outageLeftMs < 0) this.#timeOut(limits)
-      else cancel = startTimer(this.#clock, outageTickMs, tick)
-    }
-    let cancel = startTimer(this.#clock, outageTickMs, tick)
-    limits.onRelease(() => cancel())
   }
 
   #cancelWith(signal: Abortable, limits: LinkedSignal): void {

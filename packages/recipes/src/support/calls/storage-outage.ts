@@ -3,6 +3,7 @@
  * wait here, before the log, so that a call which gives up has had no effect.
  */
 import type { Session } from '@conclave/core'
+import { TransientSet } from '@conclave/core/internal'
 import { orAborted, type Abortable } from '../abort-signals.ts'
 import { startTimer, type Clock } from '../clock.ts'
 
@@ -15,6 +16,7 @@ export type StorageWitness = Pick<Session, 'storageTrouble'> & Partial<Pick<Sess
  */
 export const maxOutageMs = 30_000
 const pollMs = 100
+const tickMs = 1_000
 
 /** The calls that wait, by their witness. They share one promise, so they continue in their order. */
 const gates = new WeakMap<
@@ -54,4 +56,46 @@ function opening(witness: StorageWitness, clock: Clock): Promise<void> {
     }
     startTimer(clock, pollMs, look)
   })
+}
+
+/** The time that one call may still wait in outages. */
+export interface OutageBudget {
+  leftMs: number
+  readonly giveUp: () => void
+}
+
+/** The budgets of the calls that wait, by their witness. They share one timer. */
+const charges = new WeakMap<StorageWitness, { budgets: TransientSet<OutageBudget>; stop(): void }>()
+
+/** Charges the time of outages to the budget, and gives up when that is spent. Returns a function that ends this, to be called once. */
+export function chargeOutages(
+  witness: StorageWitness,
+  clock: Clock,
+  budget: OutageBudget,
+): () => void {
+  const charge = charges.get(witness) ?? beginCharge(witness, clock)
+  charge.budgets.add(budget)
+  return () => {
+    charge.budgets.delete(budget)
+    if (charge.budgets.size === 0) charge.stop()
+  }
+}
+
+function beginCharge(witness: StorageWitness, clock: Clock) {
+  const budgets = new TransientSet<OutageBudget>()
+  const tick = (): void => {
+    cancel = startTimer(clock, tickMs, tick)
+    for (const budget of isInOutage(witness) ? [...budgets] : []) {
+      budget.leftMs -= tickMs
+      if (budget.leftMs < 0) budget.giveUp()
+    }
+  }
+  let cancel = startTimer(clock, tickMs, tick)
+  const stop = (): void => {
+    cancel()
+    charges.delete(witness)
+  }
+  const charge = { budgets, stop }
+  charges.set(witness, charge)
+  return charge
 }

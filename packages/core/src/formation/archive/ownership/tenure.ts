@@ -498,7 +498,7 @@ export class Tenure {
     if (isDue || outlastsHold || completes || this.#mustName(head, chain) || !access.isAcknowledged)
       return { next, need: 'now' }
     const isOld = !next.isClosed && nowMs >= access.writtenMs + this.#intervalBetween(head, next)
-    return { next, need: isOld ? 'routine' : 'none' }
+    return { next, need: isOld && this.#appends?.expectsPages !== true ? 'routine' : 'none' }
   }
 
   #renew(next: Head): void {

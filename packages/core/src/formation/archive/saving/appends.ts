@@ -9,7 +9,7 @@ import type { ArchiveOptions, Chain, Head } from '../../../step/archive.ts'
 import type { ZabState } from '../../../zab/state.ts'
 import type { UnsavedPages } from '../../../zab/unsaved-pages.ts'
 import type { HeadAccess } from '../head/head-access.ts'
-import { lowLeaseMs, maxAppendBurst } from '../support/timing.ts'
+import { appendTurnMs, lowLeaseMs, maxAppendBurst, paceOf } from '../support/timing.ts'
 import type { AppendResult, Uploads } from './uploads.ts'
 
 interface AppendParts {
@@ -42,6 +42,17 @@ export class Appends {
   /** True if an append goes before the next routine renewal. */
   get hasTurn(): boolean {
     return this.isDue && this.#last.writtenMs !== this.#parts.access.writtenMs
+  }
+
+  /**
+   * True just after a renewal that took so long that the next one is due. The lease may have lapsed meanwhile, so the waiting writes
+   * are in no page yet, and would miss their turn.
+   */
+  get expectsPages(): boolean {
+    const { state, options, access } = this.#parts
+    const { writtenMs, provenMs } = access
+    const wasSlow = provenMs - writtenMs >= paceOf(options).renewMs
+    return wasSlow && this.#last.writtenMs !== writtenMs && state.nowMs < provenMs + appendTurnMs
   }
 
   /** True while a write of the head must wait. */

@@ -16,6 +16,8 @@ export const usualSessionMs = 10_000
 export const sessionGraceMs = 60_000
 /** With less than this left of the lease, a renewal waits only for the first append since the last renewal. */
 export const lowLeaseMs = 5_000
+/** After a slow renewal, the next one waits this long for the writes that have waited meanwhile to reach a quorum. */
+export const appendTurnMs = 250
 /** The appends that may follow each other at any rate, if their average rate is limited. */
 export const maxAppendBurst = 1_000
 /** An empty replica that cannot reach a living service waits this much longer, so that the service's replicas go first. */
