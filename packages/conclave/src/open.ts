@@ -13,6 +13,7 @@ import {
 import { systemEntropy } from './platform/entropy.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoveryOrderIn } from './admin/backup/recovery-order.ts'
+import { checkDevelopmentMark, forDevelopment } from './options/development.ts'
 import {
   resolveOptions,
   type OpenOptions,
@@ -77,6 +78,7 @@ export async function openWith(
     return openInThread(options, next, ready, (idle) => (thread = idle))
   }
   const openOnce = async (): Promise<Peer> => {
+    await checkDevelopmentMark(resolved, Reflect.get(options, forDevelopment) === true)
     const first = await openOne()
     // A shared peer does not wait for the directory: if another process opens it first, that process is the host.
     const openNext: typeof openOne =

@@ -1,7 +1,7 @@
 /** Says where and how a process reads the head, so that it can tell its service's own from a copy (U13, U22). */
 import { createHash } from 'node:crypto'
 import type { OwnIdentity } from '@conclave/core/internal'
-import { endpointOf, type ArchiveLocation } from './url/archive-options.ts'
+import { endpointOf, type ArchiveLocation, type ArchivePlace } from './url/archive-options.ts'
 
 /** The SDK of S3 also takes its endpoint from these. */
 const s3Endpoints = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL']
@@ -10,7 +10,7 @@ const s3Endpoints = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL']
 export function originOf({ label, place }: ArchiveLocation, env = process.env): string {
   const variables = [...s3Endpoints, 'AWS_PROFILE'].map((name) => env[name])
   const ofS3 = place.type === 's3' ? [place.region, ...variables] : []
-  return hashOf([label, endpointOf(place), ...ofS3])
+  return hashOf([label, endpointOf(place), ...ofS3, ...selectorsOf(place, env)])
 }
 
 /**
@@ -21,7 +21,18 @@ export function routeOf({ label, place }: ArchiveLocation, env = process.env): s
   const ofS3 = place.type === 's3' ? s3Endpoints.map((name) => env[name]) : []
   const server = [endpointOf(place), ...ofS3].find(Boolean)
   const user = place.type === 'postgres' ? place.login.user : undefined
-  return hashOf([label, server, user].map((one) => one?.replace(/\/+$/, '')))
+  const parts = [label, server, user].map((one) => one?.replace(/\/+$/, ''))
+  return hashOf([...parts, ...selectorsOf(place, env)])
+}
+
+/**
+ * Returns what else a proxy may choose the server by: the options, and Neon's endpoint in the password. It is empty without
+ * them, so such a URL has the hashes that it has in 0.11.0.
+ */
+function selectorsOf(place: ArchivePlace, env: NodeJS.ProcessEnv): readonly string[] {
+  if (place.type !== 'postgres') return []
+  const { options = env['PGOPTIONS'], password = '' } = place.login
+  return [options, /^endpoint=[\w-]+(?=[;$])/.exec(password)?.[0]].flatMap((one) => one || [])
 }
 
 /** Returns what the URL says about a process. */

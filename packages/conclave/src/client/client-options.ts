@@ -13,7 +13,7 @@ export interface ServiceOptions extends Omit<ReplicaOptions, 'dir' | 'ensemble'>
   /**
    * The URL of the shared storage, such as `'postgres://user:password@host/shop'` or `'s3://bucket/shop'`, or another value
    * that `ReplicaOptions` allows. For `join`, `undefined` means `'standalone'`: the processes with one `dir` share a peer. That is
-   * refused under `NODE_ENV=production`, beside a `secret`, `backup` or `id`, and for a client whose `dir` does not exist.
+   * refused under `NODE_ENV=production`, on a known platform such as Kubernetes, beside a `secret`, `backup` or `id`, and for a client whose `dir` does not exist.
    */
   readonly ensemble: string | readonly string[] | EnsembleDiscovery | undefined
   /** The same 16 or more random bytes in every process, as from `openssl rand -hex 32`. A list rotates it. Default: none. */

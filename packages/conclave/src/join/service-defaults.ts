@@ -1,10 +1,10 @@
 /** What `join` and the adapters assume for `dir` and `ensemble`, so that a program runs in development without variables. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { env } from 'node:process'
 import { badOption } from '@conclave/runtime'
 import type { SourceOptions } from '../client/client-options.ts'
 import { defaultDir } from '../options/default-dir.ts'
+import { forDevelopment, signOfProduction } from '../options/development.ts'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 
 /** Fills in `dir` and `ensemble`. Throws `BAD_OPTION` if the ensemble is missing, and this does not look like development. */
@@ -12,13 +12,18 @@ export function withDefaults(given: SourceOptions): OpenOptions | ReplicaOptions
   const { dir = defaultDir, ensemble = 'standalone' } = given
   const advice = given.ensemble === undefined ? whyEnsembleIsNeeded(given, dir) : undefined
   if (advice !== undefined) throw badOption('ensemble', undefined, advice)
-  return { ...given, dir, ensemble } as OpenOptions | ReplicaOptions
+  // The manual's tests name 'standalone', and use the same directory.
+  const isLocalTest =
+    ensemble === 'standalone' && (given.dir ?? given.id ?? given.backup) === undefined
+  const mark = { [forDevelopment]: given.ensemble === undefined || isLocalTest }
+  return { ...given, ...mark, dir, ensemble } as OpenOptions | ReplicaOptions
 }
 
 function whyEnsembleIsNeeded(given: SourceOptions, dir: string): string | undefined {
   const remedy = 'Give ENSEMBLE the URL of your database or bucket'
-  if (env['NODE_ENV'] === 'production') {
-    return `NODE_ENV is production, where each machine would have its own locks, and run every job. ${remedy}, or pass ensemble: 'standalone' and id: 1 if there is only this machine`
+  const sign = signOfProduction()
+  if (sign !== undefined) {
+    return `${sign}, where each machine would have its own locks, and run every job. ${remedy}, or pass ensemble: 'standalone' and id: 1 if there is only this machine. For development, set NODE_ENV=development`
   }
   const key = (['secret', 'backup', 'id'] as const).find((one) => (given[one] ?? '') !== '')
   if (key !== undefined) {

@@ -32,3 +32,16 @@ test('a route ignores what cannot lead to other data, and has the user of a data
   expect(routeAt('s3://b/shop', { AWS_ENDPOINT_URL: 'http://minio:9000' })).not.toBe(bucket)
   expect(routeAt('postgres://b:one@db/shop')).not.toBe(database)
 })
+
+test('U22: whatever lets a proxy choose a branch of a database changes the origin and the route', () => {
+  const branches = [
+    ['postgres://a:one@db/shop', {}],
+    ['postgres://a:one@db/shop?options=endpoint%3Dlive', {}],
+    ['postgres://a:one@db/shop?options=endpoint%3Dstaging', {}],
+    ['postgres://a:one@db/shop', { PGOPTIONS: 'endpoint=test' }],
+    ['postgres://a:endpoint%3Dpreview%3Bone@db/shop', {}],
+  ] as const
+
+  for (const hashOf of [originOf, routeOf])
+    expect(new Set(branches.map(([url, env]) => hashOf(archiveOption(url)!, env))).size).toBe(5)
+})

@@ -1,6 +1,7 @@
 /** `join` with unset variables, and with its arguments in the wrong place. */
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { join, type JoinSource } from 'conclave'
 import { conclave } from 'conclave/fastify'
 import fastify from 'fastify'
@@ -55,6 +56,54 @@ test.each([{}, { id: 1 }, { backup: 'file:///backups/shop' }, { replica: false }
     await expectRefusal({ ...unset, ...more }, /ensemble is undefined.*every job.*ENSEMBLE/)
   },
 )
+
+test.each(['KUBERNETES_SERVICE_HOST', 'ECS_CONTAINER_METADATA_URI_V4', 'FLY_MACHINE_ID'])(
+  'a missing ensemble is refused beside %s, unless NODE_ENV or CI shows that this is no server',
+  async (name) => {
+    vi.stubEnv(name, 'set').stubEnv('CI', undefined).stubEnv('NODE_ENV', undefined)
+    await expectRefusal(unset, new RegExp(`${name} shows.*every job.*ENSEMBLE`))
+    vi.stubEnv('NODE_ENV', 'staging')
+    await expectRefusal(unset, /every job/)
+    vi.stubEnv('NODE_ENV', 'development')
+    await (await join(unset, '/shop')).close()
+    vi.stubEnv('NODE_ENV', undefined).stubEnv('CI', 'true')
+    await (await join(unset, '/shop')).close()
+  },
+)
+
+test.each([undefined, 'standalone'])(
+  'a directory that was made with the ensemble %s reaches neither shared storage nor production, until it is adopted',
+  async (ensemble) => {
+    {
+      await using app = await join({ ...unset, ensemble }, '/shop')
+      await app.counter('orders').add(2)
+    }
+    const storage = pathToFileURL(await temporaryFolder()).href
+    const alone = { ...unset, ensemble: 'standalone', id: 1 } as const
+    const refusal = {
+      code: 'CONFIG_MISMATCH',
+      message: expect.stringMatching(/data of development.*delete.*rm .*\.development/) as unknown,
+    }
+    for (const source of [
+      { ...alone, backup: storage },
+      { ...unset, ensemble: 'postgres://127.0.0.1:1/shop', secret: 'c3'.repeat(32) },
+    ])
+      await expect(join(source, '/shop')).rejects.toMatchObject(refusal)
+    vi.stubEnv('NODE_ENV', 'production')
+    await expect(join(alone, '/shop')).rejects.toMatchObject(refusal)
+    rmSync(joinPath(dir, '.development'))
+    await using adopted = await join(alone, '/shop')
+
+    expect(await adopted.counter('orders').get()).toBe(2)
+  },
+)
+
+test('a directory that was made with an id is not marked by a later start without variables', async () => {
+  await (await join({ ...unset, ensemble: 'standalone', id: 1 }, '/shop')).close()
+  await (await join(unset, '/shop')).close()
+
+  expect(existsSync(joinPath(dir, '.development'))).toBe(false)
+})
 
 test.each([
   [{ secret: 'only for this test' }, /option secret is set.*ENSEMBLE/],

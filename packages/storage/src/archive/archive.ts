@@ -79,6 +79,8 @@ export class Archive {
   readonly compression: Compression
   /** Has the last word on each reading of the head. A process without data applies the rule of identity here (U22). */
   screen = (reading: HeadReading): HeadReading => reading
+  /** Adds to each stored head what other objects say about it. */
+  amend: ((head: Head) => Promise<Head>) | undefined
   /** Returns a random integer. */
   readonly #random: () => number
   /** Each replica has its own, because some services limit the rate of writes to a key. `prune` deletes them. */
@@ -97,7 +99,8 @@ export class Archive {
     const found = await this.place.getVersioned(headKey)
     if (found === null) return { head: null, hasChains: await this.hasChains() }
     const { bytes, version, isInherited } = found
-    const head = decodeHead(bytes, version)
+    const stored = decodeHead(bytes, version)
+    const head = this.amend ? await this.amend(stored) : stored
     if (isInherited !== true) return this.screen({ head, version })
     // The record of the casting vote may be lost. So may locks, and members that have joined since.
     const sessions = head.isClosed ? {} : { holdMs: undefined, graceMs: sessionGraceMs }

@@ -90,6 +90,8 @@ function adviceOnConnection(error: unknown, { login }: PostgresTable): string {
     return `the database ${login.database} does not exist: create it, or correct its name`
   if (code === '53300' || /no more connections/.test(message))
     return 'the server has no free connection: raise its limit, or use a pooler. Each replica needs up to two'
+  if (code === 'UNPROVEN')
+    return 'the server has neither a trusted certificate nor a login by SCRAM, so it gets no password: name the file of its authority in sslrootcert, or accept any server with sslmode=no-verify'
   if (isRefusedLogin(error))
     return "the login is refused: check the user, the password, sslmode and the server's pg_hba.conf"
   if (code === 'UNBOUND')

@@ -1,7 +1,7 @@
 /** One connection to one server of PostgreSQL, with TLS as the URL asks. postgres-lane.ts decides when to open and end it. */
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
-import type { ConnectionOptions } from 'node:tls'
+import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { machineClock, ownHandle } from '@conclave/runtime'
 import type * as Sdk from 'pg'
 import {
@@ -22,6 +22,9 @@ interface Cancellable {
   readonly processID: number | null
   readonly secretKey: number | null
 }
+interface SaslOffer {
+  readonly mechanisms: readonly string[]
+}
 interface Canceller extends Sdk.Connection {
   connect(portOrPath: number | string, host?: string): void
   cancel(processID: number | null, secretKey: number | null): void
@@ -38,7 +41,7 @@ export class PostgresSession {
   readonly server: PostgresServer
   readonly #driver: Driver
   readonly #client: Sdk.Client
-  readonly #needsChannelBinding: boolean
+  readonly #tls: PostgresTls | null
   readonly #prefix: string
   /** True if `end` could not cancel its statement, so that a server process may still wait with it. */
   hasLeftStatement = false
@@ -64,7 +67,7 @@ export class PostgresSession {
     this.#prefix = `/*NO LOAD BALANCE*/ /*${laneId}*/`
     this.#driver = driver
     this.server = server
-    this.#needsChannelBinding = tls?.needsChannelBinding ?? false
+    this.#tls = tls
     this.#client = new driver.Client({
       ...server,
       database,
@@ -73,7 +76,7 @@ export class PostgresSession {
       options,
       application_name: applicationName,
       ssl: tls !== null && tlsOptionsOf(tls, server.host),
-      enableChannelBinding: this.#needsChannelBinding,
+      enableChannelBinding: tls?.needsChannelBinding ?? false,
       types: asText,
     })
     // The option `binary: false` does not override the application's `pg.defaults.binary`.
@@ -105,7 +108,8 @@ export class PostgresSession {
     await new Promise((resolve, reject) => {
       // `pg` never settles `connect()` after `end()`.
       this.#client.once('end', () => reject(new Error('the connection has ended')))
-      if (this.#needsChannelBinding) this.#demandChannelBinding(reject)
+      if (this.#tls?.needsChannelBinding === true) this.#demandChannelBinding(reject)
+      else if (this.#tls?.verifies === 'host-or-password') this.#demandProof(reject)
       this.#client.connect().then(resolve, reject)
     })
     await this.probe()
@@ -184,21 +188,44 @@ export class PostgresSession {
 
   /** `pg` binds the channel if the server offers that, but would also send its password to a server that does not. */
   #demandChannelBinding(reject: (error: Error) => void): void {
-    const { connection } = this.#client
-    let isBound = false
-    const refuse = (): void => {
-      reject(Object.assign(new Error('it has not bound the channel'), { code: 'UNBOUND' }))
-      this.#socket.destroy()
-    }
-    connection.once('authenticationCleartextPassword', refuse)
-    connection.once('authenticationMD5Password', refuse)
-    connection.once('authenticationSASL', ({ mechanisms }: { mechanisms: readonly string[] }) => {
+    const refuse = (): void => this.#refuse(reject, 'it has not bound the channel', 'UNBOUND')
+    this.#onLoginWithoutScram(refuse)
+    this.#client.connection.once('authenticationSASL', ({ mechanisms }: SaslOffer) => {
       // Older versions of `pg` ignore the option.
       if (!mechanisms.includes('SCRAM-SHA-256-PLUS') || !('enableChannelBinding' in this.#client))
         refuse()
     })
-    connection.once('authenticationSASLFinal', () => (isBound = true))
-    connection.once('readyForQuery', () => isBound || refuse())
+  }
+
+  /** A server whose certificate fails the verification must prove that it knows the password, without getting it. */
+  #demandProof(reject: (error: Error) => void): void {
+    const socket = (): Duplex & Partial<Pick<TLSSocket, 'authorized' | 'authorizationError'>> =>
+      this.#socket
+    this.#onLoginWithoutScram(() => {
+      if (socket().authorized === true) return
+      const why = `the certificate has failed with ${String(socket().authorizationError)}`
+      this.#refuse(reject, why, 'UNPROVEN')
+    })
+    // The binding keeps a server in the middle from relaying the proof.
+    this.#client.connection.once('authenticationSASL', () =>
+      Object.assign(this.#client, { enableChannelBinding: socket().authorized !== true }),
+    )
+  }
+
+  /** Calls back if the server asks for a plain or MD5 password, before `pg` answers, or if it ends the login without SCRAM's proof. */
+  #onLoginWithoutScram(callback: () => void): void {
+    const { connection } = this.#client
+    let hasProof = false
+    connection.once('authenticationCleartextPassword', callback)
+    connection.once('authenticationMD5Password', callback)
+    // `pg` fails the login if that proof is wrong.
+    connection.once('authenticationSASLFinal', () => (hasProof = true))
+    connection.once('readyForQuery', () => hasProof || callback())
+  }
+
+  #refuse(reject: (error: Error) => void, message: string, code: string): void {
+    reject(Object.assign(new Error(message), { code }))
+    this.#socket.destroy()
   }
 }
 
@@ -227,7 +254,7 @@ function tlsOptionsOf(
     // Older versions of pg pass no host for an IP address, and Node then checks the certificate against `localhost`.
     host,
     passphrase,
-    rejectUnauthorized: verifies !== 'nothing',
-    ...(verifies !== 'host' && { checkServerIdentity: () => undefined }),
+    rejectUnauthorized: verifies === 'host' || verifies === 'authority',
+    ...(verifies === 'authority' && { checkServerIdentity: () => undefined }),
   }
 }

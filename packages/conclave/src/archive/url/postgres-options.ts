@@ -15,8 +15,8 @@ export interface PostgresServer {
 
 export interface PostgresTls {
   readonly isRequired: boolean
-  /** What the server's certificate must prove. */
-  readonly verifies: 'nothing' | 'authority' | 'host'
+  /** What the server's certificate must prove. With `host-or-password`, the server may instead prove by SCRAM that it knows the password. */
+  readonly verifies: 'nothing' | 'host-or-password' | 'authority' | 'host'
   readonly needsChannelBinding: boolean
   /** Paths, under the names of Node's options. */
   readonly files: Readonly<Record<'ca' | 'cert' | 'key' | 'pfx', string | undefined>>
@@ -152,10 +152,13 @@ function tlsOf(lookUp: Lookup, refuse: Refuse): PostgresTls | null {
   // Anybody can get a certificate from a public authority, so that only counts together with the host.
   const verifiesHost =
     mode === 'verify-full' || accepts === 'strict' || (mode === 'verify-ca' && ca === undefined)
-  const acceptsAny = ca === undefined || mode === 'no-verify' || accepts === 'accept_invalid_certs'
+  const acceptsAny = mode === 'no-verify' || accepts === 'accept_invalid_certs'
+  // The application's pg refuses an unknown server for `require`, unless it is told to imitate libpq.
+  const needsProof = mode === 'require' && lookUp('uselibpqcompat') !== 'true'
+  const lesser = ca !== undefined ? 'authority' : needsProof ? 'host-or-password' : 'nothing'
   return {
     isRequired: verifiesHost || needsChannelBinding || !['allow', 'prefer'].includes(mode),
-    verifies: verifiesHost ? 'host' : acceptsAny ? 'nothing' : 'authority',
+    verifies: verifiesHost ? 'host' : acceptsAny ? 'nothing' : lesser,
     needsChannelBinding,
     files: { ca, cert, key, pfx: lookUp('sslidentity') },
     passphrase: lookUp('sslpassword'),

@@ -10,6 +10,7 @@ import { systemEntropy } from '../../platform/entropy.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { ArchiveHost } from '../archive/archive-work.ts'
 import { greeter } from '../archive/greeting.ts'
+import { moveNoteReader } from '../../archive/move-note.ts'
 import { openArchive } from '../../archive/open-archive.ts'
 import type { Warn } from '../driver/formation-work.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
@@ -127,6 +128,8 @@ function archiveHostOf(
   archive: ArchiveHost['archive'],
   prepareStore: ArchiveHost['prepareStore'],
 ): ArchiveHost {
+  // Only replicas read the note. A client may lack the right to learn that an object is missing.
+  archive.amend = moveNoteReader(archive.place)
   const greet = network === null ? undefined : greeter(network, machineClock)
   return { archive, greet, prepareStore }
 }

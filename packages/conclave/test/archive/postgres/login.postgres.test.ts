@@ -1,8 +1,12 @@
 /** How an object store reaches a real PostgreSQL, and what it says if it cannot. */
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer, type AddressInfo } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { startPgBouncer } from '../../../../../test/support/postgres/pgbouncer.ts'
+import { startPgBouncer, type PoolerLogin } from '../../../../../test/support/postgres/pgbouncer.ts'
 import { startPostgres } from '../../../../../test/support/postgres/postgres-server.ts'
 import { freePorts } from '../../../../../test/support/processes/free-ports.ts'
 import { archiveAt, newOwner, objectStoreAt, urlOf } from './databases.ts'
@@ -45,10 +49,63 @@ test.each([
   ["Neon's settings", `${shop}?sslmode=require&channel_binding=require`],
   ["Prisma's settings", `${shop}?schema=a&sslcert=${pem('authority')}&sslaccept=strict`],
   ['a verified certificate', `${shop}?sslmode=verify-full&sslrootcert=${pem('authority')}`],
+  ['sslmode=require, a private authority and SCRAM', `${shop}?sslmode=require`],
+  ...[`require&sslrootcert=${pem('authority')}`, 'no-verify'].map((mode) => [
+    `a plain password and sslmode=${mode.split('&')[0]}`,
+    `${urlOf(server, 'cleartext', owner)}?sslmode=${mode}`,
+  ]),
   ['+ for the space in options', `${shop}?options=-c+statement_timeout%3D30s`],
   ['a socket', `postgres://${owner}:hush@/?host=${server.folder}&port=${server.port}`],
 ])('a URL with %s works', async (_, url) => {
   await expect(objectStoreAt(url).put('a', bytes)).resolves.toBeUndefined()
+})
+
+describe('with sslmode=require, a server with an unknown certificate', () => {
+  async function poolerWith(method: PoolerLogin['method']): Promise<string> {
+    const pooler = await startPgBouncer(server, [owner], { method, password: 'hush' })
+    onTestFinished(() => pooler.close())
+    return `${urlOf(pooler, owner)}?sslmode=require`
+  }
+
+  test('works if it is a PgBouncer with SCRAM', async () => {
+    const place = objectStoreAt(await poolerWith('scram-sha-256'))
+
+    await expect(place.put('a', bytes)).resolves.toBeUndefined()
+  })
+
+  test.each(['md5', 'plain'] as const)(
+    'is refused if it is a PgBouncer with %s',
+    async (method) => {
+      expect(await refusalAt(await poolerWith(method))).toContain('gets no password')
+    },
+  )
+
+  test.each([
+    ['a plain password', '520000000800000003'],
+    ['an MD5 password', '520000000c0000000501020304'],
+  ])('gets no answer if it asks for %s', async (_, request) => {
+    const identity = { cert: readFileSync(pem('server')), key: readFileSync(pem('server-key')) }
+    const messages: Buffer[] = []
+    let closed: Promise<unknown> | undefined
+    const listener = createServer((socket) =>
+      socket.once('data', () => {
+        socket.write('S')
+        const secure = new TLSSocket(socket, { isServer: true, ...identity })
+        closed = new Promise((resolve) => secure.on('error', resolve).on('close', resolve))
+        secure.on('data', (data: Buffer) => {
+          if (messages.push(data) === 1) secure.write(Buffer.from(request, 'hex'))
+        })
+      }),
+    )
+    await once(listener.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => void listener.close())
+    const url = `${urlOf(listener.address() as AddressInfo, owner)}?sslmode=require`
+
+    expect(await refusalAt(url)).toContain('gets no password')
+    await closed
+    // Only the startup message.
+    expect(messages).toHaveLength(1)
+  })
 })
 
 test('of several hosts, the primary is used', async () => {
@@ -120,6 +177,11 @@ test.each([
   ['a missing file', `${shop}?sslrootcert=${pem('missing')}`, 'cannot be read'],
   ['a standby', standby.address, 'use the URL of the primary'],
   ['a server without TLS', `${standby.address}?sslmode=require`, 'has no TLS'],
+  ...['cleartext', 'trusted'].map((user) => [
+    `a ${user} login at an unknown server`,
+    `${urlOf(server, user, owner)}?sslmode=require`,
+    'sslrootcert, or accept any server with sslmode=no-verify',
+  ]),
   ...['cleartext', 'trusted'].map((user) => [
     `a ${user} login that binds no channel`,
     `${urlOf(server, user, owner)}?channel_binding=require`,

@@ -1,0 +1,64 @@
+/**
+ * Keeps development apart from production. A process without `ENSEMBLE` runs alone, which is wrong on a server. And `COPY . .` brings
+ * its directory into an image, from where its data would enter an empty database.
+ */
+import { existsSync } from 'node:fs'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { env } from 'node:process'
+import { CoordinationError } from '@conclave/core'
+import { shellWord } from '@conclave/core/internal'
+import type { PeerOptions } from './options.ts'
+
+/** Variables that a platform sets in its instances, and that its tools for local development do not. */
+const platformVariables = {
+  KUBERNETES_SERVICE_HOST: 'Kubernetes',
+  ECS_CONTAINER_METADATA_URI: 'Amazon ECS',
+  ECS_CONTAINER_METADATA_URI_V4: 'Amazon ECS',
+  K_SERVICE: 'Cloud Run',
+  CLOUD_RUN_JOB: 'Cloud Run',
+  GAE_INSTANCE: 'App Engine',
+  CONTAINER_APP_NAME: 'Azure Container Apps',
+  WEBSITE_INSTANCE_ID: 'Azure App Service',
+  FLY_MACHINE_ID: 'Fly.io',
+  DYNO: 'Heroku',
+  RAILWAY_REPLICA_ID: 'Railway',
+  RENDER_INSTANCE_ID: 'Render',
+  NOMAD_ALLOC_ID: 'Nomad',
+  CF_INSTANCE_GUID: 'Cloud Foundry',
+}
+
+/** A hidden name, so that it may precede the directory's other files, and 0.11.0 ignores it. */
+const markName = '.development'
+const markText = 'A process without ENSEMBLE has made this directory, so production refuses it.\n'
+
+/** The key by which `join` tells `open` that the options are its defaults for development. */
+export const forDevelopment = Symbol('for development')
+
+/** Returns what shows that this process runs on a server, if anything does. */
+export function signOfProduction(): string | undefined {
+  const mode = env['NODE_ENV'] ?? ''
+  if (mode === 'production') return 'NODE_ENV is production'
+  if (['development', 'test'].includes(mode) || env['CI']) return undefined
+  const [name, platform] = Object.entries(platformVariables).find(([one]) => env[one]) ?? []
+  return name && `${name} shows that this process runs on ${String(platform)}`
+}
+
+/** Marks a new directory of development. Rejects with `CONFIG_MISMATCH` if a marked one is opened with shared storage, or in production. */
+export async function checkDevelopmentMark(
+  { dir, archive }: PeerOptions,
+  isDevelopment: boolean,
+): Promise<void> {
+  const mark = join(dir, markName)
+  if (!existsSync(join(dir, 'conclave.json'))) {
+    const change = isDevelopment
+      ? mkdir(dir, { recursive: true, mode: 0o700 }).then(() => writeFile(mark, markText))
+      : rm(mark, { force: true })
+    // Opening the directory reports a failure in more detail.
+    return change.catch(() => undefined)
+  }
+  const isServed = archive !== null || env['NODE_ENV'] === 'production'
+  if (!isServed || !existsSync(mark)) return
+  const message = `${dir} has the data of development, because a process without ENSEMBLE has made it. It must not reach ${archive?.label ?? 'production'} by accident: delete the directory, and list it in .dockerignore. To adopt its data, run \`rm ${shellWord(mark)}\``
+  throw new CoordinationError('CONFIG_MISMATCH', message, { path: dir })
+}
