@@ -114,3 +114,19 @@ test('destroySessions refuses wrong arguments, and ends nothing', async () => {
   )
   expect(await store.length()).toBe(1)
 })
+
+test.each([{}, { flash: {} }, { __fastifySessionMetadata: { generation: 'a' } }])(
+  'without options, sessions that have only %j make room for a login, and no others do',
+  async (empty) => {
+    await using group = await ensemble({ peers: 1 })
+    const store = await storeOf(group, { maxKeys: 20 })
+    await logIn(store, idsOf('user', 5))
+    await crawl(store, 1)
+    for (const id of idsOf('probe', 30)) await store.set(id, { cookie: {}, ...empty })
+    await logIn(store, idsOf('late', 10))
+
+    expect(await userCountOf(store)).toBe(15)
+    expect((await store.all()).filter(({ token }) => token !== undefined)).toHaveLength(5)
+    await expect(logIn(store, ['last'])).rejects.toMatchObject({ code: 'LIMIT_EXCEEDED' })
+  },
+)

@@ -25,7 +25,7 @@ import {
   type WindowCount,
 } from './counting/counts.ts'
 import { EarlyRefunds } from './early-refunds.ts'
-import { Exchange, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
+import { Exchange, pause, type ExchangeListener, type LimiterLocation } from './log/exchange.ts'
 import { Turns } from './log/turns.ts'
 import { costOf, deltasWithin, type Delta } from './counting/messages.ts'
 import type { Agreement } from './relay/agreement.ts'
@@ -195,6 +195,9 @@ export class LocalCounts implements Counts {
     tally.add(endMs, cost, 'own', tally.rate)
     this.#agreement?.onTaken(tally, cost, endMs)
     this.#maybePublish(tally)
+    // A short window ends before the pause does.
+    const { limit, perMs } = tally.rate
+    if (tally.used >= limit && perMs > pause.besideRelayMs) this.#exchange.hurry()
   }
 
   #giveBack(tally: Tally, cost: number): void {

@@ -235,6 +235,21 @@ describe('over the relay', () => {
     expect(usages.map(({ remaining }) => remaining)).toEqual([648, 648])
   })
 
+  test('a key that reaches its limit is logged at once, so the crash of all processes does not lift it', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const logins = await limiterOf(await appOf(group), 5, { perMs: 900_000 })
+    await logins.take('grace')
+    await group.advance(1_000)
+    await allowedOf(logins, 8, 'ada')
+    await group.advance(100)
+    await allowedOf(logins, 8, 'alan')
+    await group.advance(1_000)
+    // It reads only the log.
+    const later = await limiterOf(await topicAppOf(group), 5, { perMs: 900_000 })
+
+    expect([await allowedOf(later, 1, 'ada'), await allowedOf(later, 1, 'alan')]).toEqual([0, 0])
+  })
+
   test('the last takes of a crashed process count in its replacement, which logs them', async () => {
     await using group = await ensemble({ peers: 3 })
     const start = async (id: number) => {

@@ -8,6 +8,7 @@ import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
  * whole seconds, so a difference below half a second is jitter, not a new setting.
  */
 const maxAgeToleranceMs = 500
+const ownFields = new Set(['cookie', '__fastifySessionMetadata'])
 const renewedFields = new Set(['expires', 'originalExpires', 'originalMaxAge'])
 
 export interface Cookie {
@@ -63,6 +64,13 @@ export function parseSession(text: string, id: string): Session {
 /** Returns the marker by which `@fastify/session` tells a regenerated session from its predecessor. */
 export function generationOf(session: Session, id: string): string {
   return session.__fastifySessionMetadata?.generation ?? id
+}
+
+/** Returns true if the application has put anything into the session. Middleware such as connect-flash leaves empty objects. */
+export function hasData(session: Session): boolean {
+  return Object.entries(session).some(
+    ([key, value]) => !ownFields.has(key) && !isDeepStrictEqual(value, {}),
+  )
 }
 
 /** Returns true if the session differs from the JSON `text` in its cookie at most. */

@@ -15,6 +15,7 @@ import {
   digestOf,
   fieldsOfCookie,
   generationOf,
+  hasData,
   haveSameSettings,
   isDigest,
   parseSession,
@@ -94,7 +95,7 @@ export class Sessions {
     this.#ttlMs = ofMap.ttlMs === Infinity ? 10_000 * dayMs : (ofMap.ttlMs ?? dayMs)
     this.touches = !flagOption(disableTouch, 'disableTouch')
     this.#hashesKeys = flagOption(hashKeys, 'hashKeys')
-    if (isLoggedIn !== undefined) this.#protectLogins(isLoggedIn)
+    this.#protectLogins(isLoggedIn === undefined ? hasData : isLoggedIn)
   }
 
   /**

@@ -4,7 +4,8 @@
  *
  * Messages carry a timestamp of the leader's clock, so a delayed or replayed message counts only for the rest of its
  * window. To bound its write rate, a process has one message in flight at a time, and pauses after each. While all
- * processes hear each other over the relay, the topic is only the record for later ones, and that pause is 10 s.
+ * processes hear each other over the relay, the topic is only the record for later ones, and that pause is 10 s. A key
+ * that reaches its limit shortens it, so that a crash does not lift the limit.
  *
  * Three loops run concurrently: one sends, one receives, and one saves *checkpoints*, snapshots of all counts from
  * which a new process starts.
@@ -32,7 +33,7 @@ import type { Tallies } from '../counting/tallies.ts'
 import { compact } from './compaction.ts'
 
 /** The pause after a message. */
-export const pause = { minMs: 20, perKeyMs: 0.1, besideRelayMs: 10_000 }
+export const pause = { minMs: 20, perKeyMs: 0.1, besideRelayMs: 10_000, atLimitMs: 1_000 }
 /** A process without a relay, such as one on `zk://`, is taken to run for this long after its last message. */
 const topicOnlyMs = 600_000
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -106,6 +107,7 @@ export class Exchange {
   #topicOnlyUntilMs = -Infinity
   /** The earliest time of the next message, beside the relay. */
   #nextRecordMs = -Infinity
+  #hurriedMs = -Infinity
   /** Initially true: the first message is a marker. Once it is read back, the topic's backlog has been replayed. */
   #mustSend = true
   #maxAgeMs = retention.minAgeMs
@@ -167,6 +169,14 @@ export class Exchange {
   send(): void {
     if (this.#mustSend) return
     this.#mustSend = true
+    this.#wakeup.wake()
+  }
+
+  /** Ends the pause beside the relay, at most once in `pause.atLimitMs`. */
+  hurry(): void {
+    const atMs = Math.max(this.nowMs, this.#hurriedMs + pause.atLimitMs)
+    if (this.#nextRecordMs <= atMs) return
+    this.#nextRecordMs = this.#hurriedMs = atMs
     this.#wakeup.wake()
   }
 
