@@ -1,4 +1,5 @@
 /** Requests between Socket.IO servers that fail, or come in bursts: each gets a reply, and costs no broadcast. */
+import { randomBytes } from 'node:crypto'
 import { createAdapter } from 'conclave/socket.io'
 import { Server } from 'socket.io'
 import { describe, expect, test } from 'vitest'
@@ -89,11 +90,17 @@ test('a burst of direct replies that exceeds every queue arrives, and costs no b
   expect([await news, near.connected, errors]).toEqual([[], true, []])
 })
 
-test('a direct reply above the limit of a message fails its request', async () => {
-  const { start } = await socketIoReplicas({ direct: true })
+test('a direct reply above the limit of a message arrives in parts, beside broadcasts', async () => {
+  const { start, errors } = await socketIoReplicas({ direct: true })
   const [a, b] = [await start(), await start()]
-  b.io.on('file', (answer: Answer) => answer(Buffer.alloc(16 * mib)))
+  const file = randomBytes(17 * mib)
+  b.io.on('file', (answer: Answer) => {
+    answer(file)
+    b.io.emit('news')
+  })
+  const news = nextEvent(await a.client(), 'news')
   await untilMet(a, b)
+  const [received] = (await a.io.serverSideEmitWithAck('file')) as Buffer[]
 
-  await expect(a.io.serverSideEmitWithAck('file')).rejects.toThrow(/could not reply.*bytes/)
+  expect([received?.equals(file), await news, errors]).toEqual([true, [], []])
 })

@@ -21,7 +21,7 @@ import { Routers } from '../channels/routers.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
 import type { Leadership } from '../election/leadership.ts'
-import type { Discovery, DiscoveryOptions } from '../group/discovery.ts'
+import { discoveryKeys, type Discovery, type DiscoveryOptions } from '../group/discovery.ts'
 import { Group, type MemberChange } from '../group/group.ts'
 import type { Member, MemberDetails } from '../group/member.ts'
 import type { OnceCall } from '../jobs/once/once-call.ts'
@@ -45,6 +45,7 @@ import { attempt } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { encodeName } from '../support/encoding/names.ts'
+import { remainingLimits } from '../support/calls/deadline.ts'
 import { checkFunction, splitCall } from '../support/option-checks.ts'
 import { unbound } from '../support/calls/binding.ts'
 import type { Owner } from '../support/ownership/owner.ts'
@@ -371,6 +372,7 @@ export class App<Peer = any> implements AsyncDisposable {
    * backoff grows up to a minute.
    *
    * A function that returns within a second has only started its work, so its member leads until the signal aborts.
+   * One that returns within 30 s leads for as long as its work listens to the signal. Any other return is reported once.
    */
   lead(name: string, fn: (leadership: Leadership) => unknown): Work
   lead(name: string, fn: (leadership: Leadership) => unknown, given?: unknown): Work {
@@ -451,8 +453,14 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /** Follows the members that have an address, to send requests to them: `(await app.discover()).pick()`. */
-  discover(options?: DiscoveryOptions & Call): Promise<Discovery> {
-    return this.#group.discover(options)
+  async discover(options: DiscoveryOptions & Call = {}): Promise<Discovery> {
+    const { call, own } = splitCall(options, discoveryKeys)
+    const limits = remainingLimits(call, this.#context.clock)
+    // As in `members()`, the list must have this process.
+    await this.#reconnecting.during('discover()', call, (signal) =>
+      orAborted(this.#registered, signal),
+    )
+    return this.#group.discover({ ...own, ...limits() })
   }
 
   /**

@@ -1,14 +1,20 @@
 /** `lead` of an `App`: campaigns, runs the function, and resigns. */
+import { CoordinationError } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
 import type { Election } from '../election/election.ts'
 import { HeldLeadership, type Leadership } from '../election/leadership.ts'
-import { whenAborted } from '../support/abort-signals.ts'
+import { link, whenAborted, type LinkedSignal } from '../support/abort-signals.ts'
 import { Binding } from '../support/calls/binding.ts'
+import { startTimer, type Clock } from '../support/clock.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Supervisor } from '../support/ownership/supervisor.ts'
+import { listenersOf } from '../support/signal-listeners.ts'
 
 /** A function that returns within this time has only started its work, as `() => bot.start()` does. */
 const earlyReturnMs = 1_000
+/** So has one that returns within this time, as after a login, for as long as its work listens to the signal. */
+const slowStartMs = 30_000
+const listenerPollMs = 1_000
 
 /** The task of one candidate, in all sessions of its app. */
 export class Candidate {
@@ -16,6 +22,7 @@ export class Candidate {
   readonly #fn: (leadership: Leadership) => unknown
   /** Outlasts a function that has only started its work, so that this work writes only while its process leads. */
   #binding: Binding | undefined
+  #hasReportedReturn = false
 
   /** `name` is for reports, such as `lead poller`. */
   constructor(name: string, fn: (leadership: Leadership) => unknown) {
@@ -40,8 +47,13 @@ export class Candidate {
       const beganMs = clock.now()
       const ending = await attempt(supervisor, invocation, () => fn(leadership))
       let isAborted = ending.abort !== undefined
-      if (ending.state === 'done' && !isAborted && clock.now() - beganMs < earlyReturnMs) {
-        await whenAborted(signal, stopping)
+      const tookMs = clock.now() - beganMs
+      const hasReturned = ending.state === 'done' && !isAborted
+      if (hasReturned && tookMs < earlyReturnMs) await whenAborted(signal, stopping)
+      else if (hasReturned && tookMs < slowStartMs && isListenedTo(signal))
+        await whileListenedTo(signal, stopping, clock)
+      else if (hasReturned) this.#reportReturn(supervisor, tookMs)
+      if (hasReturned && (signal.aborted || stopping.aborted)) {
         signal.abort(stopping.reason, 'stopped')
         supervisor.interruptions?.onLastingAborted()
         isAborted = true
@@ -62,4 +74,31 @@ export class Candidate {
     this.#binding?.end()
     this.#binding = undefined
   }
+
+  #reportReturn({ onError }: Supervisor, tookMs: number): void {
+    if (this.#hasReportedReturn) return
+    this.#hasReportedReturn = true
+    const message = `the function of ${this.#name} has returned after ${String(Math.round(tookMs))} ms, so this process resigns, and the next leader runs it again: let it wait until its signal aborts, or stop the task to resign`
+    onError(new CoordinationError('BAD_ARGUMENT', message), this.#name)
+  }
+}
+
+function isListenedTo(signal: LinkedSignal): boolean {
+  return signal.isExposed && listenersOf(signal.signal).length > 0
+}
+
+/** Resolves once the signal has no listener left, or either signal aborts. */
+async function whileListenedTo(
+  signal: LinkedSignal,
+  stopping: AbortSignal,
+  clock: Clock,
+): Promise<void> {
+  const over = link(signal, stopping)
+  const look = (): void => {
+    if (isListenedTo(signal)) cancel = startTimer(clock, listenerPollMs, look)
+    else over.abort(undefined)
+  }
+  let cancel = startTimer(clock, listenerPollMs, look)
+  await whenAborted(over)
+  cancel()
 }

@@ -64,3 +64,12 @@ test('the changes of a value end when the app closes', async () => {
 
   expect(seen).toEqual([10])
 })
+
+test('discover right after join has the process itself', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const member = { address: 'http://shop-1' }
+  await using app = await join(group.peer(1), '/shop', { clock: group.clock, member })
+  using discovery = await app.discover()
+
+  expect(discovery.pick()).toMatchObject(member)
+})

@@ -231,3 +231,55 @@ test('a value takes a date that its parse restores, and refuses text that reader
   await expect(text.update(() => '\ufeffa')).rejects.toThrow('byte order mark')
   await expect(text.update(() => '\ud83d')).rejects.toThrow('half a surrogate pair')
 })
+
+test('an object with more than 65,535 fields comes back', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('a')
+  const ids = Object.fromEntries(Array.from({ length: 66_000 }, (_, id) => [`k${id}`, 1]))
+  await map.set('a', { ids, small: { a: 1 } })
+
+  expect(isDeepStrictEqual(await map.get('a'), { ids, small: { a: 1 } })).toBe(true)
+})
+
+test('an instance whose getters show hidden state is refused, and one with computed getters is stored', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const map = (await memberOf(group)).app.map('a')
+  const secrets = new WeakMap<object, number>()
+  class Price {
+    readonly #cents = 1
+    get cents(): number {
+      return this.#cents
+    }
+  }
+  class Discount extends Price {}
+  class Pin {
+    readonly owner = 'ada'
+    get digits(): number | undefined {
+      return secrets.get(this)
+    }
+  }
+  class User {
+    readonly first = 'Ada'
+    get names(): string[] {
+      return [this.first, 'Lovelace']
+    }
+    get nonce(): number {
+      return Math.random()
+    }
+    get orders(): Promise<never> {
+      return Promise.reject(new Error('not connected'))
+    }
+    get account(): never {
+      throw new Error('not loaded')
+    }
+  }
+  const pin = new Pin()
+  secrets.set(pin, 1234)
+
+  await expect(map.set('a', { total: new Discount() })).rejects.toThrow(
+    /field total .*getter cents/,
+  )
+  await expect(map.set('a', [pin])).rejects.toMatchObject({ code: 'BAD_ARGUMENT' })
+  await map.set('a', [new User(), Object.assign(new Price(), { toJSON: () => 1 })])
+  expect(await map.get('a')).toEqual([{ first: 'Ada' }, 1])
+})

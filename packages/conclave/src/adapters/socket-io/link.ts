@@ -36,7 +36,7 @@ export type Part = readonly [
 ]
 
 /** Messages are split into parts of this size, to stay below the topic's size limit. */
-const partBytes = 512 * 1024
+export const partBytes = 512 * 1024
 /** The most bytes for `recoveryAddress` that may be uncommitted, and what each part costs besides its bytes. */
 const maxRecoveryBytes = 32 * 1024 * 1024
 const pendingPartBytes = 256
@@ -51,6 +51,8 @@ const mark = encode({ type: 'mark' }, false)
 export interface Address {
   readonly server: string
   readonly key?: string | undefined
+  /** True if it joins the parts of a direct reply, which 0.11.0 does not. */
+  readonly joinsParts?: boolean
 }
 
 /** Hears why a message was not sent. */
@@ -199,6 +201,13 @@ export class Link {
       : publish())
   }
 
+  /** Sends a part of a direct reply. The caller paces the parts, and sends them in their order. */
+  sendPart(part: Part, onFailed?: OnFailed): void {
+    const carrier = this.#carrier as DirectCarrier<Part>
+    const publish = (): Promise<void> => carrier.publish(part, part[1])
+    this.#lastSent = unbound(publish).then(this.#onSent, this.#failingWith(onFailed))
+  }
+
   report(error: unknown): void {
     this.#app.reportError(error, `adapter ${this.#name}`)
   }
@@ -227,10 +236,12 @@ export class Link {
 
   #listenTo(channels: DirectChannels<Part>): DirectCarrier<Part> {
     const carrier = new DirectCarrier(channels, this.id, {
-      // A direct message is never split or replayed, and its bytes are this listener's own.
-      onMessage: ([from, , , , { buffer, byteOffset, length }]) => {
+      // A direct message is never replayed, and its bytes are this listener's own. Whole ones can come between the parts of a reply.
+      onMessage: (part) => {
+        const [from, , , count, { buffer, byteOffset, length }] = part
         if (from === this.id) return
-        this.#listener.onMessage(this.#decode(Buffer.from(buffer, byteOffset, length)), from)
+        const whole = count === 1 ? Buffer.from(buffer, byteOffset, length) : this.#join(part)
+        if (whole !== undefined) this.#listener.onMessage(this.#decode(whole), from)
       },
       onGap: (reason) => this.#onGap(reason),
     })
@@ -241,12 +252,15 @@ export class Link {
 
   /** This server's own sockets get a broadcast in any case, so it does not depend on the ownership of its caller. */
   #publish(bytes: Buffer, to: string | null, onFailed?: OnFailed): Promise<boolean> {
-    const fail = (error: unknown): false => {
+    return unbound(() => this.#publishParts(bytes, to, this.#failingWith(onFailed)))
+  }
+
+  #failingWith(onFailed: OnFailed | undefined): (error: unknown) => false {
+    return (error) => {
       this.#reportFailure(error)
       onFailed?.(error)
       return false
     }
-    return unbound(() => this.#publishParts(bytes, to, fail))
   }
 
   #publishParts(
@@ -374,20 +388,28 @@ export class Link {
    * Collects the parts of a message, and passes it on once complete. `onMessage` gets only live messages from other
    * servers, while `recovery` also gets this server's own and the replayed ones.
    */
-  #onPart([from, to, index, count, bytes]: Part, offset: string): void {
+  #onPart(part: Part, offset: string): void {
+    const [from, to] = part
     if (from === this.id) this.#onReplayed()
     const recovery = to === null || to === recoveryAddress ? this.#listener.recovery : undefined
     const isDelivered = from !== this.id && (to === null || to === this.id) && !this.#endReplay
     if (!isDelivered && recovery === undefined) return
-    const parts = index === 0 ? [] : (this.#incompleteMessages.get(from) ?? [])
-    this.#incompleteMessages.delete(from)
-    // An earlier part failed to publish, and the sender has reported that. Drop the message.
-    if (parts.length !== index) return
-    if (parts.push(bytes) < count) return void this.#incompleteMessages.set(from, parts)
-    const whole = Buffer.concat(parts)
+    const whole = this.#join(part)
+    if (whole === undefined) return
     const message = this.#decode(whole)
     recovery?.onRead({ message, from, to, offset, size: whole.length })
     if (isDelivered) this.#listener.onMessage(message, from)
+  }
+
+  /** Returns the message that this part completes. */
+  #join([from, , index, count, bytes]: Part): Buffer | undefined {
+    const parts = index === 0 ? [] : (this.#incompleteMessages.get(from) ?? [])
+    this.#incompleteMessages.delete(from)
+    // An earlier part failed to publish, and the sender has reported that. Drop the message.
+    if (parts.length !== index) return undefined
+    if (parts.push(bytes) === count) return Buffer.concat(parts)
+    this.#incompleteMessages.set(from, parts)
+    return undefined
   }
 
   #onReplayed(): void {

@@ -2,17 +2,21 @@
  * Sends the replies of a Socket.IO server. On direct channels, a burst of them would overflow the queues on the way to
  * the server that asks, which would lose broadcasts too. So after each window of replies, this waits until that server
  * has answered a *probe*: a request for no namespace, to which every release replies that it lacks the namespace.
+ * A large reply travels in parts, so its size has no limit of its own.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
 import { CoordinationError } from '@conclave/core'
-import { maxWaitMs, type Address, type Link, type OnFailed } from './link.ts'
+import { maxWaitMs, partBytes, type Address, type Link, type OnFailed } from './link.ts'
 
 const windowBytes = 1024 * 1024
 /** The limit of the replies that wait, for all servers together. */
 const maxWaitingBytes = 64 * 1024 * 1024
 
+/** A reply, or one of `count` parts of it. */
 interface Reply {
   readonly bytes: Buffer
+  readonly index: number
+  readonly count: number
   readonly onFailed: OnFailed | undefined
 }
 
@@ -49,7 +53,12 @@ export class Replies {
     const bytes = link.encode(reply, to, onFailed)
     if (bytes === undefined) return
     const lane = this.#laneTo(to.server)
-    lane.waiting.push({ bytes, onFailed })
+    const size = to.joinsParts === true ? partBytes : bytes.length
+    const count = Math.ceil(bytes.length / size)
+    for (let index = 0; index < count; index += 1) {
+      const part = bytes.subarray(index * size, (index + 1) * size)
+      lane.waiting.push({ bytes: part, index, count, onFailed })
+    }
     this.#waitingBytes += bytes.length
     this.#advance(lane)
   }
@@ -77,9 +86,11 @@ export class Replies {
     while (lane.sentBytes < windowBytes) {
       const reply = lane.waiting.shift()
       if (reply === undefined) return
-      this.#waitingBytes -= reply.bytes.length
-      lane.sentBytes += reply.bytes.length
-      void this.#link.sendEncoded(reply.bytes, { server: lane.server }, reply.onFailed)
+      const [link, { bytes, index, count, onFailed }] = [this.#link, reply]
+      this.#waitingBytes -= bytes.length
+      lane.sentBytes += bytes.length
+      if (count === 1) void link.sendEncoded(bytes, { server: lane.server }, onFailed)
+      else link.sendPart([link.id, lane.server, index, count, bytes], onFailed)
     }
     if (lane.probe === undefined && lane.waiting.length > 0) this.#probe(lane)
   }

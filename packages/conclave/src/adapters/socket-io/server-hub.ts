@@ -70,6 +70,8 @@ interface Request {
 interface RequestFields {
   /** The requester's public key, with which replies are encrypted. */
   readonly key?: string
+  /** See `Address.joinsParts`. */
+  readonly joinsParts?: boolean
   readonly data?: {
     readonly requestId?: string
     readonly opts?: { readonly flags?: { readonly timeout?: number } }
@@ -150,13 +152,17 @@ export class ServerHub implements LinkListener {
         const request = this.#requests.get(requestId)
         if (request !== undefined) this.#fail(request, request.missing, error)
       })
-    return link.send({ ...message, key: link.seal.publicKey }, undefined, onFailed)
+    return link.send(
+      { ...message, key: link.seal.publicKey, joinsParts: true },
+      undefined,
+      onFailed,
+    )
   }
 
   /** Sends a reply, which is never plain text. `uid` holds the requesting server and its public key, as packed by `onMessage`. */
   answer(uid: string, response: ClusterResponse): void {
-    const [server = '', key = ''] = uid.split(' ')
-    const to = { server, key }
+    const [server = '', key = '', joinsParts] = uid.split(' ')
+    const to = { server, key, joinsParts: joinsParts === 'true' }
     this.#replies.send(response, to, (error) => this.#refuse(response.data.requestId, to, error))
   }
 
@@ -171,9 +177,9 @@ export class ServerHub implements LinkListener {
     }
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
-    const { data, key = '' } = message as RequestFields
+    const { data, key = '', joinsParts = false } = message as RequestFields
     // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
-    const uid = `${from} ${key}`
+    const uid = `${from} ${key} ${String(joinsParts)}`
     const requestId = data?.requestId
     try {
       if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })

@@ -6,12 +6,11 @@ import { Packr } from 'msgpackr/index-no-eval'
 import { needsEscape, protectedCopy, unescaped } from './fragile-texts.ts'
 import { plainData, tooLarge, type Destination, type PlainData } from './plain-data.ts'
 
-const packr = new Packr({
-  useRecords: false,
-  mapsAsObjects: true,
-  copyBuffers: true,
-  useToJSON: false,
-})
+const settings = { useRecords: false, mapsAsObjects: true, copyBuffers: true, useToJSON: false }
+const packr = new Packr(settings)
+/** The usual one is faster, but counts the fields of an object in 16 bits. Every release reads both forms. */
+const widePackr = new Packr({ ...settings, variableMapSize: true })
+const maxUsualFieldCount = 0xffff
 /** msgpackr's RESET_BUFFER_MODE: the next value overwrites this one. Otherwise each leaves its size in garbage. */
 const reusingMode = 1_024
 /** Precedes a value whose texts are escaped. For msgpackr it gives that value an id, so any release reads past it. */
@@ -37,14 +36,15 @@ export function packData(plain: PlainData, to: Destination): Uint8Array {
   return pack(plain, to, reusingMode)
 }
 
-function pack({ data, fragileTexts }: PlainData, to: Destination, mode: number): Uint8Array {
+function pack(plain: PlainData, to: Destination, mode: number): Uint8Array {
+  const { data, fragileTexts, maxFieldCount } = plain
+  const encoder = maxFieldCount > maxUsualFieldCount ? widePackr : packr
   let bytes: Uint8Array
   try {
     const isEscaped = fragileTexts?.some(needsEscape) === true
-    bytes = packr.pack(fragileTexts ? protectedCopy(data, isEscaped) : data, mode)
+    bytes = encoder.pack(fragileTexts ? protectedCopy(data, isEscaped) : data, mode)
     if (isEscaped) bytes = Buffer.concat([escapedPrefix, bytes])
   } catch (cause) {
-    // An object has more than 65,535 fields.
     const message = `${to.what} cannot be encoded: ${messageOf(cause)}`
     throw new CoordinationError('BAD_ARGUMENT', message, { cause })
   }

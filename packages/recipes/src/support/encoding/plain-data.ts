@@ -2,13 +2,15 @@
  * Decides which values the recipes accept: the JSON types, dates, bytes, `undefined` and 64-bit integers. The formats are
  * in message-pack.ts and json-text.ts. Both would alter other values in silence, such as a function or a `Set`.
  *
- * A class instance becomes what its `toJSON` returns, or else its fields, without those that are functions.
+ * A class instance becomes what its `toJSON` returns, or else its fields, without those that are functions. It is refused if its
+ * getters show more than that.
  *
  * Invariant: the work is bounded by the size limit, whatever the value is.
  */
 import { CoordinationError } from '@conclave/core'
 import { isBytes, messageOf, show } from '@conclave/core/internal'
 import { classOf } from '@conclave/runtime'
+import { hiddenGetterOf } from './hidden-state.ts'
 
 /** Far less than the call stack allows, in any reader. */
 const maxDepth = 1_000
@@ -37,6 +39,8 @@ export interface PlainData {
   readonly data: unknown
   /** The strings and keys that msgpackr would change; `undefined` if there are none. */
   readonly fragileTexts: readonly string[] | undefined
+  /** The number of fields of its largest object. */
+  readonly maxFieldCount: number
 }
 
 /** Checks a value. Throws `BAD_ARGUMENT` with the path of a field, or `LIMIT_EXCEEDED` if it is certainly too large. */
@@ -73,6 +77,7 @@ const omitted = Symbol('omitted')
 class Walk implements PlainData {
   readonly data: unknown
   fragileTexts: string[] | undefined
+  maxFieldCount = 0
   readonly #onBeyondJson: OnBeyondJson | undefined
   readonly #path: (string | number)[] = []
   /** The objects along `#path`. */
@@ -146,12 +151,18 @@ class Walk implements PlainData {
     if (prototype === Object.prototype) return this.#fields(value, isInInstance)
     // An object literal of another realm, such as Jest's, is no class instance.
     const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null
-    return this.#fields({ ...value }, isInInstance || isInstance)
+    const fields = { ...value }
+    const hidden = isInstance ? hiddenGetterOf(value, fields) : undefined
+    if (hidden !== undefined)
+      throw new Refusal(`is an instance without toJSON whose getter ${hidden} reads private state`)
+    return this.#fields(fields, isInInstance || isInstance)
   }
 
   #fields(fields: object, isInInstance: boolean): object {
     let copy: Record<string, unknown> | undefined
-    for (const key of Object.keys(fields)) {
+    const keys = Object.keys(fields)
+    this.maxFieldCount = Math.max(this.maxFieldCount, keys.length)
+    for (const key of keys) {
       this.#path.push(key)
       const field = (fields as Record<string, unknown>)[key]
       const data = this.#value(field, isInInstance)
