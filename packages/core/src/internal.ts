@@ -127,6 +127,70 @@ export {
   type ChildrenReading,
   type ZnodeReading,
 } from './state/read.ts'
+export {
+  Add,
+  commandKinds,
+  Increment,
+  isCommand,
+  Put,
+  removeEntry,
+  type Command,
+  type IncrementError,
+} from './batch/commands.ts'
+export {
+  formatWriters,
+  maxWriters,
+  parseCount,
+  parseWriters,
+  writeCounterBatch,
+} from './batch/counter-batch.ts'
+export {
+  decodeEntry,
+  entryPath,
+  expiryOf,
+  isPlainKey,
+  storedKeyOf,
+  withExpiryOf,
+  type Entry,
+  type EntryZnode,
+} from './batch/entry.ts'
+export { earliestExpiryAfter, formatBounds, parseBounds } from './batch/expiry-bounds.ts'
+export { FieldWriter } from './batch/fields.ts'
+export { costAfter, readGrants, windowOf, withoutLatest, type Grants } from './batch/grants.ts'
+export {
+  addSize,
+  formatSize,
+  noSize,
+  parseSize,
+  receiptAfter,
+  resultsIn,
+  sumOf,
+  type Size,
+} from './batch/receipt.ts'
+export {
+  maxBatchCommands,
+  maxDurationMs,
+  maxKeyLength,
+  writeTableBatch,
+  type NamedCommand,
+} from './batch/table-batch.ts'
+export { peekUsage, Take, type TakeHistory, type TakeResult } from './batch/take.ts'
+export {
+  maxBatchBytes,
+  removeExpired,
+  sizeOf,
+  unexpired,
+  WriteSet,
+  type Addition,
+  type Capacity,
+  type KeyPlan,
+  type Mutation,
+  type PendingMutation,
+  type Reading,
+  type Shortfall,
+} from './batch/write-set.ts'
+export { batchRefusals } from './leader/prepare-batch.ts'
+export { batchStandIn, type BatchRequest } from './state/request.ts'
 export { minSharedReadingBytes } from './host/shared-readings.ts'
 export { forwardingBounds } from './host/forwarding-bounds.ts'
 export { ReplicaBuilder } from './state/replica-builder.ts'

@@ -93,6 +93,12 @@ const requests: {
     operations: fc.array(fc.oneof(...Object.values(operations)), { maxLength: 6 }),
   }),
   'set-acl': record({ type: fc.constant('set-acl' as const), path, acl, version }),
+  batch: record({
+    type: fc.constant('batch' as const),
+    path,
+    data: fc.uint8Array(),
+    acl: fc.option(acl),
+  }),
   'close-session': fc.constant({ type: 'close-session' as const }),
   reconfigure: record({
     type: fc.constant('reconfigure' as const),

@@ -210,6 +210,7 @@ export {
   type MultiPartOutcome,
   setAclRequest,
   setRequest,
+  batchRequest,
   syncForReadRequest,
   syncRequest,
 } from './client/requests.ts'

@@ -4,7 +4,7 @@ import { CoordinationError, type Session } from 'conclave'
 /** What happens to one write: it succeeds, its reply is lost, or the request itself is lost. */
 export type Fate = 'answered' | 'reply-lost' | 'request-lost'
 
-const writes = ['create', 'set', 'delete', 'commit']
+const writes = ['create', 'set', 'delete', 'commit', 'batch']
 
 /** Returns the session with other fates for its writes. `draw` is called once for each write. */
 export function losingReplies(session: Session, draw: () => Fate): Session {

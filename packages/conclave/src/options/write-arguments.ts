@@ -3,7 +3,7 @@
  * is sent.
  */
 import type { Limits, Operation, TreeRequest } from '@conclave/core/internal'
-import { CoordinationError } from '@conclave/core/internal'
+import { CoordinationError, copyOfWrittenData } from '@conclave/core/internal'
 import { checkCallOptions, flagOption } from '@conclave/runtime'
 import {
   checkAcl,
@@ -19,6 +19,12 @@ import {
 import type { Bytes } from '@conclave/core'
 
 type Request<Type> = Extract<TreeRequest, { readonly type: Type }>
+
+/** Only recipes send batches, and the leader checks all of one. */
+export function batchRequestOf(path: string, data: Uint8Array, acl: unknown): Request<'batch'> {
+  const entries = acl === undefined ? null : checkAcl(acl)
+  return { type: 'batch', path, data: copyOfWrittenData(data, 0, data.length), acl: entries }
+}
 
 export function createRequestOf(
   path: string,

@@ -20,6 +20,7 @@ import {
   type Member,
   type MemberAddress,
   type Page,
+  type PageCodec,
   type PageEnd,
   type Reopening,
   type WatchRecord,
@@ -54,6 +55,8 @@ export interface ReplicaFactory {
 export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   readonly clock: Clock
   readonly entropy: Entropy
+  /** For the test kit, which looks at the drafts. */
+  readonly codec?: PageCodec
   /** Opens the store. With discovery, a directory that has no id yet gets `newDirectoryId`. */
   openStore(
     replicas: ReplicaFactory,
@@ -130,7 +133,7 @@ export async function startPeer<S extends Store<Replica>>(
           : archiveOptions(options, options.archive, dependencies, await store.readWatch()),
     }
     const core = new PeerCore(
-      { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
+      { id, members, seed: entropy.seed(), codec: dependencies.codec ?? pageCodec, ...settings },
       recovered,
     )
     // The core has taken these pages, which can be the whole log. The store would keep them for as long as it is open.

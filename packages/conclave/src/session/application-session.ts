@@ -38,6 +38,7 @@ import { badOption, callKeys, checkCallOptions, withCaller } from '@conclave/run
 import { checkPath, checkPaths, checkRead, depthOf, scanKeys } from '../options/call-arguments.ts'
 import { checkWatch } from '../options/watch-options.ts'
 import {
+  batchRequestOf,
   createRequestOf,
   deleteRequestOf,
   setAclRequestOf,
@@ -70,6 +71,10 @@ export class ApplicationSession implements Session {
 
   get unordered(): UnorderedReads | undefined {
     return this.#backend.unordered
+  }
+
+  get runsBatches(): boolean {
+    return this.#backend.runsBatches
   }
 
   get timeoutMs(): number {
@@ -126,6 +131,10 @@ export class ApplicationSession implements Session {
     return traced(() =>
       this.#backend.perform(setAclRequestOf(path, acl, options, this.#limits), options),
     )
+  }
+
+  batch(path: string, data: Uint8Array, options?: CreateOptions): Promise<ReadResult> {
+    return attempt(() => this.#backend.perform(batchRequestOf(path, data, options?.acl), options))
   }
 
   txn(): Transaction {

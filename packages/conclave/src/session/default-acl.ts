@@ -29,6 +29,10 @@ export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Sessi
     })
   return overriding(session, {
     create: (path, data, options) => session.create(path, data, protect(options) as typeof options),
+    ...(session.batch && {
+      batch: (path, data, call) =>
+        (session as Required<Session>).batch(path, data, { ...call, acl: lines }),
+    }),
     txn: () => transaction(session.txn()),
   })
 }

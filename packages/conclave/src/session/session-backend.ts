@@ -55,6 +55,7 @@ export interface CallAnswers extends ReadAnswers {
   readonly 'set-acl': Stat
   readonly delete: undefined
   readonly transaction: Awaited<ReturnType<Transaction['commit']>>
+  readonly batch: ReadResult
   readonly 'close-session': undefined
   readonly countDescendants: number
   readonly setQuota: undefined
@@ -82,6 +83,7 @@ export interface SessionBackend {
   readonly life: SessionLife
   readonly storageTrouble?: StorageTrouble | undefined
   readonly unordered: UnorderedReads
+  readonly runsBatches: boolean
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with
    * `peek`, `undefined` does not mean that the znode is missing.

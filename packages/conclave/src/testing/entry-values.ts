@@ -1,5 +1,5 @@
 /** Converts calls, data and stats to entries of the history that the consistency checker reads. */
-import { anyVersion, type Operation } from '@conclave/core/internal'
+import { anyVersion, type Operation, type TreeTxn } from '@conclave/core/internal'
 import type { ReadOptions, Stat } from '@conclave/core'
 import {
   textOfData,
@@ -58,6 +58,13 @@ function entryStep(operation: Operation): WriteStep {
   const version = operation.version === anyVersion ? undefined : operation.version
   if (type === 'set') return { type, path, value: entryValue(operation.data), version }
   return { type, path, version }
+}
+
+/** Returns a step of the transaction that the leader has made of a batch: a create, a set or a delete. */
+export function appliedStep(step: TreeTxn): WriteStep {
+  const { type, path } = step
+  if (type === 'create' || type === 'set') return { type, path, value: entryValue(step.data) }
+  return { type: 'delete', path }
 }
 
 /** Returns data as text. Empty data becomes `null`, because readers cannot tell it from missing data. */

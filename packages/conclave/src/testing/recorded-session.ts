@@ -26,6 +26,7 @@ export class RecordedSession implements SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly unordered: UnorderedReads
+  readonly runsBatches = true
   /** The wrapped session and its peer, for `TestEnsemble`. */
   readonly local: LocalSession
   readonly host: TestPeer
@@ -82,6 +83,8 @@ export class RecordedSession implements SessionBackend {
         (answer) => resultOf?.(answer, at) ?? { result: null },
       ),
     )
+    if (call.type === 'batch')
+      this.#recorder.batch(this.local, call.path, answered as Promise<ReadResult>)
     const what = `${type}${'path' in call ? ` ${call.path}` : ''} of session ${this.id}`
     const settled = Promise.all(recorded).then(() => answered)
     return this.#time.whileAwaited(what, settled, options)

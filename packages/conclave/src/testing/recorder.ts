@@ -3,8 +3,11 @@
  * strictly increasing, so the order of a reply and a later call is never ambiguous.
  */
 import { CoordinationError } from '@conclave/core'
-import type { Change, Depth } from '@conclave/core'
+import type { Change, Depth, ReadResult } from '@conclave/core'
 import type { CallEntry, CallResult, HistoryEntry, HistoryOperation } from '@conclave/sim'
+import { DraftedBatches } from './drafted-batches.ts'
+import { appliedStep } from './entry-values.ts'
+import type { LocalSession } from '../session/local/local-session.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /** The result of a call, as the history shows it. */
@@ -19,9 +22,10 @@ const misuse = new Set<string>(['BAD_ARGUMENT', 'BAD_OPTION'])
 const instantUs = 0.001
 
 export class Recorder {
+  readonly drafts = new DraftedBatches()
   readonly #time: VirtualTime
-  /** By number, in the order of the calls. The answer of a call replaces its entry. */
-  readonly #entries = new Map<number, HistoryEntry>()
+  /** By number, in the order of the calls. The answer of a call replaces its entry. A batch has none until it is drafted. */
+  readonly #entries = new Map<number, HistoryEntry | undefined>()
   #lastNumber = 0
   #lastUs = 0
 
@@ -30,7 +34,7 @@ export class Recorder {
   }
 
   get entries(): readonly HistoryEntry[] {
-    return [...this.#entries.values()]
+    return [...this.#entries.values()].filter((entry) => entry !== undefined)
   }
 
   /** Records a call now, and its answer later. Settles like `answered`. */
@@ -64,6 +68,35 @@ export class Recorder {
       }
       throw error
     }
+  }
+
+  /** Records a batch as the transaction that the leader makes of it. While its outcome is unknown, each leader's draft may be that. */
+  batch(
+    { id: session, sessionId }: LocalSession,
+    path: string,
+    answered: Promise<ReadResult>,
+  ): void {
+    const [first, calledAt] = [this.#nextNumber(), this.#nowUs()]
+    const drafted = new Map<number, CallEntry>()
+    const stop = this.drafts.watch(sessionId, path, ({ zxid, steps }) => {
+      const id = drafted.size === 0 ? first : this.#nextNumber()
+      const operation = { type: 'transaction', operations: steps.map(appliedStep) } as const
+      const called = { session, id, operation, calledAt, returnedAt: null }
+      drafted.set(zxid, { type: 'call', ...called, outcome: 'unknown' })
+      this.#entries.set(id, drafted.get(zxid))
+    })
+    const settle = (zxid?: number): void => {
+      stop()
+      for (const { id } of drafted.values()) if (id !== first) this.#entries.delete(id)
+      const committed = drafted.get(zxid ?? 0)
+      const ending = { id: first, returnedAt: this.#nowUs(), outcome: 'ok', zxid } as const
+      this.#entries.set(first, committed && { ...committed, ...ending })
+    }
+    this.#entries.set(first, undefined)
+    answered.then(
+      ({ stat }) => settle(stat.mzxid),
+      (error: unknown) => (error as CoordinationError).outcome === 'unknown' || settle(),
+    )
   }
 
   /** Records a watch event. Skips the first `snapshot` changes, which only show the existing znodes. */

@@ -213,6 +213,7 @@ export class TestMember {
     const nonces = new Random(seed, 'connect', stream)
     return {
       clock,
+      codec: this.#dependencies.recorder.drafts.codec,
       entropy: {
         seed: () => hash(seed, 'core', stream, 0),
         password: () => drawBytes(passwords, passwordBytes),

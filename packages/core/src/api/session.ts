@@ -290,6 +290,14 @@ export interface Session extends AsyncDisposable {
   peek(path: string): ReadResult | undefined
   /** @internal */
   readonly unordered?: UnorderedReads | undefined
+  /** @internal False if the server is not known to be a peer, so that `batch` would be refused. */
+  readonly runsBatches?: boolean
+  /** @internal Sends a batch for the leader to run. Resolves with the znode that has its results. */
+  batch?(
+    path: string,
+    data: Uint8Array,
+    options?: Call & Pick<CreateOptions, 'acl'>,
+  ): Promise<ReadResult>
   /** @internal Set while commits wait for the shared storage. It stays available after the session has ended. */
   readonly storageTrouble?: StorageTrouble | undefined
   /**

@@ -27,13 +27,14 @@ export function unforwardable(request: WriteRequest): string | null {
     case 'set':
     case 'set-acl':
     case 'delete':
+    case 'batch':
       return faultOf([request])
     default:
       return unreachable(request)
   }
 }
 
-type Part = Operation | Extract<WriteRequest, { readonly type: 'set-acl' }>
+type Part = Operation | Extract<WriteRequest, { readonly type: 'set-acl' | 'batch' }>
 
 function faultOf(parts: readonly Part[]): string | null {
   const { maxTextLength, maxFields } = forwardingBounds

@@ -64,12 +64,12 @@ export class SessionNotifier implements ApplyObserver {
   /**
    * Runs the reads that the client pipelined ahead of this write. Returns true if the write's result is needed here.
    */
-  onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean {
+  onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean | 'batch' {
     const { sessions } = this.#hosting
     const hosted = sessions.get(session)
     if (hosted === undefined) return this.#wasHostedBeforeRestart(session)
     sessions.readBefore(hosted, requestId, zxid, this.#applied().tree)
-    return true
+    return hosted.forwarded.first?.request.type === 'batch' ? 'batch' : true
   }
 
   /** Returns true if this peer hosted the session before its restart, and does not host it again yet. */

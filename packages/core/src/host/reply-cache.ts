@@ -78,7 +78,7 @@ export class ReplyCache {
       kept.droppedCount += 1
     }
     const packed = pack(answer)
-    if (packed.type === 'packed') kept.dataBytes += packed.dataBytes
+    kept.dataBytes += dataBytesOf(packed)
     kept.answers.push({ requestId, answer: packed })
     this.#packedNumbers += numberCountOf(packed)
     this.#oldest.push(kept)
@@ -130,7 +130,7 @@ export class ReplyCache {
   #dropFirst(kept: SessionAnswers): void {
     const answer = kept.answers.shift()?.answer
     this.#packedNumbers -= numberCountOf(answer)
-    if (answer?.type === 'packed') kept.dataBytes -= answer.dataBytes
+    kept.dataBytes -= dataBytesOf(answer)
   }
 }
 
@@ -148,6 +148,12 @@ function unpack(answer: KeptAnswer | PackedAnswer): KeptAnswer {
   if (answer.type !== 'packed') return answer
   const result = { type: 'transaction', results: unpackResults(answer) } as const
   return { type: 'reply', call: 0, zxid: answer.zxid, result }
+}
+
+/** Returns a lower bound of the size of the request. The results of a batch are shorter than its commands, or small. */
+function dataBytesOf(answer: KeptAnswer | PackedAnswer | undefined): number {
+  if (answer?.type === 'packed') return answer.dataBytes
+  return answer?.type === 'reply' && answer.result.type === 'batch' ? answer.result.data.length : 0
 }
 
 function numberCountOf(answer: KeptAnswer | PackedAnswer | undefined): number {

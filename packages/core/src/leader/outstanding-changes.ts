@@ -31,6 +31,14 @@ export interface NewZnode {
   readonly owner: PendingSession | null
 }
 
+/** A znode as it will be, for a batch. */
+export interface PendingReading {
+  readonly data: Uint8Array
+  readonly stat: { readonly version: number; readonly mzxid: Zxid; readonly mtime: number }
+}
+
+const noData = new Uint8Array(0)
+
 /**
  * Above this number of cached znodes, those without outstanding changes are evicted. In a larger cache they would live
  * long enough to reach the old generation.
@@ -38,10 +46,14 @@ export interface NewZnode {
 const maxCached = 1_024
 
 export class OutstandingChanges {
+  /** The time of the txn being prepared. */
+  timeMs = 0
   readonly #tree: Tree
   readonly #sessions: PendingSessions
   /** Cached znodes: all that have outstanding changes, and some others. */
   #znodes = new Map<string, PendingZnode>()
+  /** The znodes that hold data which is not applied yet. */
+  #written: PendingZnode[] = []
   /** The result of the last `parentOf`. Cleared on eviction. */
   #lastParent: PendingZnode | undefined
   /**
@@ -167,6 +179,28 @@ export class OutstandingChanges {
     const dataLength = data?.byteLength ?? 0
     this.#treeBytes += dataLength - znode.dataLength
     znode.dataLength = dataLength
+    this.#hold(znode, data, zxid)
+  }
+
+  /** Returns the data of a znode as it will be. Like `Znode.borrowData`, it is valid until the next call. */
+  borrow({ path, version, written }: PendingZnode): PendingReading {
+    const applied = written ? undefined : this.#tree.get(path)
+    const stamp = written ?? applied
+    assert(stamp !== undefined, 'D5: a znode without an outstanding write is in the tree')
+    const data = (written ? written.data : applied?.borrowData()) ?? noData
+    return { data, stat: { version, mzxid: stamp.mzxid, mtime: stamp.mtime } }
+  }
+
+  /** Returns the paths of a znode's children in the applied tree. */
+  appliedChildrenOf(path: string): string[] {
+    const paths = Array.from(this.#tree.get(path)?.children ?? [], (child) => child.path)
+    this.#walkedCount += paths.length
+    return paths
+  }
+
+  #hold(znode: PendingZnode, data: Uint8Array | null, mzxid: Zxid): void {
+    if (znode.written === undefined) this.#written.push(znode)
+    znode.written = { data, mzxid, mtime: this.timeMs }
   }
 
   /** Sets a znode's ACL and returns the ACL's new version. */
@@ -194,6 +228,7 @@ export class OutstandingChanges {
     znode.acl = acl
     znode.aversion = 0
     znode.dataLength = data?.byteLength ?? 0
+    this.#hold(znode, data, zxid)
     this.#adjustTotals(znode, 1)
     if (owner !== null) {
       znode.ephemeralOwner = owner.id
@@ -332,6 +367,10 @@ export class OutstandingChanges {
   forget(upTo: Zxid): void {
     this.#appliedUpTo = upTo
     this.#notInTree = null
+    this.#written = this.#written.filter((znode) => {
+      if ((znode.written?.mzxid ?? upTo) <= upTo) znode.written = undefined
+      return znode.written !== undefined
+    })
     if (this.#znodes.size <= this.#evictionThreshold) return
     const outstanding = new Map<string, PendingZnode>()
     for (const [path, znode] of this.#znodes) {
@@ -378,6 +417,7 @@ export class OutstandingChanges {
     znode.aversion = before.aversion
     znode.dataLength = before.dataLength
     znode.changedAt = before.changedAt
+    znode.written = before.written
     if (znode.exists) this.#adjustTotals(znode, 1)
   }
 }

@@ -7,6 +7,13 @@ import { noSession, type SessionId } from '../ids.ts'
 import type { Znode } from '../tree/znode.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 
+/** A write of a znode's data that is not applied yet. */
+export interface PendingData {
+  readonly data: Uint8Array | null
+  readonly mzxid: Zxid
+  readonly mtime: number
+}
+
 export class PendingZnode {
   readonly path: string
   exists: boolean
@@ -19,6 +26,8 @@ export class PendingZnode {
   dataLength: number
   /** The last txn of this leadership that changed the znode. */
   changedAt: Zxid = zeroZxid
+  /** `undefined` if the applied tree has the data. */
+  written: PendingData | undefined = undefined
 
   constructor(path: string, znode: Znode | undefined) {
     this.path = path
@@ -45,6 +54,7 @@ export interface Before {
   readonly aversion: number
   readonly dataLength: number
   readonly changedAt: Zxid
+  readonly written: PendingData | undefined
 }
 
 export function beforeOf(znode: PendingZnode): Before {
@@ -59,5 +69,6 @@ export function beforeOf(znode: PendingZnode): Before {
     aversion: znode.aversion,
     dataLength: znode.dataLength,
     changedAt: znode.changedAt,
+    written: znode.written,
   }
 }

@@ -3,7 +3,7 @@
  * or a refusal. It is checked against the tree and the sessions with all outstanding changes. The
  * checks and their order are ZooKeeper's (docs/internals/zookeeper-parity.md).
  *
- * Creates are in prepare-create.ts, size limits in capacity.ts. request-processor.ts and paginate.ts decide
+ * Creates are in prepare-create.ts, batches in prepare-batch.ts, size limits in capacity.ts. request-processor.ts and paginate.ts decide
  * which requests become txns, and when.
  *
  * Invariants: D4 a transaction changes everything or nothing; D5 a refusal changes nothing; S3 the txn
@@ -30,9 +30,11 @@ import { Validator } from './validator.ts'
 import { footprintOf, type MemoryBudget } from '../budgets.ts'
 import { growthLimit } from './growth-limit.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
+import { batchRefusals, expandBatch } from './prepare-batch.ts'
 import { CreatePreparation } from './prepare-create.ts'
 import {
   anyVersion,
+  type BatchRequest,
   type CheckOperation,
   type DeleteOperation,
   type ForwardedRequest,
@@ -113,9 +115,21 @@ export class Preparation {
           : this.#validator.answer(session, this.#delete(request))
       case 'transaction':
         return this.#transaction(session, request.operations)
+      case 'batch':
+        return this.#batch(session, request)
       case 'close-session':
         return this.#close(session, 'closed', session)
     }
+  }
+
+  #batch(session: PendingSession, request: BatchRequest): Txn {
+    const validator = this.#validator
+    const { changes, memory } = validator
+    // Only the writer can choose what to evict, or which of its calls fail for lack of memory.
+    const isTight = footprintOf(changes.znodeCount, changes.treeBytes) >= memory.evictingBytes
+    const expanded = isTight ? batchRefusals.declined : expandBatch(validator, request)
+    if (typeof expanded !== 'string') return this.#transaction(session, expanded)
+    return validator.answer(session, validator.refusal(expanded, request.path))
   }
 
   /** Returns the txn that ends an expired session. */
@@ -141,6 +155,7 @@ export class Preparation {
 
   /** Returns the txn that writes the archive's marker. No limit and no ACL can refuse it. */
   mark(marker: ArchiveMarker, zxid: Zxid, timeMs: number): Txn {
+    this.#validator.begin(zxid, timeMs)
     const { changes } = this.#validator
     const [znode, data] = [changes.get(markerPath), encodeMarker(marker)]
     const created = { data, acl: markerAcl, owner: null }

@@ -42,6 +42,7 @@ export class Validator {
   begin(zxid: Zxid, timeMs: number, requestId: RequestId = 0, identities = noIdentities): void {
     this.zxid = zxid
     this.timeMs = timeMs
+    this.changes.timeMs = timeMs
     this.requestId = requestId
     this.identities = identities
   }

@@ -28,10 +28,10 @@ import type { TreeTxn } from '../tree/tree-txn.ts'
 /** Receives the effects of each txn while a page is applied. Called synchronously and in order. */
 export interface ApplyObserver {
   /**
-   * Called before a request of a session is applied. Returns true if the session needs the result. Other results
-   * are not built.
+   * Called before a request of a session is applied. Returns true if the session needs the result, or `batch` if its
+   * request was one. Other results are not built.
    */
-  onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean
+  onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean | 'batch'
   /** Called after each change of a znode. A deleted znode has its last stat. Do not keep or change it. */
   onChanged(type: 'created' | 'changed' | 'deleted', znode: Znode, zxid: Zxid): void
   /**
@@ -148,7 +148,7 @@ export class Replica {
 
   #applyTxn(txn: Txn, zxid: Zxid, observer: ApplyObserver): void {
     const { session } = txn
-    let wanted = false
+    let wanted: boolean | 'batch' = false
     if (session !== noSession && txn.requestId !== 0) {
       // The session of a refused request may have ended, and then it has no request ids to count.
       if (txn.type !== 'refuse' || this.sessions.has(session)) {
@@ -156,7 +156,24 @@ export class Replica {
       }
       wanted = observer.onApplying(session, txn.requestId, zxid)
     }
-    observer.onApplied(txn, zxid, this.#change(txn, zxid, wanted, observer))
+    const result =
+      wanted === 'batch' && txn.type === 'transaction'
+        ? this.#applyBatch(txn.txns, zxid, txn.timeMs, observer)
+        : this.#change(txn, zxid, wanted !== false, observer)
+    observer.onApplied(txn, zxid, result)
+  }
+
+  /** Applies the transaction that the leader has made of a batch. Its last step writes the results. */
+  #applyBatch(
+    steps: readonly TreeTxn[],
+    zxid: Zxid,
+    timeMs: number,
+    observer: ApplyObserver,
+  ): WriteResult {
+    let last: Znode | undefined
+    for (const step of steps) last = this.#changeTree(step, zxid, timeMs, observer)
+    assert(last !== undefined, 'T1: a batch records its number')
+    return { type: 'batch', data: last.data ?? new Uint8Array(0), stat: statOf(last) }
   }
 
   #change(txn: Txn, zxid: Zxid, wanted: boolean, observer: ApplyObserver): WriteResult | null {

@@ -55,6 +55,19 @@ export interface CheckOperation {
 /** One step of a transaction. All but `check` are also requests of their own. */
 export type Operation = CreateOperation | SetOperation | DeleteOperation | CheckOperation
 
+/** Changes of a map, a limiter or a counter, which the leader turns into a transaction (leader/prepare-batch.ts). */
+export interface BatchRequest {
+  readonly type: 'batch'
+  /** The writer's receipt, or the counter. */
+  readonly path: string
+  readonly data: Uint8Array
+  /** The permissions of the znodes that it creates. */
+  readonly acl: readonly AclEntry[] | null
+}
+
+/** Takes the place of a batch for a server that knows none. Every server refuses it with `BAD_ARGUMENT` (T3). */
+export const batchStandIn: SetOperation = { type: 'set', path: '', data: null, version: anyVersion }
+
 /** A write to the tree, or a request to close the session. */
 export type TreeRequest =
   /** `parents` also creates missing ancestors, as persistent znodes without data. */
@@ -65,6 +78,7 @@ export type TreeRequest =
   | (DeleteOperation & { readonly recursive: boolean })
   /** All operations or none. Later ones see the changes of earlier ones. */
   | { readonly type: 'transaction'; readonly operations: readonly Operation[] }
+  | BatchRequest
   | { readonly type: 'close-session' }
 
 /** Replaces the members of the ensemble, if the current configuration has `version`. */
@@ -88,6 +102,8 @@ export type OperationResult =
 export type WriteResult =
   | OperationResult
   | { readonly type: 'transaction'; readonly results: readonly OperationResult[] }
+  /** The znode that has the results of a batch, right after it. */
+  | { readonly type: 'batch'; readonly data: Uint8Array; readonly stat: Stat }
   | { readonly type: 'close-session' }
   | { readonly type: 'reconfigure'; readonly configuration: Configuration }
 

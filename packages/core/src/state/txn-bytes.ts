@@ -63,6 +63,7 @@ export function exceededEphemeralLimit(
 export function requestBytes(request: WriteRequest): number {
   switch (request.type) {
     case 'create':
+    case 'batch':
       return txnOverheadBytes + stepBytes(request.path, request.data, request.acl)
     case 'set':
       return txnOverheadBytes + stepBytes(request.path, request.data)

@@ -21,12 +21,12 @@ class Slabs {
 
   copy(bytes: Uint8Array, start: number, end: number): Uint8Array {
     const length = end - start
-    const copy = this.#allocate(length)
+    const copy = this.allocate(length)
     copy.set(length === bytes.length ? bytes : bytes.subarray(start, end))
     return copy
   }
 
-  #allocate(length: number): Uint8Array {
+  allocate(length: number): Uint8Array {
     // Larger values would leave too much of a slab unused.
     if (length <= maxInObjectBytes || length > this.#slabBytes / 4) return new Uint8Array(length)
     if (this.#usedBytes + length > this.#slabBytes) {
@@ -50,4 +50,9 @@ export function copyOfData(bytes: Uint8Array, start = 0, end = bytes.length): Ui
 /** The same for a write that a peer has received. Writes are applied in about that order, so they can share larger slabs. */
 export function copyOfWrittenData(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return slabsOfWrites.copy(bytes, start, end)
+}
+
+/** Returns zeroed memory for the data of a write. */
+export function allocateData(length: number): Uint8Array {
+  return slabsOfWrites.allocate(length)
 }

@@ -182,6 +182,10 @@ export class Zab implements Agreement {
     this.#settle()
   }
 
+  speaksLatest(peer: PeerId): boolean {
+    return this.#state.speaksLatest(peer)
+  }
+
   onLinkUp(peer: PeerId, directoryId?: DirectoryId, version?: number): void {
     const state = this.#state
     state.linkUp(peer, directoryId, version)

@@ -34,6 +34,8 @@ const kinds = {
   'close-session': 6,
   reconfigure: 7,
   'set-acl': 8,
+  /** From version 11 of the protocol. */
+  batch: 9,
 } as const
 type Kind = keyof typeof kinds
 const kindsByNumber = new Map<number, Kind>(
@@ -179,6 +181,13 @@ function writeRequest(request: WriteRequest): unknown[] {
         request.acl.map(writeEntry),
         request.version,
       ]
+    case 'batch':
+      return [
+        kinds.batch,
+        checkedPath(request.path),
+        request.data,
+        request.acl?.map(writeEntry) ?? null,
+      ]
     case 'transaction':
       return [kinds.transaction, writeOperations(request.operations)]
     case 'close-session':
@@ -282,6 +291,13 @@ function readRequestOf(kind: Kind, tuple: Tuple): WriteRequest {
       }
     case 'set-acl':
       return readSetAcl(tuple)
+    case 'batch':
+      return {
+        type: 'batch',
+        path: readPath(tuple),
+        data: tuple.bytes('data'),
+        acl: readAcl(tuple),
+      }
     case 'close-session':
       return { type: 'close-session' }
     case 'reconfigure':
@@ -315,6 +331,7 @@ function readOperationOf(kind: Kind, tuple: Tuple): Operation {
     case 'check':
       return { type: 'check', path: readPath(tuple), version: readVersion(tuple) }
     case 'set-acl':
+    case 'batch':
     case 'transaction':
     case 'close-session':
     case 'reconfigure':
@@ -331,8 +348,12 @@ function readCreate(tuple: Tuple): CreateOperation {
     data: tuple.bytesOrNull('data'),
     mode: readMode(tuple),
     sequential: tuple.boolean('sequential'),
-    acl: tuple.listOrNull('acl', maxItemCount)?.map(readEntry) ?? null,
+    acl: readAcl(tuple),
   }
+}
+
+function readAcl(tuple: Tuple): AclEntry[] | null {
+  return tuple.listOrNull('acl', maxItemCount)?.map(readEntry) ?? null
 }
 
 function writeMode(mode: CreateMode): [word: number, ttlMs: number] {

@@ -1,10 +1,20 @@
 /**
  * The backend of an exact rate limiter. Each key is an entry in a replicated table, and each call is an atomic update
- * of that entry. taker.ts decides whether a take is allowed, and grants.ts defines the entry's format. An update with
+ * of that entry. The core's take.ts decides whether a take is allowed, and its grants.ts defines the entry's format. An update with
  * `isStrict` is linearizable even if it writes nothing.
  */
+import {
+  costAfter,
+  peekUsage,
+  type Addition,
+  readGrants,
+  unexpired,
+  windowOf,
+  withoutLatest,
+  type Capacity,
+  type Mutation,
+} from '@conclave/core/internal'
 import { nameOf } from '../table/layout.ts'
-import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import type { Table, Tables } from '../table/table.ts'
 import {
   extensionOf,
@@ -16,8 +26,7 @@ import {
   type WindowCount,
 } from './counting/counts.ts'
 import { digestOf } from './counting/digests.ts'
-import { costAfter, readGrants, windowOf, withoutLatest } from './grants.ts'
-import { Taker, usageOf } from './taker.ts'
+import { Taker } from './taker.ts'
 
 /** What all `Limiter` objects of one name and app share. */
 interface Shared {
@@ -32,7 +41,8 @@ export class ExactCounts implements Counts {
   readonly #tables: Tables
   readonly #name: string
   readonly #path: string
-  readonly #capacity: Capacity
+  /** Describes a new entry. It omits the key: a limiter's keys are never listed, so the znode's name is enough. */
+  readonly #adds: Addition
   readonly #hashesKeys: boolean
 
   /** `name` is for errors, such as `limiter logins`. */
@@ -41,7 +51,7 @@ export class ExactCounts implements Counts {
     this.#tables = tables
     this.#name = name
     this.#path = path
-    this.#capacity = capacity
+    this.#adds = { storedKey: '', capacity, bytes: 0, isSmall: true }
   }
 
   get waitQueues(): Counts['waitQueues'] {
@@ -53,13 +63,8 @@ export class ExactCounts implements Counts {
   }
 
   take(request: LimiterRequest): Promise<Admission> {
-    const { key, cost, rate } = request
-    const { taker } = this.#shared
-    return this.#change('take', request, {
-      apply: (entry, time) => taker.take(key, cost, rate, entry, time),
-      adds: this.#adds(key),
-      isStrict: false,
-    })
+    const { latestMs } = this.#tables.use(this.#name, this.#path).reader.clock
+    return this.#change('take', request, this.#shared.taker.take(this.#adds, request, latestMs))
   }
 
   /**
@@ -67,7 +72,7 @@ export class ExactCounts implements Counts {
    * `ttlMs`, which counts from the commit. Other hits keep the entry's expiry.
    */
   count(request: LimiterRequest, hit: Hit): Promise<WindowCount> {
-    const { key, rate } = request
+    const { rate } = request
     const apply: Mutation<WindowCount>['apply'] = (entry, time) => {
       const nowMs = Math.max(time.earliestMs, time.provenMs)
       const open = unexpired(entry, time)
@@ -79,18 +84,18 @@ export class ExactCounts implements Counts {
       const resetMs = ttlMs ?? Math.max(1, Math.floor(expiresMs - nowMs))
       return { entry: hit.step === 0 ? entry : next, result: { hits, resetMs } }
     }
-    return this.#change('take', request, { apply, adds: this.#adds(key), isStrict: true })
+    return this.#change('take', request, { apply, adds: this.#adds, isStrict: true })
   }
 
   peek(request: LimiterRequest): Promise<Usage> {
     return this.#change('peek', request, {
-      apply: (entry, time) => ({ entry, result: usageOf(entry, request.cost, request.rate, time) }),
+      apply: (entry, time) => ({ entry, result: peekUsage(entry, request, time) }),
       isStrict: true,
     })
   }
 
   giveBack(request: LimiterRequest): Promise<void> {
-    const { key, cost, rate } = request
+    const { cost, rate } = request
     const isReset = cost === Infinity
     return this.#change(isReset ? 'reset' : 'giveBack', request, {
       apply: (entry, time) => {
@@ -98,7 +103,7 @@ export class ExactCounts implements Counts {
         const next = isReset ? undefined : entry && withoutLatest(entry, cost, window)
         return { entry: next, result: undefined }
       },
-      adds: this.#adds(key),
+      adds: this.#adds,
       isStrict: true,
     })
   }
@@ -116,11 +121,6 @@ export class ExactCounts implements Counts {
     }
     shared.set(table, own)
     return own
-  }
-
-  /** Describes a new entry. It omits the key: a limiter's keys are never listed, so the znode's name is enough. */
-  #adds(key: string): Mutation<unknown>['adds'] {
-    return { key: '', capacity: this.#capacity, bytes: key.length, isSmall: true }
   }
 
   #change<T>(method: string, { key, call }: LimiterRequest, change: Mutation<T>): Promise<T> {

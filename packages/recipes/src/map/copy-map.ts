@@ -4,10 +4,10 @@
  */
 import { Buffer } from 'node:buffer'
 import type { Call, ReadResult, Session } from '@conclave/core'
+import { decodeEntry, unexpired, type Entry, type Mutation } from '@conclave/core/internal'
 import { chunkBytes, maxChunkSize } from '../table/cursor.ts'
-import { decodeEntry, keyOf, Layout, type Entry } from '../table/layout.ts'
+import { keyOf, keyToStore, Layout } from '../table/layout.ts'
 import { capacityOf, highestLimits, type Table } from '../table/table.ts'
-import { unexpired, type Mutation } from '../table/write-set.ts'
 import { guestTables } from './open-map.ts'
 
 /** A tree that does not change. */
@@ -97,6 +97,6 @@ async function copyEntry(
     const result = outcomeFor(unexpired(entry, time))
     return { entry: result === 'added' || result === 'replaced' ? earlier : entry, result }
   }
-  const adds = { key, capacity, bytes: earlier.payload.length + key.length }
+  const adds = { storedKey: keyToStore(key), capacity, bytes: earlier.payload.length }
   return table.write(what, key, { apply, adds, isStrict: true }, call)
 }

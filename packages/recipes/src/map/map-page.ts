@@ -1,8 +1,9 @@
 /** Lets the dashboard page through the entries of a map, in any session and without a write. */
 import type { Call, Session } from '@conclave/core'
+import { decodeEntry } from '@conclave/core/internal'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { ignoring } from '../support/error-codes.ts'
-import { decodeEntry, keyOf, Layout } from '../table/layout.ts'
+import { keyOf, Layout } from '../table/layout.ts'
 
 /** A place in a map: a hash bucket, and the number of its entries before that place. */
 export type MapPosition = readonly [bucket: number, offset: number]

@@ -5,11 +5,12 @@
  * Invariant: the replica has applied every write that was acknowledged before `confirmedMs`.
  */
 import type { ReadResult, Session, Zxid } from '@conclave/core'
+import { decodeEntry, type EntryZnode } from '@conclave/core/internal'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { startTimer } from '../support/clock.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { localWaitMs } from '../table/contact.ts'
-import { decodeEntry, Layout, type EntryZnode } from '../table/layout.ts'
+import { Layout } from '../table/layout.ts'
 import { LeaderClock } from '../table/leader-clock.ts'
 import type { TableSessions } from '../table/table-context.ts'
 

@@ -5,7 +5,23 @@
 import { AsyncResource } from 'node:async_hooks'
 import { isDeepStrictEqual } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
-import { show, showType } from '@conclave/core/internal'
+import {
+  Add,
+  expiryOf,
+  Increment,
+  maxDurationMs,
+  Put,
+  removeEntry,
+  withExpiryOf,
+  type Addition,
+  type IncrementError,
+  show,
+  showType,
+  unexpired,
+  type Capacity,
+  type Entry,
+  type Mutation,
+} from '@conclave/core/internal'
 import {
   badOption,
   badSecretOption,
@@ -23,14 +39,11 @@ import {
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { maxChunkSize } from '../table/cursor.ts'
-import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
-import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
+import { checkKey, keyOf, keyToStore, plainKeyOf } from '../table/layout.ts'
 import { MapView } from './map-view.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
-const maxTtlMs = 2 ** 40 - 1
-const plainWrite = { isStrict: true, isAside: false }
 const writeKeys = ['ttlMs', ...callKeys]
 
 /** Options of a map. Use the same options in all processes. */
@@ -75,11 +88,6 @@ export interface Expiring<T> {
 export interface Revision<T, Result> {
   readonly next?: { readonly value: T; readonly ttlMs: number }
   readonly result: Result
-}
-
-const remove: Mutation<boolean> = {
-  isStrict: true,
-  apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) !== undefined }),
 }
 
 const take: Mutation<Entry | undefined> = {
@@ -133,8 +141,12 @@ export class SharedMap<T = unknown> {
   async set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
     this.#table.checkMemory(`set of ${this.#name}`)
     const entry = this.#entryOf(value, writeTtlOf(options))
-    const apply = () => ({ entry, result: undefined })
-    await this.#write('set', key, apply, entry.payload.length, options)
+    await this.#table.write(
+      `set of ${this.#name}`,
+      key,
+      new Put(this.#adds(key, entry), entry),
+      options,
+    )
   }
 
   /**
@@ -143,9 +155,12 @@ export class SharedMap<T = unknown> {
   async add(key: string, value: T, options?: MapWriteOptions): Promise<boolean> {
     this.#table.checkMemory(`add of ${this.#name}`)
     const own = this.#entryOf(value, writeTtlOf(options))
-    const apply: Mutation<boolean>['apply'] = (entry, time) =>
-      unexpired(entry, time) === undefined ? { entry: own, result: true } : { entry, result: false }
-    return this.#write('add', key, apply, own.payload.length, options)
+    return this.#table.write(
+      `add of ${this.#name}`,
+      key,
+      new Add(this.#adds(key, own), own),
+      options,
+    )
   }
 
   /**
@@ -174,7 +189,8 @@ export class SharedMap<T = unknown> {
       const next = this.#entryOf(result, ttlMs)
       return { entry: ttlMs === undefined ? withExpiryOf(old, next) : next, result }
     }
-    return this.#write('update', key, apply, 0, options)
+    const update = { apply, adds: this.#adds(key), isStrict: true }
+    return this.#table.write(`update of ${this.#name}`, key, update, options)
   }
 
   /**
@@ -188,29 +204,22 @@ export class SharedMap<T = unknown> {
       const message = `${what} got ${show(by)} as its second argument: expected a finite number`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    const ttlMs = writeTtlOf(options)
-    const apply: Mutation<number>['apply'] = (entry, time) => {
-      const old = unexpired(entry, time)
-      const value = old === undefined ? 0 : this.#valueOf(old)
-      if (typeof value !== 'number') {
-        const message = `${what} has found ${showType(value)}: store a number under this key, or delete it`
-        throw new CoordinationError('BAD_ARGUMENT', message)
-      }
-      const result = value + by
-      if (Math.abs(result) > Number.MAX_SAFE_INTEGER) {
-        const message = `${what} would give ${String(result)}, and sums are exact only between ±(2^53 - 1): for larger numbers, update a bigint`
-        throw new CoordinationError('LIMIT_EXCEEDED', message)
-      }
-      return { entry: withExpiryOf(old, this.#entryOf(result, ttlMs)), result }
-    }
-    return this.#write('increment', key, apply, 0, options)
+    const ttlMs = writeTtlOf(options) ?? this.#ttlMs
+    const finiteMs = ttlMs === Infinity ? undefined : ttlMs
+    const errorOf: IncrementError = (cause) => incrementError(what, cause)
+    return this.#table.write(
+      what,
+      key,
+      new Increment(this.#adds(key), by, finiteMs, errorOf),
+      options,
+    )
   }
 
   /** Removes a key. Returns false if it was absent or had expired. */
   async delete(key: string, call?: Call): Promise<boolean> {
     checkKey(key, this.#name)
     checkCallOptions(call)
-    return this.#table.write(`delete of ${this.#name}`, key, remove, call)
+    return this.#table.write(`delete of ${this.#name}`, key, removeEntry, call)
   }
 
   /** Removes a key, and returns its value. Of several callers, exactly one gets it, and the others `undefined`. */
@@ -255,7 +264,7 @@ export class SharedMap<T = unknown> {
     const paths: string[] = []
     const removeListed = (): Promise<unknown> =>
       Promise.all(
-        paths.splice(0).map(async (path) => this.#table.change(what, path, remove, limits)),
+        paths.splice(0).map(async (path) => this.#table.change(what, path, removeEntry, limits)),
       )
     await this.#table.catchUp(what, limits)
     for await (const chunk of this.#table.chunks(what, limits, () => false, prefix)) {
@@ -324,13 +333,13 @@ export class SharedMap<T = unknown> {
       }
       const { next, result } = decide(old, nowMs)
       if (next === undefined) return { entry, result }
-      const ttlMs = Math.min(wholeMs(next.ttlMs), maxTtlMs)
+      const ttlMs = Math.min(wholeMs(next.ttlMs), maxDurationMs)
       return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
     }
-    return this.#write('update', key, apply, 0, options, {
-      isStrict: options.read === 'linearizable',
-      isAside,
-    })
+    const update = { apply, adds: this.#adds(key), isStrict: options.read === 'linearizable' }
+    const [table, what] = [this.#table, `update of ${this.#name}`]
+    if (isAside) return table.change(what, table.reader.layout.pathOf(key), update, options)
+    return table.write(what, key, update, options)
   }
 
   /** @internal Makes this object's writes to a full map evict such values first, even without `evict`. */
@@ -360,22 +369,11 @@ export class SharedMap<T = unknown> {
     return this.#table.reads.find(`a read of ${this.#name}`, key, options)
   }
 
-  /** Applies a mutation to one key. With `isStrict`, the result is linearizable even if nothing is written. */
-  #write<Result>(
-    verb: string,
-    key: string,
-    apply: Mutation<Result>['apply'],
-    bytes: number,
-    call: Call | undefined,
-    { isStrict, isAside } = plainWrite,
-  ): Promise<Result> {
+  /** Checks the key, and describes its new entry, if that is known. */
+  #adds(key: string, entry?: Entry): Addition {
     checkKey(key, this.#name)
-    const table = this.#table
-    const adds = { key, capacity: this.#capacity, bytes: bytes + key.length }
-    const change = { apply, adds, isStrict }
-    const what = `${verb} of ${this.#name}`
-    if (isAside) return table.change(what, table.reader.layout.pathOf(key), change, call)
-    return table.write(what, key, change, call)
+    const bytes = entry?.payload.length ?? 0
+    return { storedKey: keyToStore(key), capacity: this.#capacity, bytes }
   }
 
   #valueOf(entry: Entry | undefined): T | undefined {
@@ -405,13 +403,18 @@ export class SharedMap<T = unknown> {
   }
 }
 
-function withExpiryOf(old: Entry | undefined, next: Entry): Entry {
-  return old === undefined ? next : { ...next, expiresMs: old.expiresMs, ttlMs: old.ttlMs }
+function incrementError(what: string, cause: Entry | number): CoordinationError {
+  if (typeof cause === 'number') {
+    const message = `${what} would give ${String(cause)}, and sums are exact only between ±(2^53 - 1): for larger numbers, update a bigint`
+    return new CoordinationError('LIMIT_EXCEEDED', message)
+  }
+  const message = `${what} has found ${showType(unpackValue(cause.payload))}: store a number under this key, or delete it`
+  return new CoordinationError('BAD_ARGUMENT', message)
 }
 
 function ttlOf({ ttlMs }: MapOptions): number | undefined {
   if (ttlMs === undefined || ttlMs === Infinity) return ttlMs
-  return durationOption(ttlMs, 'ttlMs', 1, maxTtlMs)
+  return durationOption(ttlMs, 'ttlMs', 1, maxDurationMs)
 }
 
 function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {

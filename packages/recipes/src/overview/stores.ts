@@ -3,10 +3,9 @@
  * size in a few. This file reads only those, and lets the overview's scan skip the rest.
  */
 import type { Call, ScannedZnode, ZnodeSource } from '@conclave/core'
-import { childPath, isAncestor } from '@conclave/core/internal'
+import { childPath, isAncestor, parseSize, sumOf } from '@conclave/core/internal'
 import { codeOf } from '../support/error-codes.ts'
 import { Layout } from '../table/layout.ts'
-import { parseSize, sumOf } from '../table/size.ts'
 import { topicAt } from '../topic/inspection.ts'
 import { byPath, isFolder, lastOf, parentOf, placeOf, type Place } from './places.ts'
 

@@ -2,10 +2,20 @@
  * Applies a batch of key mutations to a table (the storage of a map or limiter) in one transaction, each exactly once.
  * Uses optimistic concurrency: reads the keys, plans the writes, and commits with version checks, so writers of
  * different keys do not block each other. A batch that loses a race takes a ticket (turns.ts), and later batches of all
- * processes wait for it.
+ * processes wait for it. delegated-batches.ts has the batches that need no read.
  */
 import type { CoordinationError, Session } from '@conclave/core'
-import { maxSmallValueBytes } from '@conclave/core/internal'
+import {
+  maxSmallValueBytes,
+  noSize,
+  removeExpired,
+  addSize,
+  WriteSet,
+  type Capacity,
+  type Entry,
+  type Shortfall,
+  type Size,
+} from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isMemoryFull, isOutcomeUnknown } from '../support/error-codes.ts'
@@ -14,26 +24,16 @@ import type { Lane } from '../support/writes/write-queue.ts'
 import { Turn } from '../support/writes/turns.ts'
 import { keyOverheadBytes, memoryOf } from './evictable-sizes.ts'
 import { fullSampleSize, maxVictims } from './evictor.ts'
-import type { Entry } from './layout.ts'
-import {
-  answer,
-  WriteSet,
-  removeExpired,
-  type PendingMutation,
-  type KeyPlan,
-  type Shortfall,
-  type Capacity,
-} from './write-set.ts'
-import { addReceipt, wasApplied, type EvictionOffer } from './receipt.ts'
-import { noSize, sumOf, type Size } from './size.ts'
+import { addReceipt, receiptIfApplied, type EvictionOffer } from './receipt.ts'
 import type { BatchReading, TableReader } from './table-reader.ts'
+import { answer, type CalledMutation, type PlannedBatch, type PlannedKey } from './planned-batch.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
 /** Caps the measured duration of an attempt, from which a ticket's timeout is derived. An election would inflate it. */
 const maxAttemptMs = 300
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
-export type MutationsByPath = Map<string, Set<PendingMutation>>
+export type MutationsByPath = Map<string, Set<CalledMutation>>
 
 type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered' | 'onMemoryFull'>
 
@@ -42,6 +42,8 @@ export class Batch {
   pending: MutationsByPath
   /** True if the batch has waited for a quorum, and so has yielded to the event loop. */
   hasWaited = false
+  /** True once the batch has been committed. */
+  hasWritten = false
   readonly #reader: TableReader
   readonly #lane: SendingLane
   /** The entries that the current plan evicts. Pending mutations of these keys wait for the next batch. */
@@ -103,7 +105,7 @@ export class Batch {
    * - If it is uncertain whether a time has passed, fetches the leader's time (once).
    * - If a result must be linearizable but needs no write, syncs (once).
    */
-  async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
+  async #plan(session: Session): Promise<{ writeSet: PlannedBatch; reading: BatchReading }> {
     const { name, clock } = this.#reader
     this.#victims = new Map()
     let needsRoom = this.#memory !== 'free'
@@ -130,10 +132,10 @@ export class Batch {
         writeSet = new WriteSet(name, pending, { ...reading, lacksExpendable: true }, time)
       // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
       if (writeSet.shortfall?.spared.length === 1) {
-        writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
+        writeSet = new WriteSet(name, pending, { ...reading, size: () => noSize }, time)
       }
       if (writeSet.full !== undefined && (await this.#maybeRemoveExpired(session))) continue
-      this.#reader.fullness.onPlan(writeSet, reading.size)
+      this.#reader.fullness.onPlan(writeSet, reading.size())
       if (uncertainTimes.length > 0 && !hasProbedClock) {
         await clock.probe(session)
         hasProbedClock = true
@@ -172,7 +174,7 @@ export class Batch {
   }
 
   /** Selects entries to evict that take twice the memory that the batch adds. Returns false if there are none. */
-  async #maybeMakeRoom(session: Session, { growth }: WriteSet): Promise<boolean> {
+  async #maybeMakeRoom(session: Session, { growth }: PlannedBatch): Promise<boolean> {
     const bytes = 2 * memoryOf(growth)
     const spared = [...this.pending.keys(), ...this.#victims.keys()]
     return this.#maybeEvict(session, { keyCount: 1, bytes, keyBytes: keyOverheadBytes, spared })
@@ -199,7 +201,7 @@ export class Batch {
   }
 
   /** Fails the calls for which the replicas have no memory. */
-  #onMemoryFull(error: unknown, keys: readonly KeyPlan[]): void {
+  #onMemoryFull(error: unknown, keys: readonly PlannedKey[]): void {
     // Deletes and overwrites do not fail for the keys that they share a batch with.
     const growing = keys.filter(
       ({ before, data }) => (data?.length ?? 0) > (before?.data.length ?? 0),
@@ -234,7 +236,7 @@ export class Batch {
    */
   async #commit(
     session: Session,
-    writeSet: WriteSet,
+    writeSet: PlannedBatch,
     { receipt, size }: BatchReading,
     turn: Turn,
     signal: AbortSignal,
@@ -245,19 +247,21 @@ export class Batch {
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()
-    const offer = this.#offerOf(sumOf([size, writeSet.growth]))
+    const offer = this.#offerOf(addSize(size(), writeSet.growth))
     addReceipt(txn, receipt, writeSet, clock.provenMs, offer)
     writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
     this.#lane.onSending(calls, async (later) => {
-      if (await wasApplied(this.#reader.dependenciesOf(later), receipt)) this.#settleKeys(keys)
+      if (await receiptIfApplied(this.#reader.dependenciesOf(later), receipt))
+        this.#settleKeys(keys)
     })
     const sentMs = clock.localMs
     try {
       const [receiptResult] = (await txn.commit({ signal })).results
       if (receiptResult?.type === 'set') clock.onWritten(session, receiptResult.stat.mtime, sentMs)
       turn.onWrite('none')
+      this.hasWritten = true
       this.#onQuorumReply()
       this.#settleKeys(keys)
       return true
@@ -280,7 +284,7 @@ export class Batch {
     }
   }
 
-  #settleKeys(keys: readonly KeyPlan[]): void {
+  #settleKeys(keys: readonly PlannedKey[]): void {
     for (const key of keys) {
       if (!this.#victims.has(key.path)) this.pending.delete(key.path)
       this.#reader.evictor.forget(key.path)

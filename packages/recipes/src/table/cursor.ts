@@ -3,9 +3,9 @@
  * session. The result is not a consistent snapshot.
  */
 import type { ReadResult, Session } from '@conclave/core'
+import { decodeEntry, type Entry, type Size } from '@conclave/core/internal'
 import { ignoring } from '../support/error-codes.ts'
-import { decodeEntry, isDigest, keyOf, plainKeyOf, type Entry, type Layout } from './layout.ts'
-import type { Size } from './size.ts'
+import { isDigest, keyOf, plainKeyOf, type Layout } from './layout.ts'
 
 export const maxChunkSize = 256
 export const minChunkSize = 8

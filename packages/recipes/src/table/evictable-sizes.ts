@@ -2,7 +2,7 @@
  * Knows the sizes of the maps with `evict` that an app has written. A batch tells the leader how
  * much could be evicted, and the leader asks for evictions only if that is a real part of all data (ADR 0060).
  */
-import type { Size } from './size.ts'
+import type { Size } from '@conclave/core/internal'
 
 /** About what a peer counts for an entry, besides its name and data. */
 export const keyOverheadBytes = 330

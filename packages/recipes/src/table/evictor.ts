@@ -4,10 +4,10 @@
  * the size limit holds at every commit.
  */
 import type { Session } from '@conclave/core'
+import { sizeOf, type Entry, type Mutation, type Shortfall } from '@conclave/core/internal'
 import type { Entropy } from '../support/entropy.ts'
 import { Cursor, type Found } from './cursor.ts'
-import type { Entry, Layout } from './layout.ts'
-import { sizeOf, type Mutation, type Shortfall } from './write-set.ts'
+import type { Layout } from './layout.ts'
 
 /** A table with up to this many keys is evicted in exact order. */
 export const fullSampleSize = 256

@@ -4,7 +4,7 @@
  * when the index is exhausted.
  */
 import type { ReadResult } from '@conclave/core'
-import { earliestExpiryAfter } from './expiry-bounds.ts'
+import { earliestExpiryAfter } from '@conclave/core/internal'
 import type { Ledger } from './size.ts'
 
 /** The index keeps 1/16 to 1/8 of the entries, so a scan costs at most 16 reads per entry that expires. */

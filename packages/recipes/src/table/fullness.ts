@@ -3,8 +3,8 @@
  * process, until it shrinks or accepts a new key.
  */
 import type { CoordinationError } from '@conclave/core'
-import type { WriteSet } from './write-set.ts'
-import { sumOf, type Size } from './size.ts'
+import { sumOf, type Size } from '@conclave/core/internal'
+import type { PlannedBatch } from './planned-batch.ts'
 
 export class Fullness {
   #refused: { readonly error: CoordinationError; readonly size: Size } | undefined
@@ -15,7 +15,7 @@ export class Fullness {
   }
 
   /** Updates the state from a planned batch. `before` is the table's size before that batch. */
-  onPlan({ full, growth }: WriteSet, before: Size): void {
+  onPlan({ full, growth }: PlannedBatch, before: Size): void {
     if (full === undefined && this.#refused === undefined) return
     const size = sumOf([before, growth])
     // An empty table that rejects an oversized value is not full.

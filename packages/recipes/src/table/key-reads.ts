@@ -3,16 +3,20 @@
  * waits for no write of another key. With `read: 'local'` it tries that for a second, and then takes what the replica has.
  */
 import type { Call, Consistency, ReadOptions, ReadResult, Session } from '@conclave/core'
-import { TransientMap } from '@conclave/core/internal'
+import {
+  decodeEntry,
+  expiryOf,
+  TransientMap,
+  type Entry,
+  type Mutation,
+} from '@conclave/core/internal'
 import { after } from '../support/abort-signals.ts'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
 import { Gate, type Leave } from '../support/gate.ts'
 import { localWaitMs } from './contact.ts'
-import { decodeEntry, expiryOf, type Entry } from './layout.ts'
 import { readInSession } from './session-read.ts'
 import type { TableReader } from './table-reader.ts'
 import type { UnsettledWrites } from './unsettled-writes.ts'
-import type { Mutation } from './write-set.ts'
 import { submit } from './writer.ts'
 
 /**

@@ -1,6 +1,6 @@
 /**
  * The znodes of a table, which holds the keys of one map or limiter.
- * docs/decisions/0039-maps-and-limiters-are-tables.md has the reasons.
+ * docs/decisions/0039-maps-and-limiters-are-tables.md has the reasons, and the core's batch/ the formats of the data.
  *
  *     keys/0 … keys/255   hash buckets; each deletion bumps its bucket's version, so that other writers detect it
  *     keys/7/NAME         an entry
@@ -11,32 +11,7 @@
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { CoordinationError, type ReadResult } from '@conclave/core'
-import { showType } from '@conclave/core/internal'
-
-const bucketCount = 256
-/** With names of at most 96 bytes, a bucket's list of children fits into ZooKeeper's frame of 1 MiB. */
-export const maxBucketKeys = 8_192
-const maxKeyLength = 4_096
-/**
- * Keys that match are used as znode names directly. Other keys are hashed for the name, and stored inside the entry.
- */
-const plainKey = /^[\w:@+=,-][\w:@+=,.-]{0,95}$/
-
-/** What is stored for a key. */
-export interface Entry {
-  readonly payload: Uint8Array
-  /** When it expires, by the leader's clock; `Infinity` if never, or if it has `ttlMs`. */
-  readonly expiresMs: number
-  /** The TTL of an entry that is not written yet. It counts from the write. */
-  readonly ttlMs?: number | undefined
-  /** When it was written, by the leader's clock; `undefined` if it is not written yet. */
-  readonly writtenMs?: number | undefined
-}
-
-/** Returns when an entry expires. An entry that is not written yet counts as written at `nowMs`. */
-export function expiryOf({ ttlMs, expiresMs }: Entry, nowMs: number): number {
-  return ttlMs === undefined ? expiresMs : nowMs + ttlMs
-}
+import { entryPath, isPlainKey, maxKeyLength, showType, storedKeyOf } from '@conclave/core/internal'
 
 /** The paths of a table. */
 export class Layout {
@@ -60,7 +35,7 @@ export class Layout {
   }
 
   pathOfName(name: string): string {
-    return `${this.keys}/${bucketOf(name)}/${name}`
+    return entryPath(this.keys, name)
   }
 
   /** Returns the error without the name of any entry, because a key can be a credential. */
@@ -85,8 +60,13 @@ export class Layout {
 
 /** Returns the znode name for a key: at most 96 ASCII characters. */
 export function nameOf(key: string): string {
-  if (plainKey.test(key)) return key
+  if (isPlainKey(key)) return key
   return `#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
+}
+
+/** Returns what the entry of a key must store of it. */
+export function keyToStore(key: string): string {
+  return isPlainKey(key) ? '' : key
 }
 
 /** Throws unless the key is a string that is short enough. Keys can be secrets, so no error shows one. */
@@ -98,54 +78,6 @@ export function checkKey(key: unknown, what: string): void {
   if (key.length <= maxKeyLength) return
   const message = `the key for ${what} has ${key.length} characters, and the limit is ${maxKeyLength}: use its hash`
   throw new CoordinationError('LIMIT_EXCEEDED', message)
-}
-
-/** The FNV-1a hash, folded. */
-function bucketOf(name: string): number {
-  let hash = 0x811c9dc5
-  for (let at = 0; at < name.length; at += 1)
-    hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
-  return ((hash >>> 16) ^ (hash & 0xffff)) % bucketCount
-}
-
-/**
- * The first byte of an entry says how it expires: never, a duration after its `mtime`, or at a fixed time. Then follow
- * that duration or time in 6 bytes, the size of the key in 2, the key, and the payload.
- */
-const kinds = { lasting: 1, afterWrite: 2, atTime: 3 }
-const headerBytes = 9
-
-/** Returns the data of the znode of an entry. */
-export function encodeEntry(key: string, { payload, ttlMs, expiresMs }: Entry): Uint8Array {
-  const keyBytes = plainKey.test(key) ? 0 : 2 * key.length
-  const data = Buffer.allocUnsafe(headerBytes + keyBytes + payload.length)
-  const lasts = expiresMs === Infinity
-  data[0] = ttlMs === undefined ? (lasts ? kinds.lasting : kinds.atTime) : kinds.afterWrite
-  data.writeUIntBE(ttlMs ?? (lasts ? 0 : expiresMs), 1, 6)
-  data.writeUInt16BE(keyBytes, 7)
-  if (keyBytes > 0) data.write(key, headerBytes, 'utf16le')
-  data.set(payload, headerBytes + keyBytes)
-  return data
-}
-
-/** The part of a znode that an entry is made of. */
-export interface EntryZnode {
-  readonly data: Uint8Array
-  readonly stat: { readonly mtime: number }
-}
-
-/** Decodes an entry. Returns `undefined` if the znode is missing, or has foreign data. */
-export function decodeEntry(znode: EntryZnode | undefined): Entry | undefined {
-  if (znode === undefined || znode.data.length < headerBytes) return undefined
-  const { data, stat } = znode
-  const kind = data[0] ?? 0
-  if (kind < kinds.lasting || kind > kinds.atTime) return undefined
-  const timeMs = integerAt(data, 1, 7) + (kind === kinds.afterWrite ? stat.mtime : 0)
-  return {
-    payload: data.subarray(headerBytes + integerAt(data, 7, headerBytes)),
-    expiresMs: kind === kinds.lasting ? Infinity : timeMs,
-    writtenMs: stat.mtime,
-  }
 }
 
 /** Returns the key of the entry at a path, or `undefined` if only its data has the key. */
@@ -163,17 +95,5 @@ export function isDigest(name: string): boolean {
 export function keyOf(path: string, { data }: ReadResult): string {
   const plain = plainKeyOf(path)
   if (plain !== undefined) return plain
-  const key = data.subarray(headerBytes, headerBytes + integerAt(data, 7, headerBytes))
-  return Buffer.from(key).toString('utf16le')
-}
-
-/** Returns true for the data of an entry that expires. */
-export function isExpiring(data: Uint8Array): boolean {
-  return data[0] === kinds.afterWrite || data[0] === kinds.atTime
-}
-
-function integerAt(data: Uint8Array, from: number, end: number): number {
-  let value = 0
-  for (let at = from; at < end; at += 1) value = value * 256 + (data[at] ?? 0)
-  return value
+  return Buffer.from(storedKeyOf(data)).toString('utf16le')
 }

@@ -4,12 +4,12 @@
  * clock is never trusted.
  */
 import type { Session } from '@conclave/core'
+import type { Entry } from '@conclave/core/internal'
 import { startTimer, type Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { ensureZnode, retry } from '../support/writes/retry.ts'
 import type { LastSample } from './last-sample.ts'
-import type { Entry } from './layout.ts'
 
 /** The assumed maximum drift between two clocks: 100 ppm. */
 const drift = 1e-4

@@ -1,16 +1,17 @@
 /**
  * Chooses the calls of a table's next batch. A batch reads the old values of all its keys at once, even to delete them,
- * so it ends at about 1 MiB of those. write-set.ts limits what it writes.
+ * so it ends at about 1 MiB of those. The core's write-set.ts limits what it writes.
  */
 import type { Session } from '@conclave/core'
+import { maxBatchBytes, type Mutation } from '@conclave/core/internal'
 import { ignoring } from '../support/error-codes.ts'
 import type { MutationsByPath } from './batch.ts'
 import { chunkBytes, maxChunkSize, minChunkSize } from './cursor.ts'
-import { maxBatchBytes, type Mutation, type PendingMutation } from './write-set.ts'
+import type { CalledMutation } from './planned-batch.ts'
 
 type Waiting = readonly {
   readonly item: { readonly path: string; readonly change: Mutation<unknown> }
-  readonly call: PendingMutation['call']
+  readonly call: CalledMutation['call']
 }[]
 /** The lengths of stored entries, by path. */
 type Sizes = ReadonlyMap<string, number>
@@ -90,5 +91,5 @@ export function nextBatchOf(
 /** Estimates what a change writes. An update knows only its key so far, and usually keeps the size of its value. */
 function newBytesOf({ adds }: Mutation<unknown>, oldBytes = 0): number {
   if (adds === undefined) return 0
-  return adds.bytes > adds.key.length ? adds.bytes : adds.bytes + oldBytes
+  return adds.storedKey.length + (adds.bytes || oldBytes)
 }

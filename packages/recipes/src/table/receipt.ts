@@ -4,11 +4,10 @@
  * Only one of the two writes can succeed, and the batch number in the receipt shows which.
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
+import { parseSize, receiptAfter } from '@conclave/core/internal'
 import { codeOf, ignoring, isMemoryFull } from '../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
-import { formatBounds, parseBounds } from './expiry-bounds.ts'
-import { formatSize, parseSize, sumOf } from './size.ts'
-import type { WriteSet } from './write-set.ts'
+import type { PlannedBatch } from './planned-batch.ts'
 
 /** A receipt, as it was before a batch. */
 export interface Receipt extends ReadResult {
@@ -58,33 +57,31 @@ export interface EvictionOffer {
 export function addReceipt(
   txn: Transaction,
   receipt: Receipt,
-  batch: WriteSet,
+  batch: PlannedBatch,
   nowMs: number,
   offer: EvictionOffer | undefined,
 ): void {
-  const before = parseSize(receipt.data)
-  const size = formatSize(sumOf([before, batch.growth]), before.batch + 1)
-  const bounds = [...parseBounds(receipt), { zxid: Infinity, expiresMs: batch.earliestExpiryMs }]
-  const text = `${size} ${formatBounds(bounds, nowMs)}`
+  const text = receiptAfter(receipt, batch, nowMs)
   txn.set(receipt.path, offer?.bytes?.toString() ?? text, receipt.stat.version)
   if (offer !== undefined) txn.check(receipt.path, -1)
   if (offer?.bytes !== undefined) txn.set(receipt.path, text)
 }
 
-/** Returns true if the batch that updates this receipt has taken effect, and false if it never will. */
-export async function wasApplied(
+/** Returns the receipt after the batch that updates it, or `undefined` if that batch will never take effect. */
+export async function receiptIfApplied(
   dependencies: Dependencies,
   { path, data, stat }: Receipt,
-): Promise<boolean> {
+): Promise<ReadResult | undefined> {
   const { session } = dependencies
   try {
     await retry(dependencies, () => session.set(path, data, { version: stat.version }))
-    return false
+    return undefined
   } catch (error) {
     if (codeOf(error) !== 'BAD_VERSION' && codeOf(error) !== 'NO_NODE') throw error
   }
   const latest = await session.find(path, { read: 'linearizable' })
-  if (latest !== undefined) return parseSize(latest.data).batch > parseSize(data).batch
+  if (latest !== undefined)
+    return parseSize(latest.data).batch > parseSize(data).batch ? latest : undefined
   const message =
     'its result is lost, and this process was away for too long to find out; read the key before you repeat the change'
   throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path })

@@ -3,20 +3,10 @@
  * keeps its net change in its own *receipt*, `writers/ID`. The parent `writers` holds the total of deleted receipts.
  * The size is the sum of all these.
  */
-import { TextDecoder } from 'node:util'
 import type { ReadResult, Session } from '@conclave/core'
+import { noSize, parseSize, sumOf, type Size } from '@conclave/core/internal'
 import { ignoring } from '../support/error-codes.ts'
 import type { Layout } from './layout.ts'
-
-/** A size, or a change of one. */
-export interface Size {
-  readonly keyCount: number
-  readonly bytes: number
-  /** The number of keys that expire, or have expired. */
-  readonly expiringCount: number
-}
-
-export const noSize: Size = { keyCount: 0, bytes: 0, expiringCount: 0 }
 
 /** The counter's znodes, with their sum. */
 export interface Ledger {
@@ -24,32 +14,6 @@ export interface Ledger {
   /** `writers` itself; `undefined` if nothing was ever written. */
   readonly base: ReadResult | undefined
   readonly receipts: readonly (ReadResult & { readonly path: string })[]
-}
-
-const decoder = new TextDecoder()
-
-export function sumOf(sizes: readonly Size[]): Size {
-  const sum = { ...noSize }
-  for (const { keyCount, bytes, expiringCount } of sizes) {
-    sum.keyCount += keyCount
-    sum.bytes += bytes
-    sum.expiringCount += expiringCount
-  }
-  return sum
-}
-
-/** Serializes a size, such as `12 3400 7 0`: keys, bytes, expiring keys, and the number of the writer's last batch. */
-export function formatSize({ keyCount, bytes, expiringCount }: Size, batch = 0): string {
-  return `${keyCount} ${bytes} ${expiringCount} ${batch}`
-}
-
-/** Reverses `formatSize`. Malformed fields count as 0. */
-export function parseSize(data: Uint8Array): Size & { readonly batch: number } {
-  const numbers = decoder.decode(data).split(' ', 4)
-  const [keyCount = 0, bytes = 0, expiringCount = 0, batch = 0] = numbers.map(
-    (text) => Number(text) || 0,
-  )
-  return { keyCount, bytes, expiringCount, batch }
 }
 
 /** Reads the size of a table. */

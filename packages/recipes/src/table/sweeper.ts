@@ -9,16 +9,24 @@
  * less and less often, and not at all once nothing in it expires.
  */
 import type { Session } from '@conclave/core'
+import {
+  formatBounds,
+  formatSize,
+  noSize,
+  parseBounds,
+  parseSize,
+  removeExpired,
+  sumOf,
+  type Size,
+} from '@conclave/core/internal'
 import { listen } from '../support/abort-signals.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { chunkSizeOf, Cursor } from './cursor.ts'
-import { formatBounds, parseBounds } from './expiry-bounds.ts'
 import { ExpiryIndex } from './expiry-index.ts'
-import { removeExpired } from './write-set.ts'
-import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Size } from './size.ts'
+import { readLedger, type Ledger } from './size.ts'
 import type { TableReader } from './table-reader.ts'
 import { submit } from './writer.ts'
 

@@ -46,7 +46,7 @@ export class TableContext {
     this.entropy = sessions.entropy
     this.queue = new WriteQueue(sessions, {
       name: 'changes of maps and limiters',
-      writerOf: () => new Writer(),
+      writerOf: () => new Writer(sessions.clock),
       isCertain: () => sessions.currentSession?.state === 'connected',
       maxCount: 100_000,
       maxBytes: 64 * 1024 * 1024,

@@ -6,7 +6,15 @@
  * *receipt* znode, which it updates with every batch.
  */
 import type { ReadResult, Session, Stat } from '@conclave/core'
-import { parentOf } from '@conclave/core/internal'
+import {
+  addSize,
+  noSize,
+  parentOf,
+  parseSize,
+  type Capacity,
+  type Reading,
+  type Size,
+} from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/writes/retry.ts'
 import { chunkSizeOf, Cursor } from './cursor.ts'
 import { Evictor } from './evictor.ts'
@@ -16,9 +24,8 @@ import type { TableContext } from './table-context.ts'
 import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
 import { isDirectMap, refuseOtherKind } from './map-kinds.ts'
-import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
-import { noSize, readLedger, rereadLedger, type Ledger, type Size } from './size.ts'
+import { readLedger, rereadLedger, type Ledger } from './size.ts'
 
 /** The cached size is reused for `ms`, if the table has at least this much headroom in keys and bytes. */
 const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
@@ -50,6 +57,7 @@ export class TableReader {
   #known: { readonly session: Session; readonly ledger: Ledger } | undefined
   #measuredChunkSize = chunkSizeOf(noSize)
   #sizeReadMs = -Infinity
+  #hasStaleSize = false
   #cursor: Cursor | undefined
   #nextSearchMs = -Infinity
 
@@ -84,6 +92,30 @@ export class TableReader {
     this.#indexed = { session, index }
   }
 
+  /** True if the leader has run batches since the size was read, so that `chunkSize` may be outdated. */
+  get hasStaleSize(): boolean {
+    return this.#hasStaleSize
+  }
+
+  /** Returns this process's receipt, if a batch that reads has created it, and the table with it. */
+  async findReceipt(session: Session): Promise<Receipt | undefined> {
+    const path = this.#receiptPath
+    if (path === undefined) return undefined
+    const znode = await session.find(path)
+    return znode && { path, ...znode }
+  }
+
+  /** Notes a batch that the leader has run. The arguments are the data of the receipt before and after it. */
+  onDelegated(before: Uint8Array, after: Uint8Array, capacity: Capacity | undefined): void {
+    this.#hasStaleSize = true
+    this.#sizeReadMs = -Infinity
+    if (capacity?.evicts !== true) return
+    const [from, to] = [parseSize(before), parseSize(after)]
+    const [keyCount, bytes] = [to.keyCount - from.keyCount, to.bytes - from.bytes]
+    this.#size = addSize(this.#size, { keyCount, bytes, expiringCount: 0 })
+    this.context.evictable.record(this.layout.root, this.#size)
+  }
+
   /** Reads what a batch of these keys needs. Creates the table and the receipt if they are missing. */
   async read(
     session: Session,
@@ -114,11 +146,11 @@ export class TableReader {
         this.#receiptPath = await createReceipt(dependencies, this.layout.writers)
       } else if (tickets !== undefined) {
         return {
-          buckets: new Map(bucketPaths.map((one, at) => [one, buckets[at]])),
-          znodes: new Map(paths.map((one, at) => [one, znodes[at]])),
+          bucketAt: lookupOf(bucketPaths, buckets),
+          znodeAt: lookupOf(paths, znodes),
           receipt: { path, ...receipt },
           tickets,
-          size,
+          size: () => size,
         }
       }
     }
@@ -152,6 +184,7 @@ export class TableReader {
   async measure(session: Session): Promise<Ledger> {
     const ledger = await readLedger(session, this.layout)
     this.#measuredChunkSize = chunkSizeOf(ledger.size)
+    this.#hasStaleSize = false
     return ledger
   }
 
@@ -171,7 +204,16 @@ export class TableReader {
       this.#size = ledger.size
       this.#sizeReadMs = localMs
       this.#measuredChunkSize = chunkSizeOf(this.#size)
+      this.#hasStaleSize = false
     }
     return this.#size
   }
+}
+
+function lookupOf<T>(
+  paths: readonly string[],
+  found: readonly T[],
+): (path: string) => T | undefined {
+  const byPath = new Map(paths.map((path, at) => [path, found[at]]))
+  return (path) => byPath.get(path)
 }

@@ -3,6 +3,7 @@
  * and iteration. `Tables` holds the tables that an app is using.
  */
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
+import type { Entry, Mutation, Capacity } from '@conclave/core/internal'
 import { integerOption, withCaller } from '@conclave/runtime'
 import { codeOf } from '../support/error-codes.ts'
 import { unbound } from '../support/calls/binding.ts'
@@ -11,9 +12,7 @@ import { Cursor, type Chunk } from './cursor.ts'
 import { ExpiryIndex } from './expiry-index.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
 import { KeyReads } from './key-reads.ts'
-import type { Entry } from './layout.ts'
 import { readInSession, type SessionRead } from './session-read.ts'
-import type { Mutation, Capacity } from './write-set.ts'
 import { TableReader } from './table-reader.ts'
 import { Sweeper } from './sweeper.ts'
 import { UnsettledWrites } from './unsettled-writes.ts'

@@ -1,12 +1,16 @@
 /** Groups the queued mutations of one map or limiter into batches, and runs them. */
 import type { Call, Session } from '@conclave/core'
+import type { Mutation } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import { Delegation } from '../support/writes/delegation.ts'
 import { isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
 import type { BatchWriter, Lane } from '../support/writes/write-queue.ts'
 import { Batch } from './batch.ts'
+import { minChunkSize } from './cursor.ts'
+import { DelegatedBatches } from './delegated-batches.ts'
 import { nextBatchOf, oldSizesOf } from './next-batch.ts'
-import type { Mutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
 /**
@@ -33,13 +37,21 @@ export function submit<T>(
   change: Mutation<T>,
   options?: Call,
 ): Promise<T> {
-  const bytes = change.isRead ? 'free' : path.length + (change.adds?.bytes ?? 0)
+  const { adds } = change
+  const bytes = change.isRead
+    ? 'free'
+    : path.length + (adds ? adds.bytes + adds.storedKey.length : 0)
   const queued = { reader, path, change }
   return reader.context.queue.submit(reader.layout.root, what, queued, bytes, options) as Promise<T>
 }
 
 export class Writer implements BatchWriter<QueuedMutation, unknown> {
+  readonly #delegated: DelegatedBatches
   #answerCount = 0
+
+  constructor(clock: Clock) {
+    this.#delegated = new DelegatedBatches(new Delegation(clock))
+  }
 
   async write(
     lane: Lane<QueuedMutation, unknown>,
@@ -52,6 +64,9 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
       this.#answerCount = 0
       return reader.context.clock.sleep(1, signal)
     }
+    if (await this.#delegated.write(reader, lane, session, signal)) return
+    if (reader.hasStaleSize && lane.waiting.length > minChunkSize)
+      await orAborted(reader.measure(session), signal)
     const { chunkSize } = reader
     const measuring = oldSizesOf(session, lane.waiting, chunkSize)
     const oldSizes = measuring && (await orAborted(measuring, signal))
@@ -68,6 +83,7 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
       const cause = reader.layout.redact(error)
       for (const ofKey of batch.pending.values()) for (const { call } of ofKey) call?.fail(cause)
     }
+    this.#delegated.wasIdle = !batch.hasWritten
     if (batch.hasWaited) this.#answerCount = 0
   }
 }

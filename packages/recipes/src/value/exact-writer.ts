@@ -14,7 +14,13 @@ import {
   type Session,
   type Stat,
 } from '@conclave/core'
-import { childPath, messageOf } from '@conclave/core/internal'
+import {
+  childPath,
+  formatWriters,
+  maxWriters,
+  messageOf,
+  parseWriters,
+} from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -32,6 +38,11 @@ export interface TextChange {
   readonly apply: (text: string | undefined) => string | Promise<string>
   /** The last write, if it is unknown whether it took effect. */
   inDoubt?: InDoubtWrite | undefined
+  /**
+   * Set while it is unknown whether the leader has run this change as a batch. `write` finds out, or else writes the change
+   * under the same number, after which the leader refuses the batch.
+   */
+  delegated?: LastWrite | undefined
 }
 
 /** A change that took effect. */
@@ -40,6 +51,14 @@ export interface Written {
   readonly text: string
   /** The znode after it, perhaps with later changes. */
   readonly znode: ReadResult | undefined
+  /** The count before it, if the leader has run it. */
+  readonly found?: number
+}
+
+/** A change that `writers` has recorded. */
+export interface LastWrite {
+  readonly number: number
+  readonly writersVersion: number
 }
 
 interface InDoubtWrite {
@@ -70,6 +89,8 @@ export class WriterName {
 
 /** Applies changes to one znode, one at a time. */
 export class ExactWriter {
+  /** The last change, if it is known to have taken effect. */
+  lastWrite: LastWrite | undefined
   readonly #path: string
   readonly #writersPath: string
   readonly #clock: Clock
@@ -85,6 +106,16 @@ export class ExactWriter {
     this.#clock = clock
     this.#entropy = entropy
     this.#name = name
+  }
+
+  /** The writer's id, and the number of the current change. */
+  get current(): { readonly writerId: string; readonly number: number } {
+    return { writerId: this.#name.id, number: this.#change }
+  }
+
+  /** Returns a place in the queue of the writers that have lost a race. */
+  turnIn(session: Session): Turn {
+    return new Turn(session, this.#writersPath, this.#name.id, this.#clock)
   }
 
   /**
@@ -112,12 +143,12 @@ export class ExactWriter {
    */
   async write(session: Session, change: TextChange, signal: AbortSignal): Promise<Written> {
     const backoff = new Backoff(afterConflict, this.#clock, this.#entropy)
-    const turn = new Turn(session, this.#writersPath, this.#name.id, this.#clock)
+    const turn = this.turnIn(session)
     try {
       for (;;) {
         signal.throwIfAborted()
         // After a conflict, the local peer already has the winning write. Only a lost reply needs a linearizable read.
-        let stored = await (change.inDoubt === undefined
+        let stored = await ((change.inDoubt ?? change.delegated) === undefined
           ? this.#readAhead(session, signal)
           : this.#read(session, { read: 'linearizable', signal }))
         // The children of `writers` are tickets: writers that have lost a race queue there, so that none starves.
@@ -166,6 +197,8 @@ export class ExactWriter {
     turn: Turn,
     signal: AbortSignal,
   ): Promise<Written | undefined> {
+    const found = this.#resolveDelegated(change, stored)
+    if (found !== undefined) return { text: textOf(stored.value) ?? '', znode: stored.value, found }
     const settled = this.#resolveInDoubt(change, stored)
     if (settled !== undefined) return { text: settled, znode: stored.value }
     const text = change.inDoubt?.text ?? (await change.apply(textOf(stored.value)))
@@ -193,18 +226,30 @@ export class ExactWriter {
     const { inDoubt } = change
     if (inDoubt === undefined) return undefined
     const { text, before } = inDoubt
-    const known = readWriters(writers?.data)
-    if (known.get(this.#name.id) === this.#change) return text
+    const known = parseWriters(writers?.data)
+    if (known.get(this.#name.id)?.number === this.#change) return text
     // The write may still be in flight. Resending is safe: the version check lets only one copy succeed.
     if (isSameVersion(value, before.value)) return undefined
     const laterCount = (writers?.stat.version ?? 0) - (before.writers?.stat.version ?? 0)
-    // So many others have written since that this writer's line may have been dropped from `writers`.
-    if (!known.has(this.#name.id) && known.size >= maxWriters && laterCount > maxWriters) {
-      const message = `the result of a write to ${this.#path} is lost, and too many others have written since to find out; read the value before you repeat the change`
-      throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path: this.#path })
-    }
+    this.#throwIfDropped(known, laterCount)
     change.inDoubt = undefined
     return undefined
+  }
+
+  /** Returns the count that the leader has found, if it has run the change. */
+  #resolveDelegated({ delegated }: TextChange, { writers }: Stored): number | undefined {
+    if (delegated === undefined) return undefined
+    const known = parseWriters(writers?.data)
+    this.#throwIfDropped(known, (writers?.stat.version ?? 0) - delegated.writersVersion)
+    const own = known.get(this.#name.id)
+    return own?.number === this.#change ? own.found : undefined
+  }
+
+  /** Throws if so many others have written since that this writer's line may have been dropped from `writers`. */
+  #throwIfDropped(known: ReadonlyMap<string, unknown>, laterCount: number): void {
+    if (known.has(this.#name.id) || known.size < maxWriters || laterCount <= maxWriters) return
+    const message = `the result of a write to ${this.#path} is lost, and too many others have written since to find out; read the value before you repeat the change`
+    throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path: this.#path })
   }
 
   /** Returns the error of a change that ends for this reason, with its outcome. */
@@ -245,7 +290,9 @@ export class ExactWriter {
     turn: Turn,
     signal: AbortSignal,
   ): Promise<Stat | undefined> {
-    const writersText = formatWriters(readWriters(writers?.data), this.#name.id, this.#change)
+    const writersText = formatWriters(parseWriters(writers?.data), this.#name.id, {
+      number: this.#change,
+    })
     const txn = session.txn()
     if (value === undefined) txn.create(this.#path, text)
     else txn.set(this.#path, text, value.stat.version)
@@ -253,6 +300,7 @@ export class ExactWriter {
     else txn.set(this.#writersPath, writersText, writers.stat.version)
     turn.endWith(txn)
     const [set] = (await txn.commit({ signal })).results
+    this.lastWrite = { number: this.#change, writersVersion: writers?.stat.version ?? 0 }
     return set !== undefined && 'stat' in set ? set.stat : undefined
   }
 
@@ -283,29 +331,4 @@ function isSameVersion(one: ReadResult | undefined, other: ReadResult | undefine
 function isRetryableRefusal(error: unknown): boolean {
   const code = codeOf(error)
   return code === 'BAD_VERSION' || code === 'NODE_EXISTS' || code === 'BUSY'
-}
-
-/**
- * How many recent writers are recorded. A lost reply can be resolved unless this many other writers have written since.
- */
-const maxWriters = 64
-
-/**
- * Returns the number of the last change of each writer, by the writer's id. Each has a line, such as
- * `8c1f03a96bd24e57 12`. Ignores lines in another form.
- */
-function readWriters(data: Uint8Array | undefined): ReadonlyMap<string, number> {
-  const writers = new Map<string, number>()
-  for (const line of new TextDecoder().decode(data).split('\n')) {
-    const [, id, change] = /^(\w+) (\d+)$/.exec(line) ?? []
-    if (id !== undefined) writers.set(id, Number(change))
-  }
-  return writers
-}
-
-/** Serializes the writers with this change added. Drops the least recent writers beyond `maxWriters`. */
-function formatWriters(writers: ReadonlyMap<string, number>, id: string, change: number): string {
-  const others = [...writers].filter(([other]) => other !== id)
-  const kept = [...others, [id, change] as const].slice(-maxWriters)
-  return kept.map((line) => line.join(' ')).join('\n')
 }

@@ -122,32 +122,41 @@ test('a write that waits when the session ends is dropped from its batch', async
   expect([await map.keys(), await counter.get()]).toEqual([['other'], 10])
 })
 
-test.each([0, 5])('an addition to %i that is in doubt is not sent again', async (count) => {
-  await using group = await ensemble({ peers: 1 })
-  let losesNext = false
-  const open = async () => {
-    const session = await group.peer(1).session()
-    const begin = session.txn.bind(session)
-    // The session ends, and the request never arrives.
-    const lose = async (): Promise<never> => {
-      losesNext = false
-      await session.close()
-      throw new CoordinationError('SESSION_CLOSED', 'no reply', { outcome: 'unknown' })
+test.each([
+  [0, true],
+  [5, false],
+  [5, true],
+])(
+  'an addition to %i that is in doubt is not sent again (batches: %s)',
+  async (count, runsBatches) => {
+    await using group = await ensemble({ peers: 1 })
+    let losesNext = false
+    const open = async () => {
+      const session = await group.peer(1).session()
+      const begin = session.txn.bind(session)
+      // The session ends, and the request never arrives.
+      const lose = async (): Promise<never> => {
+        losesNext = false
+        await session.close()
+        throw new CoordinationError('SESSION_CLOSED', 'no reply', { outcome: 'unknown' })
+      }
+      session.txn = () => (losesNext ? Object.assign(begin(), { commit: lose }) : begin())
+      const batch = session.batch!.bind(session)
+      session.batch = (...sent) => (losesNext ? lose() : batch(...sent))
+      return Object.defineProperty(session, 'runsBatches', { value: runsBatches })
     }
-    session.txn = () => (losesNext ? Object.assign(begin(), { commit: lose }) : begin())
-    return session
-  }
-  const app = await join(open, '/shop', { clock: group.clock, onError: ignore })
-  await app.counter('parent').add(1)
-  if (count > 0) await app.counter('a').add(count)
-  const adding = app.lock('a', () => {
-    losesNext = true
-    return app.counter('a').add(1)
-  })
+    const app = await join(open, '/shop', { clock: group.clock, onError: ignore })
+    await app.counter('parent').add(1)
+    if (count > 0) await app.counter('a').add(count)
+    const adding = app.lock('a', () => {
+      losesNext = true
+      return app.counter('a').add(1)
+    })
 
-  await expect(adding).rejects.toMatchObject({ outcome: 'unknown' })
-  expect(await app.counter('a').add(10)).toBe(count + 10)
-})
+    await expect(adding).rejects.toMatchObject({ outcome: 'unknown' })
+    expect(await app.counter('a').add(10)).toBe(count + 10)
+  },
+)
 
 test('a callback writes through another app, and its tasks and listeners are not bound', async () => {
   await using group = await ensemble({ peers: 1 })

@@ -163,14 +163,14 @@ test('a semaphore takes another size as soon as nobody uses it', async () => {
   expect(await times(3, () => app.semaphore('exports', 4, () => 1))).toEqual([1, 1, 1])
 })
 
-test('a slow writer of a map lists the other writers only after one has come', async () => {
+test('a slow updater of a map lists the other writers only after one has come', async () => {
   await using group = await ensemble({ peers: 1 })
   const [one, other] = [await appOf(group), await appOf(group)].map((app) =>
     app.map('m', { maxKeys: 3 }),
   )
   const listingCountOf = async (key: string): Promise<number> => {
     const before = group.history.length
-    await one!.set(key, 1)
+    await one!.update(key, () => 1)
     const calls = group.history.slice(before) as { operation?: { type: string } }[]
     return calls.filter(({ operation }) => operation?.type === 'children').length
   }

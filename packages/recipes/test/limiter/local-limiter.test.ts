@@ -1,7 +1,9 @@
 /** Limiters with `exact: false`, and what both kinds can do besides taking. Times are virtual. */
+import { Random } from '@conclave/sim'
 import { join, type App, type Limiter } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
+import { entropyOf } from '../../../../test/simulated/recipes/recipe.ts'
 
 function appOf(group: TestEnsemble, id = 1): Promise<App> {
   return join(group.peer(id), '/shop', { clock: group.clock })
@@ -342,7 +344,9 @@ describe('over the relay', () => {
   test('no process is starved by the one whose takes leave the window', async () => {
     await using group = await ensemble({ peers: 1 })
     const all: Limiter[] = []
-    while (all.length < 3) all.push(await limiterOf(await appOf(group), 1, { perMs: 1_000 }))
+    const options = { clock: group.clock, entropy: entropyOf(new Random(group.seed, 'step', 0)) }
+    while (all.length < 3)
+      all.push(await limiterOf(await join(group.peer(1), '/shop', options), 1, { perMs: 1_000 }))
     const endMs = group.nowMs + 30_000
     const counts = all.map(async (limiter) => {
       const wait = () => limiter.wait('k', { timeoutMs: Math.ceil(endMs - group.nowMs) })

@@ -151,18 +151,18 @@ test('a full map of large values finds its only expired key', async () => {
   }
 })
 
-test('a new process clears large values a few at a time', async () => {
+test('a new process clears large values, and reads only a few of them', async () => {
   await using group = await ensemble({ peers: 1 })
   const [map, other] = [await cacheOf(group, {}), await cacheOf(group, {})]
   for (let at = 0; at < 40; at += 1) await map.set(`k${at}`, new Uint8Array(130_000))
   const session = await group.peer(1).session()
   await other.clear()
 
-  // The version of a writer's receipt counts its batches.
+  // The version of a writer's receipt counts its batches. The leader runs the second one.
   const writers = '/shop/maps/m/writers'
   const receipts = (await session.children(writers)).map((id) => session.get(`${writers}/${id}`))
   expect(new Set((await Promise.all(receipts)).map(({ stat }) => stat.version))).toEqual(
-    new Set([40, 5]),
+    new Set([40, 2]),
   )
   expect(await keysOf(map)).toEqual([])
 })

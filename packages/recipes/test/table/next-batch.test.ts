@@ -1,8 +1,8 @@
 /** How many keys a batch reads. */
+import { removeExpired } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
 import { maxChunkSize } from '../../src/table/cursor.ts'
 import { nextBatchOf } from '../../src/table/next-batch.ts'
-import { removeExpired } from '../../src/table/write-set.ts'
 
 test.each([
   [100, 256],
@@ -10,7 +10,7 @@ test.each([
 ])(
   'in a table of mostly small values, a batch of %i bytes for each key has %i keys',
   (bytes, keyCount) => {
-    const adds = { key: 'k', bytes, capacity: { maxKeys: Infinity, maxBytes: Infinity } }
+    const adds = { storedKey: '', bytes, capacity: { maxKeys: Infinity, maxBytes: Infinity } }
     const waiting = Array.from({ length: 300 }, (_, at) => ({
       item: { path: `/${at}`, change: { ...removeExpired, adds } },
       call: undefined,

@@ -1,11 +1,11 @@
 /** The sweeper and the counting of keys read only entries that can have expired. Times are virtual. */
 import { inspect } from 'node:util'
+import { earliestExpiryAfter, formatBounds, parseBounds } from '@conclave/core/internal'
 import type { Session } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { earliestExpiryAfter, formatBounds, parseBounds } from '../../src/table/expiry-bounds.ts'
 
 const hourMs = 3_600_000
 
@@ -38,7 +38,7 @@ test('while nothing expires, the sweeper, count and keys read no entry', async (
 
   expect([await map.count({}), (await map.keys({})).length, readCount()]).toEqual([600, 600, 0])
   await map.clear()
-  expect(readCount(), 'a deletion reads the size of its entry').toBe(600)
+  expect(readCount(), 'the leader finds the size of a deleted entry').toBe(0)
 })
 
 test('after one scan the sweeper reads only what is due, and still finds a later write', async () => {

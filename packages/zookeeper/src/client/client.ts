@@ -102,6 +102,8 @@ export class Client implements ConnectionListener {
   breakCount = 0
   /** The last reason for having no connection, for error messages. */
   trouble: string | undefined
+  /** True if a Conclave peer has answered the last heartbeat, or the handshake on a local socket. */
+  isAtPeer = false
   /** As of the last heartbeat. */
   storageTrouble: StorageTrouble | undefined
 
@@ -281,6 +283,7 @@ export class Client implements ConnectionListener {
   /** Sends credentials, watches and the `sync` for lost writes before any other request. */
   onUp(connection: ServerConnection): void {
     this.trouble = undefined
+    this.isAtPeer ||= connection.hasNumberedWrites
     this.#saslRefusalCount = 0
     this.#wasAuthRequired = false
     // This server cannot deduplicate, so fail the writes that were queued for a resend.
@@ -329,6 +332,7 @@ export class Client implements ConnectionListener {
 
   onPong(leaseMs: number | undefined, trouble?: string | null): void {
     this.storageTrouble = typeof trouble === 'string' ? parseTrouble(trouble) : undefined
+    this.isAtPeer = leaseMs !== undefined
     this.#lease.onPong(leaseMs)
   }
 

@@ -12,6 +12,7 @@ import {
 } from '@conclave/core/internal'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
+import { readBatchResponse, writeBatchRequest } from '../messages/batches.ts'
 import {
   createFlags,
   readCreate2Response,
@@ -228,6 +229,23 @@ export function setRequest(
     isWrite: true,
     write: (writer) => writeSetDataRequest(writer, { path, data, version }),
     read: (body) => statOfWire(readStat(body)),
+  }
+}
+
+/** The answer is `undefined` if the batch was applied, but the server no longer has its results. */
+export function batchRequest(
+  path: string,
+  data: Uint8Array,
+  acl: readonly AclEntry[] | null,
+): ClientRequest<ReadResult | undefined> {
+  return {
+    opcode: opcodes.setData,
+    isWrite: true,
+    write: (writer) => writeBatchRequest(writer, { path, data, acl: acl ?? openAcl }),
+    read(body) {
+      const found = readBatchResponse(body)
+      return found && { data: found.data ?? new Uint8Array(), stat: statOfWire(found.stat) }
+    },
   }
 }
 

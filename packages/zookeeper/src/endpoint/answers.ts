@@ -8,6 +8,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { JuteWriter } from '../jute/writer.ts'
+import { writeBatchResponse } from '../messages/batches.ts'
 import { writeCreate2Response, writeCreateResponse } from '../messages/writes.ts'
 import { memoryFullError, opcodes, wireErrors } from '../messages/headers.ts'
 import { writeGetDataResponse, writeSyncResponse } from '../messages/reads.ts'
@@ -100,6 +101,9 @@ function writeResult(
     case 'set':
     case 'set-acl':
       writeStat(writer, result.stat)
+      return
+    case 'batch':
+      writeBatchResponse(writer, result)
       return
     case 'transaction':
       writeMultiResponse(writer, multiResultsOf(parts, result))

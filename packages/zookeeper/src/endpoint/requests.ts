@@ -19,7 +19,6 @@ import {
   readDeleteRequest,
   readReconfigRequest,
   readSetAclRequest,
-  readSetDataRequest,
 } from '../messages/writes.ts'
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
 import { readMultiRequest, type MultiPart } from '../messages/multi.ts'
@@ -45,7 +44,7 @@ import {
   operationOf,
   pathOf,
   setAclOperationOf,
-  setOperationOf,
+  setOrBatchOf,
   normalizedPart,
 } from './write-requests.ts'
 
@@ -156,7 +155,7 @@ function peerRequestOf(
 ): PeerRequest | undefined {
   switch (opcode) {
     case opcodes.setData:
-      return write(setOperationOf(readSetDataRequest(reader)))
+      return write(setOrBatchOf(reader))
     case opcodes.create:
     case opcodes.create2:
     case opcodes.createContainer:

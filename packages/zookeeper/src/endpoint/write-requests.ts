@@ -4,6 +4,7 @@
  */
 import type {
   AclEntry,
+  BatchRequest,
   CreateMode,
   CreateOperation,
   Operation,
@@ -15,11 +16,14 @@ import type {
 import type { WireAcl } from '../messages/znode-fields.ts'
 import {
   createFlags,
+  readSetDataRequest,
   type CreateRequest,
   type CreateTtlRequest,
   type SetAclRequest,
   type SetDataRequest,
 } from '../messages/writes.ts'
+import { readBatchRequest } from '../messages/batches.ts'
+import type { JuteReader } from '../jute/reader.ts'
 import { opcodes, wireErrors } from '../messages/headers.ts'
 import type { MultiPart, MultiResult } from '../messages/multi.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
@@ -123,7 +127,15 @@ function containerPart(request: CreateRequest): MultiPart {
   return { opcode: opcodes.createContainer, request }
 }
 
-export function setOperationOf({ path, data, version }: SetDataRequest): SetOperation {
+/** Reads a `setData`, and the batch that can follow one of the empty path. */
+export function setOrBatchOf(reader: JuteReader): SetOperation | BatchRequest {
+  const set = readSetDataRequest(reader)
+  if (set.path !== '' || reader.remaining === 0) return setOperationOf(set)
+  const { path, data, acl } = readBatchRequest(reader)
+  return { type: 'batch', path: pathOf(path), data: data ?? new Uint8Array(), acl: aclOf(acl) }
+}
+
+function setOperationOf({ path, data, version }: SetDataRequest): SetOperation {
   return { type: 'set', path: validatedPath(path), data, version }
 }
 

@@ -79,8 +79,8 @@ export const endingMutants: readonly Mutant[] = [
     'a counter sends the addition of a lost owner again',
     {
       file: 'value/additions.ts',
-      from: 'if (taken.some(({ call }) => call.isSettled))',
-      to: 'if (taken.length === 0)',
+      from: 'if (this.#taken.some(({ call }) => call.isSettled))',
+      to: 'if (this.#taken.length === 0)',
     },
     unit('app/binding.long', 'that is in doubt is not sent again'),
   ),

@@ -12,7 +12,8 @@ const inBursts = inAgreement('never exceed a limit together')
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
-  const edits = [{ file: `packages/recipes/src/${file}`, from, to }]
+  const home = /^(batch|leader|peer)\//.test(file) ? 'core' : 'recipes'
+  const edits = [{ file: `packages/${home}/src/${file}`, from, to }]
   return { id, bug, origin: '', expects: [], edits, found }
 }
 
@@ -40,13 +41,13 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X332',
     'add replaces a key that has not expired',
-    ['table/write-set.ts', 'time.hasPassed(entry.expiresMs)', 'entry.expiresMs < Infinity'],
+    ['batch/write-set.ts', 'time.hasPassed(entry.expiresMs)', 'entry.expiresMs < Infinity'],
     inMaps,
   ),
   mutant(
     'X333',
     'a change of a key ignores its version',
-    ['table/write-set.ts', 'txn.set(path, data, before.stat.version)', 'txn.set(path, data)'],
+    ['batch/write-set.ts', 'txn.set(path, data, before.stat.version)', 'txn.set(path, data)'],
     inMaps,
   ),
   mutant(
@@ -58,13 +59,13 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X335',
     'a batch whose answer was lost counts as written',
-    ['table/receipt.ts', '    return false\n', '    return true\n'],
+    ['table/receipt.ts', '    return undefined\n', '    return { data, stat }\n'],
     inMaps,
   ),
   mutant(
     'X336',
     'an update overwrites a key that was deleted and added meanwhile',
-    ['table/write-set.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
+    ['batch/write-set.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
     mapTest('was deleted and added again meanwhile'),
   ),
   mutant(
@@ -82,14 +83,14 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X339',
     'a delete trusts a peer that lags',
-    ['table/write-set.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
+    ['batch/write-set.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
     mapTest('a peer that lags'),
   ),
   mutant(
     'X390',
     'an evicting map grows beyond its size',
     [
-      'table/write-set.ts',
+      'batch/write-set.ts',
       'if (excessKeys > 0 || excessBytes > 0) this',
       'if (excessKeys > 99) this',
     ],
@@ -98,26 +99,26 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X391',
     'an evicting map acknowledges a write that lacks room, and keeps the old value',
-    ['table/write-set.ts', 'this.#onShortfall(path, excessKeys, excessBytes)', 'return old'],
+    ['batch/write-set.ts', 'this.#onShortfall(path, excessKeys, excessBytes)', 'return old'],
     inEvictingMaps,
   ),
   mutant(
     'X340',
     'a limiter ignores the cost of a take',
-    ['limiter/taker.ts', '= blockingMs(grants, limit - cost)', '= blockingMs(grants, limit - 1)'],
+    ['batch/take.ts', '= blockingMs(grants, limit - cost)', '= blockingMs(grants, limit - 1)'],
     inLimiters,
   ),
   mutant(
     'X341',
     'a limiter forgets grants that are still in the window',
-    ['limiter/grants.ts', 'atMs >= provenMs - longestMs)', 'atMs >= provenMs - longestMs / 2)'],
+    ['batch/grants.ts', 'atMs >= provenMs - longestMs)', 'atMs >= provenMs - longestMs / 2)'],
     inLimiters,
   ),
   mutant(
     'X342',
     'takes that share a write count as one',
     [
-      'limiter/grants.ts',
+      'batch/grants.ts',
       '(isMerged ? (costs.pop() ?? 0) : 0)',
       '(isMerged ? 0 * (costs.pop() ?? 0) : 0)',
     ],
@@ -126,13 +127,13 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X343',
     'a limiter allows by the clock of its process',
-    ['limiter/taker.ts', ' && time.hasPassed(freeMs)', ''],
+    ['batch/take.ts', ' && time.hasPassed(freeMs)', ''],
     limiterTest('clock jumps ahead'),
   ),
   mutant(
     'X344',
     'the process next to the leader wins all room of a limiter',
-    ['limiter/taker.ts', '(wasJustRefused ? turnMs : freeMs)', 'freeMs'],
+    ['batch/take.ts', '(wasJustRefused ? turnMs : freeMs)', 'freeMs'],
     limiterTest('by turns'),
   ),
   mutant(

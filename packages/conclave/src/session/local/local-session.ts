@@ -55,6 +55,7 @@ export class LocalSession implements SessionBackend, SessionListener {
   readonly sessionId: NumericSessionId
   readonly life: SessionLife
   readonly unordered: SessionUnorderedReads
+  readonly runsBatches = true
   readonly #host: SessionHost
   readonly #calls: UnansweredCalls
   readonly #identities: SessionIdentities
@@ -121,6 +122,7 @@ export class LocalSession implements SessionBackend, SessionListener {
       case 'set-acl':
       case 'delete':
       case 'transaction':
+      case 'batch':
         return this.#write(call, options)
       case 'close-session':
         return this.close(options)

@@ -68,6 +68,8 @@ export function answerTo(asked: WriteRequest | string, result: WriteResult, zxid
       return { path: result.path, stat: publicStat(result.stat) }
     case 'transaction':
       return { zxid, results: result.results.map(publicResult) }
+    case 'batch':
+      return { data: result.data, stat: publicStat(result.stat) }
     case 'delete':
     case 'close-session':
       return undefined

@@ -108,6 +108,10 @@ export class RemoteSession implements SessionBackend {
     return this.#client.timeoutMs
   }
 
+  get runsBatches(): boolean {
+    return this.#client.isAtPeer
+  }
+
   get storageTrouble(): StorageTrouble | undefined {
     // A peer in this process knows it a heartbeat sooner.
     return (this.#nearby?.() ?? this.#client).storageTrouble

@@ -15,8 +15,9 @@ import {
   type TreeRequest,
   type Zxid,
 } from '@conclave/core/internal'
-import type { Call, Stat, TransactionResult } from '@conclave/core'
+import type { Call, ReadResult, Stat, TransactionResult } from '@conclave/core'
 import {
+  batchRequest,
   childrenRequest,
   createRequest,
   deleteRequest,
@@ -35,7 +36,7 @@ import { describeWrite } from '../refusals.ts'
 import { attempt } from '../attempt.ts'
 import type { CallAnswers } from '../session-backend.ts'
 import type { RemoteCalls, Reply } from './remote-calls.ts'
-import { readRefusal, writeRefusal } from './remote-errors.ts'
+import { noAnswer, readRefusal, writeRefusal } from './remote-errors.ts'
 import { RemainingTime } from './remaining-time.ts'
 
 type Write = Exclude<TreeRequest, { readonly type: 'close-session' }>
@@ -71,7 +72,17 @@ export class RemoteWrites {
         return this.#delete(request, call)
       case 'transaction':
         return this.#commit(request, call)
+      case 'batch':
+        return this.#batch(request, call)
     }
+  }
+
+  async #batch(request: Request<'batch'>, call: Call | undefined): Promise<ReadResult> {
+    const { path, data, acl } = request
+    const frame = batchRequest(this.#chroot.whole(path), data, acl)
+    const results = await this.#sendOrThrow(frame, request, call)
+    if (results === undefined) throw noAnswer('lost', describeWrite(request), true, path)
+    return results
   }
 
   async #create(request: Request<'create'>, call: Call | undefined): Promise<CreatedZnode> {

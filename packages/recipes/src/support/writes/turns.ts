@@ -77,6 +77,12 @@ export class Turn {
     })
   }
 
+  /** Waits for the tickets that exist now, without taking one. For a batch that the leader runs, which loses no race. */
+  async letOthersPass(signal: AbortSignal): Promise<void> {
+    const folder = await this.#session.exists(this.#folder, { signal })
+    if (folder !== undefined) await this.waitWithoutTicket(folder.pzxid, signal)
+  }
+
   /** Records a lost race. Returns true if the caller should queue next, and false if it should back off. */
   onLost(attemptMs: number): boolean {
     const isFirst = this.#lostAfterMs === undefined

@@ -142,6 +142,8 @@ class RequestOracle {
         return request.recursive ? this.#deleteSubtree(request) : this.#delete(request)
       case 'transaction':
         return { type: 'transaction', txns: this.#transact(request.operations) }
+      case 'batch':
+        throw new Error('only the simulation of recipes sends batches')
       case 'close-session': {
         const { session } = this.#requester
         const paths = ephemeralsOf(this.#tree, session)

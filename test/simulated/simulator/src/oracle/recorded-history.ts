@@ -109,12 +109,13 @@ function outcomeOf(
   }
 }
 
-/** Converts a request; `null` is a sync. `entries` has already filtered out `reconfigure` and `set-acl`. */
+/** Converts a request; `null` is a sync. `entries` has already filtered out `reconfigure` and `set-acl`, and no workload sends a batch. */
 function operationOf(request: WriteRequest | null): HistoryOperation {
   switch (request?.type) {
     case undefined:
     case 'reconfigure':
     case 'set-acl':
+    case 'batch':
       return { type: 'sync' }
     case 'create':
       return { ...createOf(request), parents: request.parents }

@@ -6,9 +6,10 @@
  * Invariant: processes with different windows, as during a rollout, keep each other's grants. A write neither drops a
  * grant nor ends the entry while the longer window still counts it.
  */
-import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
-import { expiryOf, type Entry } from '../table/layout.ts'
-import type { Time } from '../table/write-set.ts'
+import { CoordinationError } from '../errors.ts'
+import { expiryOf, type Entry } from './entry.ts'
+import { packLists, unpackLists } from './numbers.ts'
+import type { Time } from './write-set.ts'
 
 /**
  * These bound the size of an entry. Beyond `exactCount` grants, the window is divided into `slotCount` slots, and the
@@ -17,7 +18,6 @@ import type { Time } from '../table/write-set.ts'
 const exactCount = 32
 const slotCount = 64
 const maxTakers = 16
-const destination = { what: 'the state of a limiter', maxBytes: Infinity, remedy: '' }
 
 export interface Grant {
   /** When the grant was written; `Infinity` if it is not written yet. */
@@ -47,7 +47,7 @@ type Stored = [times: number[], costs: number[], takers: number[], longer?: Long
 /** Returns the grants in an entry. */
 export function readGrants(entry: Entry | undefined): Grants {
   if (entry === undefined) return { grants: [], takers: [] }
-  const [times, costs, takers] = unpackValue(entry.payload) as Stored
+  const [times, costs, takers] = storedIn(entry)
   // A new leader's clock can be behind, so keep the latest grant from being dated before the previous one.
   const lastMs = Math.max(entry.writtenMs ?? Infinity, times.at(-1) ?? 0)
   return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
@@ -105,9 +105,16 @@ function longerWindowIn(entry: Entry, { perMs, time }: Window): LongerWindow | u
   // An entry lives 1 ms longer than the window of its writer, unless that writer has noted a longer one.
   const lifeMs = entry.ttlMs ?? entry.expiresMs - (entry.writtenMs ?? nowMs)
   if (lifeMs <= perMs + 1) return undefined
-  const [, , , noted] = unpackValue(entry.payload) as Stored
+  const [, , , noted] = storedIn(entry)
   const longer = noted ?? [lifeMs - 1, expiryOf(entry, nowMs)]
   return longer[0] > perMs && longer[1] > time.provenMs ? longer : undefined
+}
+
+function storedIn({ payload }: Entry): Stored {
+  const lists = unpackLists(payload)
+  if (lists !== undefined && lists.length >= 3) return lists as Stored
+  const message = 'the key has an entry that no limiter has written: reset the key'
+  throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
 function entryOf(stored: Stored, { perMs, time }: Window, longer?: LongerWindow): Entry {
@@ -118,12 +125,12 @@ function entryOf(stored: Stored, { perMs, time }: Window, longer?: LongerWindow)
     // The entry outlives this window, which tells the next writer to look for the note.
     ttlMs = Math.max(ttlMs + 1, Math.min(leftMs, longer[0] + 1))
   }
-  return { payload: packValue(stored, destination), ttlMs, expiresMs: Infinity }
+  return { payload: packLists(stored as number[][]), ttlMs, expiresMs: Infinity }
 }
 
 /** Returns the payload of a fixed window: a single grant. The window ends when the entry expires. */
 export function windowOf(hits: number): Uint8Array {
-  return packValue([[], [hits], []] satisfies Stored, destination)
+  return packLists([[], [hits], []] satisfies Stored)
 }
 
 /** Returns the sum of the grants after a time. */

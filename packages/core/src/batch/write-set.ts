@@ -1,12 +1,12 @@
 /**
  * Plans one batch of mutations to a map or limiter: given the znodes that were read, computes each call's result and
- * the writes to commit. batch.ts does the I/O.
+ * the writes to commit. The leader runs it for a batch of commands (leader/prepare-batch.ts), and a recipe for any other
+ * batch, or on Apache ZooKeeper (table/batch.ts in the recipes).
  *
  * The storage of a map or limiter is a *table*: one znode per key (*entry*), hashed into parent znodes (*buckets*).
  */
-import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
-import { parentOf } from '@conclave/core/internal'
-import type { PendingCall } from '../support/calls/call-timeouts.ts'
+import { CoordinationError } from '../errors.ts'
+import { parentOf } from '../tree/path.ts'
 import {
   decodeEntry,
   encodeEntry,
@@ -14,8 +14,8 @@ import {
   isExpiring,
   maxBucketKeys,
   type Entry,
-} from './layout.ts'
-import { noSize, sumOf, type Size } from './size.ts'
+} from './entry.ts'
+import { addSize, noSize, type Size } from './receipt.ts'
 
 /** A batch ends once it reaches this size. Even if its last entry overshoots, it fits into ZooKeeper's 1 MiB frame. */
 export const maxBatchBytes = 256 * 1024
@@ -69,8 +69,10 @@ export interface Mutation<T> {
 }
 
 export interface Addition {
-  readonly key: string
+  /** The key, if the entry must have it because its name is a digest; otherwise empty. */
+  readonly storedKey: string
   readonly capacity: Capacity
+  /** The size of the new value; 0 if it depends on the old one. */
   readonly bytes: number
   /** True if entries have a small bounded size. An existing key may then be updated even beyond `maxBytes`. */
   readonly isSmall?: boolean
@@ -81,33 +83,58 @@ export interface Step<T> {
   readonly result: T
 }
 
+/** A caller. The change of one that has settled is skipped. */
+interface Caller {
+  readonly isSettled: boolean
+}
+
 /** A change with its caller. */
-export interface PendingMutation {
+export interface PendingMutation<Call extends Caller> {
   readonly change: Mutation<unknown>
   /** `undefined` if nobody waits for it. */
-  readonly call: PendingCall<unknown> | undefined
+  readonly call: Call | undefined
+}
+
+interface StoredZnode {
+  readonly data: Uint8Array
+  readonly stat: { readonly mtime: number; readonly version: number }
 }
 
 /** The state that a batch has read. Each bucket was read before its entries. */
 export interface Reading {
-  readonly buckets: ReadonlyMap<string, Stat | undefined>
-  readonly znodes: ReadonlyMap<string, ReadResult | undefined>
-  readonly size: Size
+  /** The data need only be valid until the next call of these functions. */
+  readonly znodeAt: (path: string) => StoredZnode | undefined
+  readonly bucketAt: (
+    path: string,
+  ) => { readonly version: number; readonly numChildren: number } | undefined
+  readonly size: () => Size
+  /** True at the leader, where nothing can change before the writes, and no frame limits their size. */
+  readonly isFinal?: boolean
   /** True if a search has found no more expendable entries. */
   readonly lacksExpendable?: boolean
 }
 
-/** The planned write and results for one key. */
-export interface KeyPlan {
-  readonly path: string
-  readonly before: ReadResult | undefined
-  /** The data afterwards; `undefined` if there is no znode. */
-  readonly data: Uint8Array | undefined
-  readonly answers: readonly Answer[]
+/** Receives the writes of a batch. A `Transaction` does. */
+export interface Writes {
+  create(path: string, data?: Uint8Array): unknown
+  set(path: string, data: Uint8Array | string, version?: number): unknown
+  delete(path: string, version: number): unknown
+  check(path: string, version: number): unknown
 }
 
-type Answer = Pick<PendingMutation, 'call'> &
-  ({ readonly result: unknown } | { readonly error: unknown })
+/** The planned write and results for one key. */
+export interface KeyPlan<Call extends Caller> {
+  readonly path: string
+  readonly before: StoredZnode | undefined
+  /** The data afterwards; `undefined` if there is no znode. */
+  readonly data: Uint8Array | undefined
+  readonly answers: readonly Answer<Call>[]
+}
+
+type Answer<Call> = { readonly call: Call | undefined } & (
+  | { readonly result: unknown }
+  | { readonly error: unknown }
+)
 
 /** Removes an entry if it has expired. The result is the expiry of what remains, or `Infinity`. */
 export const removeExpired: Mutation<number> = {
@@ -123,9 +150,9 @@ export function unexpired(entry: Entry | undefined, time: Time): Entry | undefin
   return entry === undefined || time.hasPassed(entry.expiresMs) ? undefined : entry
 }
 
-export class WriteSet {
-  readonly written: KeyPlan[] = []
-  readonly unwritten: KeyPlan[] = []
+export class WriteSet<Call extends Caller> {
+  readonly written: KeyPlan<Call>[] = []
+  readonly unwritten: KeyPlan<Call>[] = []
   /** How the planned writes change the table's size. */
   growth = noSize
   /** No entry that the batch writes expires before this time. */
@@ -153,7 +180,7 @@ export class WriteSet {
    */
   constructor(
     name: string,
-    pending: Iterable<[string, Iterable<PendingMutation>]>,
+    pending: Iterable<[string, Iterable<PendingMutation<Call>>]>,
     reading: Reading,
     time: Time,
   ) {
@@ -162,43 +189,43 @@ export class WriteSet {
     this.#time = time
     let bytes = 0
     for (const [path, ofKey] of pending) {
-      if (bytes >= maxBatchBytes) break
+      if (bytes >= maxBatchBytes && reading.isFinal !== true) break
       bytes += this.#planKey(path, ofKey)
     }
   }
 
   /** Adds the writes. The transaction fails if any of their keys has changed since it was read. */
-  addTo(txn: Transaction): void {
-    const { buckets } = this.#reading
+  addTo(txn: Writes): void {
+    const { bucketAt, isFinal = false } = this.#reading
     const guarded = new Set<string>()
     const shrunk = new Set<string>()
     for (const { path, before, data } of this.written) {
-      const bucket = parentOf(path)
-      const stat = buckets.get(bucket)
-      if ((stat === undefined || before !== undefined) && !guarded.has(bucket)) {
-        guarded.add(bucket)
+      const bucket = isFinal && before !== undefined ? undefined : parentOf(path)
+      if (bucket !== undefined && !guarded.has(bucket)) {
+        const stat = bucketAt(bucket)
         // Guard against ABA: a recreated entry restarts its version, but every deletion bumps the version of its
         // bucket.
         if (stat === undefined) txn.create(bucket)
-        else txn.check(bucket, stat.version)
+        else if (before !== undefined) txn.check(bucket, stat.version)
+        if (stat === undefined || before !== undefined) guarded.add(bucket)
       }
       if (before === undefined) txn.create(path, data)
       else if (data !== undefined) txn.set(path, data, before.stat.version)
       else {
         txn.delete(path, before.stat.version)
-        shrunk.add(bucket)
+        shrunk.add(parentOf(path))
       }
     }
     for (const bucket of shrunk) txn.set(bucket, '')
   }
 
   /** Applies the mutations of one key, and returns the size of the resulting write. */
-  #planKey(path: string, pending: Iterable<PendingMutation>): number {
-    const before = this.#reading.znodes.get(path)
+  #planKey(path: string, pending: Iterable<PendingMutation<Call>>): number {
+    const before = this.#reading.znodeAt(path)
     let entry = decodeEntry(before)
     let data = before?.data
     let isStrict = false
-    const answers: Answer[] = []
+    const answers: Answer<Call>[] = []
     for (const { change, call } of pending) {
       if (call?.isSettled === true) continue
       isStrict ||= change.isStrict
@@ -233,29 +260,29 @@ export class WriteSet {
     entry: Entry | undefined,
     { adds }: Mutation<unknown>,
   ): Uint8Array | undefined {
-    const data = entry && adds && encodeEntry(adds.key, entry)
-    const step = sumOf([sizeOf(path, data, 1), sizeOf(path, old, -1)])
-    const growth = sumOf([this.#fullGrowth, step])
-    const bucket = parentOf(path)
-    const createdCount = (this.#createdCounts.get(bucket) ?? 0) + step.keyCount
+    const data = entry && adds && encodeEntry(adds.storedKey, entry)
+    const step = addSize(sizeOf(path, data, 1), sizeOf(path, old, -1))
+    const growth = addSize(this.#fullGrowth, step)
+    const bucket = step.keyCount === 0 ? undefined : parentOf(path)
+    const createdCount = bucket ? (this.#createdCounts.get(bucket) ?? 0) + step.keyCount : 0
     if (adds !== undefined) {
-      const { size, buckets, lacksExpendable = false } = this.#reading
+      const { size, bucketAt, lacksExpendable = false } = this.#reading
       const { maxKeys, maxBytes, evicts = false, isExpendable } = adds.capacity
-      const excessKeys = step.keyCount > 0 ? size.keyCount + growth.keyCount - maxKeys : 0
+      const excessKeys = step.keyCount > 0 ? size().keyCount + growth.keyCount - maxKeys : 0
       const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
-      const excessBytes = needsBytes ? size.bytes + growth.bytes - maxBytes : 0
+      const excessBytes = needsBytes ? size().bytes + growth.bytes - maxBytes : 0
       if (evicts || (isExpendable !== undefined && !lacksExpendable))
         this.#checkFitsAlone(sizeOf(path, data, 1).bytes, maxBytes)
       else if (excessKeys > 0) throw this.#refusal(`${maxKeys} keys (maxKeys)`)
       else if (excessBytes > 0) throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
-      const keyCount = (buckets.get(bucket)?.numChildren ?? 0) + createdCount
-      if (step.keyCount > 0 && keyCount > maxBucketKeys) {
+      const isNew = bucket !== undefined && step.keyCount > 0
+      if (isNew && (bucketAt(bucket)?.numChildren ?? 0) + createdCount > maxBucketKeys) {
         throw this.#refusal(`${maxBucketKeys} keys with the same hash`)
       }
       if (excessKeys > 0 || excessBytes > 0) this.#onShortfall(path, excessKeys, excessBytes)
     }
     this.#fullGrowth = growth
-    this.#createdCounts.set(bucket, createdCount)
+    if (bucket !== undefined) this.#createdCounts.set(bucket, createdCount)
     return data
   }
 
@@ -277,14 +304,6 @@ export class WriteSet {
   #refusal(limit: string): CoordinationError {
     const message = `${this.#name} is full: it may have ${limit}; wait until keys expire, remove some, or raise the limit`
     return (this.full ??= new CoordinationError('LIMIT_EXCEEDED', message))
-  }
-}
-
-/** Settles the calls of a key. */
-export function answer({ answers }: KeyPlan): void {
-  for (const one of answers) {
-    if ('error' in one) one.call?.reject(one.error)
-    else one.call?.resolve(one.result)
   }
 }
 

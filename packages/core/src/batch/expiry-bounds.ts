@@ -6,11 +6,16 @@
  * Invariant: for each write of an expiring entry, some bound has a zxid no lower than the write's, and a time no later
  * than its expiry.
  */
-import { TextDecoder } from 'node:util'
-import type { ReadResult } from '@conclave/core'
+import { asciiText } from './ascii.ts'
 
 const maxBounds = 4
-const decoder = new TextDecoder()
+/** A receipt's size and bounds are no longer than this. Results can follow them. */
+const maxPrefixBytes = 256
+
+export interface ReceiptZnode {
+  readonly data: Uint8Array
+  readonly stat: { readonly mzxid: number }
+}
 
 /** The writes after the previous bound, up to `zxid`, expire at `expiresMs` or later. */
 export interface ExpiryBound {
@@ -24,8 +29,8 @@ export interface ExpiryBound {
  * An empty zxid means the receipt's last write. Up to 0.4.0 the field was missing, so such a writer's entries can
  * expire at any time.
  */
-export function parseBounds({ data, stat }: ReadResult): ExpiryBound[] {
-  const text = decoder.decode(data).split(' ')[4]
+export function parseBounds({ data, stat }: ReceiptZnode): ExpiryBound[] {
+  const text = asciiText(data.subarray(0, maxPrefixBytes)).split(' ', 5)[4]
   if (data.length === 0 || text === '-') return []
   return (text ?? '').split(',').map((pair) => {
     const [zxid = 0, expiresMs = 0] = pair.split(':').map(Number)
@@ -46,7 +51,7 @@ export function formatBounds(bounds: readonly ExpiryBound[], nowMs: number): str
 }
 
 /** Returns the earliest time at which an entry that was written after `zxid` can expire. */
-export function earliestExpiryAfter(receipts: readonly ReadResult[], zxid: number): number {
+export function earliestExpiryAfter(receipts: readonly ReceiptZnode[], zxid: number): number {
   const later = receipts.flatMap(parseBounds).filter((bound) => bound.zxid > zxid)
   return later.reduce((earliest, { expiresMs }) => Math.min(earliest, expiresMs), Infinity)
 }
