@@ -235,7 +235,10 @@ function unreachable({ systemError = 'no answer' }: RefusalFacts, them: string):
   const what = `${them} cannot be reached: ${systemError}`
   switch (systemError) {
     case 'ECONNREFUSED':
-      return [`${what}, nothing listens there`, 'start this peer, or correct its address']
+      return [
+        `${what}, nothing listens there`,
+        'it has crashed or stopped, or is still starting. If that lasts, restart or replace it, and check its address',
+      ]
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
       return [`${what}, the name is not in DNS`, 'start this peer, or correct its address']

@@ -26,7 +26,7 @@ export async function sharePeer(
     import('../options/options.ts'),
   ])
   const hasDiscovery = resolveOptions(options).discovery !== null
-  const peer = await shareBy(options, due)
+  const peer = await shareBy(options, due, 'join')
   return { peer, owned: ownedPeer(peer, hasDiscovery ? voterWorkMs : undefined) }
 }
 

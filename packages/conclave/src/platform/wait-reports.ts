@@ -16,6 +16,8 @@ export interface WaitReason {
   /** The key for deduplication: equal for reasons that differ only in counters, times or ephemeral ports. */
   readonly key: string
   readonly text: string
+  /** True if nothing is known to be wrong. A blocked event loop is then the better explanation. */
+  readonly isGuess?: boolean
 }
 
 /** Longer than an election or the restart of a peer. */
@@ -62,8 +64,12 @@ export class WaitReports {
     reported.callCount += 1
     const fromMs = this.#clock.nowMs()
     let isSettled = false
+    let [checkCount, checkedMs, blockedMs] = [0, fromMs, 0]
     const report = async (): Promise<void> => {
-      const reasons = await this.#reasons()
+      const isBlocked = 3 * blockedMs >= checkedMs - fromMs
+      const reasons = (await this.#reasons()).map((one) =>
+        isBlocked && one.isGuess === true ? blockedFor(blockedMs) : one,
+      )
       const minAgeMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
       const texts = isSettled
         ? []
@@ -74,10 +80,15 @@ export class WaitReports {
     }
     const check = (): void => {
       cancel = this.#clock.after(checkMs, check)
+      const nowMs = this.#clock.nowMs()
+      blockedMs += Math.max(0, nowMs - checkedMs - checkMs)
+      checkedMs = nowMs
+      checkCount += 1
+      if (Math.max(checkCount * checkMs, nowMs - fromMs) < reportAfterMs) return
       // Reading the reasons fails if the peer has ended. The waiting call then rejects anyway.
       report().catch(() => undefined)
     }
-    let cancel = this.#clock.after(reportAfterMs, check)
+    let cancel = this.#clock.after(checkMs, check)
     const settle = (): void => {
       isSettled = true
       cancel()
@@ -87,6 +98,11 @@ export class WaitReports {
     waiting.then(settle, settle)
     return withCaller(waiting)
   }
+}
+
+function blockedFor(ms: number): WaitReason {
+  const text = `the event loop of this process was blocked for ${String(Math.round(ms / 1_000))} s of that time: look for long synchronous work, or give the process more CPU`
+  return { key: 'blocked', text }
 }
 
 /** Returns the texts of the unreported reasons that have lasted `minAgeMs`, and notes them as reported. */

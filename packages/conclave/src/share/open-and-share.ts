@@ -29,5 +29,5 @@ export async function open(options: OpenOptions | ReplicaOptions): Promise<Peer>
  * process uses the directory, unless that runs another service (`CONFIG_MISMATCH`).
  */
 export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
-  return await (await import('./share.ts')).shareBy(options, undefined)
+  return await (await import('./share.ts')).shareBy(options, undefined, 'share')
 }

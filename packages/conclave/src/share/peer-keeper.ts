@@ -283,10 +283,7 @@ export class PeerKeeper {
     if (key === this.#warnedOf) return
     this.#warnedOf = key
     const next = this.#fatalError === undefined ? 'is opened again' : 'stays stopped'
-    warn(
-      'CONCLAVE_PEER_FAILED',
-      `the shared peer in ${this.#dir} has failed, and ${next}: ${failure}`,
-    )
+    warn('CONCLAVE_PEER_FAILED', `the replica in ${this.#dir} has failed, and ${next}: ${failure}`)
   }
 
   /** Closes the peer and throws if it has no sockets: no session could reach it, not even those of this process. */

@@ -16,7 +16,7 @@ export function doubtAboutStorage(
   call: Call,
 ): Promise<string | undefined> {
   const untilMs = machineClock.nowMs() + overdueMs
-  return usingLocation('share()', location, call, async (archive) => {
+  return usingLocation('the check of this URL', location, call, async (archive) => {
     const check = new IdentityCheck(
       { route: routeOf(location) },
       location.place.type === 'postgres',

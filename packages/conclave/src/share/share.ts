@@ -58,15 +58,19 @@ import { PeerKeeper } from './peer-keeper.ts'
 import { checkSameService } from './same-service.ts'
 import { SharedInspection } from './shared-inspection.ts'
 
+/** The function that the program has called. Messages use its words. */
+type Caller = 'share' | 'join'
+
 /** Implements `share`. Resolves when `due` does at the latest, and the start then continues in the background. */
 export async function shareBy(
   options: OpenOptions | ReplicaOptions,
   due: Promise<void> | undefined,
+  caller: Caller,
 ): Promise<SharedPeer> {
   const resolved = resolveForOpening(options)
   declareMemoryLimit(resolved.maxMemoryBytes)
   const { call, dir, id, onWait } = resolved
-  const what = `share ${dir}`
+  const what = caller === 'join' ? 'join()' : `share ${dir}`
   const early = cancelledBefore(call)
   if (early !== undefined) {
     throw cancellationError(early, what, { outcome: 'not-applied', so: 'nothing was opened' })
@@ -94,7 +98,7 @@ export async function shareBy(
       void keeper.close()
     })
   })
-  const peer = new SharedPeerHandle(resolved, keeper)
+  const peer = new SharedPeerHandle(resolved, keeper, caller)
   const found = finding.then(async () => {
     try {
       if (keeper.place === 'elsewhere') await checkSameService(resolved, begunMs)
@@ -116,7 +120,7 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
   if (peer !== undefined) return waitReasonsOf(peer.status())
   if (place === 'elsewhere') {
     const text = `the peer runs in another process, and serves no session; \`conclave status --dir ${shellWord(dir)}\` says why`
-    return [{ key: 'hosted elsewhere', text }]
+    return [{ key: 'hosted elsewhere', text, isGuess: true }]
   }
   const text = `this replica is still starting: no process has opened the peer yet${failure === undefined ? '' : ` (${failure})`}`
   return [{ key: `not opened: ${deduplicationKey(failure ?? '')}`, text }]
@@ -128,6 +132,7 @@ class SharedPeerHandle implements SharedPeer, Host {
   readonly closed: Promise<undefined>
   readonly #options: PeerOptions
   readonly #keeper: PeerKeeper
+  readonly #caller: Caller
   readonly #requests: HostRequests
   readonly #inspection: SharedInspection
   readonly #waitReports: WaitReports
@@ -140,11 +145,12 @@ class SharedPeerHandle implements SharedPeer, Host {
   #closing: Promise<void> | undefined
   #settleClosed: () => void = () => undefined
 
-  constructor(options: PeerOptions, keeper: PeerKeeper) {
+  constructor(options: PeerOptions, keeper: PeerKeeper, caller: Caller) {
     const { id, dir } = options
     const { signal } = this.#closed
     this.#options = options
     this.#keeper = keeper
+    this.#caller = caller
     this.#requests = new HostRequests(dir, machineClock, signal, () => keeper.fatal)
     this.#inspection = new SharedInspection(id, this.#requests, keeper, signal)
     this.closed = new Promise((resolve) => {
@@ -191,7 +197,7 @@ class SharedPeerHandle implements SharedPeer, Host {
         .catch(() => undefined)
         .finally(this.#settleClosed)
       if (this.#options.call.signal?.aborted === true) return
-      const message = `the shared peer in ${this.#options.dir} has failed to start, and stays stopped: ${messageOf(error)}`
+      const message = `the replica in ${this.#options.dir} has failed to start, and stays stopped: ${messageOf(error)}`
       warn('CONCLAVE_PEER_FAILED', message)
     })
   }
@@ -261,11 +267,13 @@ class SharedPeerHandle implements SharedPeer, Host {
   }
 
   #describeCall(call: string): string {
-    return `${call} of ${this.#name}`
+    // An app opens its sessions by itself.
+    return this.#caller === 'join' && call === 'session()' ? 'the app' : `${call} of ${this.#name}`
   }
 
   /** The name for messages. With discovery, a peer has no server id until it has joined. */
   get #name(): string {
+    if (this.#caller === 'join') return 'this replica'
     return this.id === 0 ? 'the shared peer' : `the shared peer ${String(this.id)}`
   }
 
@@ -339,7 +347,7 @@ class SharedPeerHandle implements SharedPeer, Host {
   close(call?: Call): Promise<void> {
     return attempt(() => {
       this.#closing ??= this.#close(this.#checkedClose(call)).finally(this.#settleClosed)
-      const message = `${this.#name} is closed in this process: call share() again`
+      const message = `${this.#name} is closed in this process: call ${this.#caller}() again`
       this.#closed.abort(new CoordinationError('PEER_CLOSED', message))
       return this.#closing
     })

@@ -61,7 +61,7 @@ export class SharedInspection {
     const { about } = query
     const what = about === 'ready' ? 'ready()' : `reading the ${about}`
     const asked = { path: '/v1/inquiry', body: query, isUrgent: about === 'health' }
-    return this.#requests.json({ ...asked, what: `${what} of the shared peer` }, call)
+    return this.#requests.json({ ...asked, what: `${what} of this replica` }, call)
   }
 
   /**

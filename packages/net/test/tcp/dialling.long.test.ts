@@ -34,6 +34,6 @@ test('a peer that cannot be reached is reported with its address and the error o
   await heard.until(() => heard.refusals().length > 0)
   expect(heard.refusals()[0]).toMatchObject({ code: 'UNREACHABLE', by: 'us', peer: 2 })
   expect(heard.refusals()[0]?.reason).toBe(
-    'peer 2 (127.0.0.1:1) cannot be reached: ECONNREFUSED, nothing listens there; start this peer, or correct its address',
+    'peer 2 (127.0.0.1:1) cannot be reached: ECONNREFUSED, nothing listens there; it has crashed or stopped, or is still starting. If that lasts, restart or replace it, and check its address',
   )
 })

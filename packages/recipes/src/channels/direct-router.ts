@@ -10,6 +10,7 @@ import { routeName, Routes, type Route } from '@conclave/runtime'
 import { link, listen, type LinkedSignal } from '../support/abort-signals.ts'
 import { CallTimeouts, type PendingCall } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
+import type { Waited } from '../support/calls/wait-timeout.ts'
 import { withNote } from '../support/clock.ts'
 import { unpackValue } from '../support/encoding/message-pack.ts'
 import { isEnding } from '../support/error-codes.ts'
@@ -184,9 +185,9 @@ export class DirectRouter {
     return call
   }
 
-  #timeoutError(ms: number): CoordinationError {
+  #timeoutError(ms: Waited): CoordinationError {
     const why = this.#line.isOpen ? 'a replica is slow or cut off' : this.#line.trouble
-    const message = `no answer within ${ms} ms: ${why}; try again later`
+    const message = `${ms === 'early' ? 'an answer is unlikely now' : `no answer within ${ms} ms`}: ${why}; try again later`
     return new CoordinationError('TIMEOUT', withNote(this.#host.clock, message))
   }
 

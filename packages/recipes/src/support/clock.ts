@@ -27,10 +27,19 @@ export function withNote({ timeoutNote }: Clock, message: string): string {
 /** The longest time for `setTimeout`. It treats longer times as 1 ms. */
 const maxTimerMs = 2 ** 31 - 1
 
+/** A timer that is this late shows a blocked event loop. */
+const minBlockMs = 1_000
+/** The last such block. It explains the timeouts that follow it within its own length, or within 5 s. */
+let block = { ms: 0, explainsUntilMs: -Infinity }
+
 /** The clock of the machine. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
+  get timeoutNote() {
+    if (performance.now() > block.explainsUntilMs) return undefined
+    return `The likely cause is in this process: its event loop was just blocked, or short of CPU, for at least ${(block.ms / 1_000).toFixed(1)} s`
+  },
   async sleep(ms, signal) {
     for (let left = ms; ; left -= maxTimerMs) {
       await timer(Math.min(left, maxTimerMs), signal)
@@ -57,8 +66,10 @@ export function startTimer(clock: Clock, ms: number, callback: () => void): () =
 }
 
 function startSystemTimer(ms: number, callback: () => void): () => void {
+  const dueMs = performance.now() + ms
   const handle = setTimeout(() => {
     forgetTimer(handle)
+    noteLateness(dueMs)
     callback()
   }, ms)
   ownTimer(handle)
@@ -66,6 +77,14 @@ function startSystemTimer(ms: number, callback: () => void): () => void {
     forgetTimer(handle)
     clearTimeout(handle)
   }
+}
+
+function noteLateness(dueMs: number): void {
+  const nowMs = performance.now()
+  if (nowMs - dueMs < minBlockMs) return
+  // All timers that were due during a block fire after it, the earliest first.
+  const ms = Math.max(nowMs - dueMs, nowMs < block.explainsUntilMs ? block.ms : 0)
+  block = { ms, explainsUntilMs: nowMs + Math.max(5_000, nowMs - dueMs) }
 }
 
 function timer(ms: number, signal?: AbortSignal): Promise<void> {

@@ -41,3 +41,33 @@ test('slow commits do not extend the limit of a call', async () => {
   expect(call.isSettled).toBe(true)
   await expect(call.promise).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' })
 })
+
+test('a call that fails fast names no limit, because no option has set it', async () => {
+  const host = { clock: systemClock, closing: new AbortController().signal }
+  const timeouts = new CallTimeouts(host, { isCertain: () => false })
+  const messageAfter = (ms: number): Promise<unknown> => {
+    const { promise } = timeouts.begin('a write', 'commit', undefined)
+    vi.advanceTimersByTime(ms)
+    return promise.catch(String)
+  }
+
+  expect(await messageAfter(4_500)).toContain('within 4000 ms')
+  expect(await messageAfter(50)).toMatch(/a write gave up early, because [^\d]*$/)
+})
+
+test('a timeout after a blocked event loop says so, and a later one does not', async () => {
+  const timeouts = new CallTimeouts(
+    { clock: systemClock, closing: new AbortController().signal },
+    {},
+  )
+  const messageAfter = (blockedMs: number): Promise<unknown> => {
+    const { promise } = timeouts.begin('a write', 'commit', { timeoutMs: 500 })
+    vi.spyOn(performance, 'now').mockReturnValue(performance.now() + blockedMs)
+    vi.advanceTimersByTime(500)
+    return promise.catch(String)
+  }
+
+  expect(await messageAfter(3_500)).toMatch(/event loop was just blocked.* 3\.0 s/)
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 6_000)
+  expect(await messageAfter(500)).not.toContain('event loop')
+})

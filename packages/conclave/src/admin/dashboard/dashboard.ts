@@ -188,7 +188,7 @@ class Pages {
   /** Fails fast if a peer of `share()` has no leader, because its sessions would block. */
   #assertReadable({ ready }: Status): void {
     if (!isShared(this.#peer) || ready) return
-    throw new Error('a shared peer shows it only while it has a leader')
+    throw new Error('this replica shows it only while it has a leader')
   }
 
   async #page(query: URLSearchParams): Promise<Answer> {

@@ -9,6 +9,9 @@ import type { Status } from '../api/peer.ts'
 import { explainedReason } from './explained-reason.ts'
 import { currentOutageOf, waitsForStorage } from './storage-wait.ts'
 
+const noAnswer =
+  'this replica is ready, but no answer comes: check the CPU load and the disks of the replicas'
+
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
   if (status.diskFailure !== undefined) return [named(status.diskFailure)]
@@ -18,7 +21,7 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
     ]
   // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
-    ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')
+    ? { ...named(noAnswer), isGuess: true }
     : { key: reason.replace(/\(.*|[\d, ]+/gs, ''), text: explainedReason(status) }
   const silent = members
     .filter(({ id, hasLeft }) => !ready && silentVoters.includes(id) && hasLeft !== true)

@@ -10,7 +10,7 @@ import { after, link, listen, type Abortable, type LinkedSignal } from '../abort
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
-import { explainSilence, gaveUp } from './wait-timeout.ts'
+import { explainSilence, gaveUp, type Waited } from './wait-timeout.ts'
 
 /** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
@@ -86,7 +86,7 @@ export class PendingCall<T> {
   }
 
   /** Rejects with a `WaitTimeout`. */
-  giveUp(ms: number, host: TimeoutHost): void {
+  giveUp(ms: Waited, host: TimeoutHost): void {
     const why = explainSilence(host, this.isSent ? 'unknown' : 'not-applied')
     const message = `${gaveUp(this.what, ms)}: ${why}`
     const error = new CoordinationError('TIMEOUT', withNote(host.clock, message), this.#details())
@@ -129,7 +129,7 @@ export interface CallTimeoutOptions {
    */
   readonly isCertain?: () => boolean
   /** Rejects a call that has waited for `ms`. By default, the error says why no quorum has answered. */
-  readonly giveUp?: (call: WaitingCall, ms: number) => void
+  readonly giveUp?: (call: WaitingCall, ms: Waited) => void
 }
 
 export class CallTimeouts {
@@ -198,7 +198,7 @@ export class CallTimeouts {
     if (shortMs !== undefined && hasDefault && options?.neverFailsFast !== true) {
       // Even 0 takes a timer, so that a retry loop yields to the event loop.
       after(this.#host.clock, Math.max(1, shortMs), call.over, () => {
-        if (this.#failFastMsFor(need) !== undefined) this.#giveUp(call, shortMs)
+        if (this.#failFastMsFor(need) !== undefined) this.#giveUp(call, shortMs === 0 ? 0 : 'early')
       })
     }
     if (signal?.aborted === true) call.cancel(signal.reason)

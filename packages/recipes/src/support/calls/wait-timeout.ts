@@ -40,8 +40,12 @@ export function explainSilence(
   return `the service waits for its shared storage, and continues when that is back. ${result}. The service ${storageTrouble.cause}`
 }
 
-/** Says how a call has ended without an answer: after `ms`, or at once for 0. */
-export function gaveUp(what: string, ms: number | undefined): string {
+/** When a call has given up: after a limit in ms, at once for 0, or `early`, after a moment that no option has set. */
+export type Waited = number | 'early'
+
+/** Says how a call has ended without an answer. */
+export function gaveUp(what: string, ms: Waited | undefined): string {
+  if (ms === 'early') return `${what} gave up early, because an answer is unlikely now`
   return ms === 0
     ? `${what} was refused`
     : `${what} got no answer within ${String(ms)} ms and gave up`

@@ -122,7 +122,8 @@ export function describeFailoverFailure(
     return `the two voters are not known to share ${label}. If that lasts, give both the same URL and version`
   if (vote.hasOtherHead)
     return `${label} has been restarted, restored or copied, and the leader has not renewed the pair there. If that lasts, give both voters the same URL`
-  if (vote.isSpent) return 'one voter has taken it, and the leader is about to change the voters'
+  if (vote.isSpent)
+    return 'one replica has just continued without the other, which was slow or unreachable. This ends by itself when both run again; if it recurs, check their CPU and network'
   return vote.isLate
     ? 'this replica has just stalled, so it lets the other go first. If that recurs, give it more CPU or memory'
     : undefined
