@@ -14,7 +14,7 @@ readonly waiting_groups=(
 declare -rA short_budgets=(
   [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [all-models]=60
   [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=70 [pair]=110 [reads]=120
-  [identity]=60 [stopping]=70 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
+  [identity]=60 [stopping]=85 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
   [long-acceptance]=110 [all-installs]=160 [all-released]=170 [all-faults]=90 [soak]=90 [memory]=100 [hardened]=50 [stores]=70
   [hosts]=50 [clouds]=70 [all-clients]=60 [examples]=140 [binary]=30 [site]=80
 )
@@ -346,12 +346,14 @@ short_stopping() {
   tools util-linux:unshare
   suite 900 stopping --short moments
   suite 900 rollouts --short $(pick 1 express fastify nest socket.io apollo terminus http2 sse ws)
+  suite 900 programs --short $(pick 1 no-listener close-and-exit nest fastify-with-grace terminus signal-exit cluster process-1)
 }
 
 long_stopping() {
   tools util-linux:unshare "$postgres"
-  suite $((hour / 3)) stopping
-  suite $((hour * 2 / 3)) rollouts
+  suite $((hour / 5)) stopping
+  suite $((hour / 5)) programs
+  suite $((hour * 3 / 5)) rollouts
 }
 
 short_stores() {

@@ -61,7 +61,7 @@ suite() {
   shift
   while [[ $1 == *=* ]]; do variables+=("$1") && shift; done
   # These install packages.
-  [[ $1 =~ ^(listed|memory|rollouts|stores)$ ]] && local offline=()
+  [[ $1 =~ ^(listed|memory|programs|rollouts|stores)$ ]] && local offline=()
   step "$1${variables[*]:+ with ${variables[*]}}" "$seconds" "${offline[@]}" ${variables[*]:+env} "${variables[@]}" npm run acceptance -- "$@"
 }
 

@@ -17,6 +17,10 @@ await runNamed('acceptance', {
   outages: ['test/system/acceptance/outages/run.ts', 'a shared storage that is down, slow or full'],
   passwords: ['test/system/acceptance/passwords/run.ts', 'a database whose password expires'],
   stopping: ['test/system/acceptance/stopping.ts', "the README's program under signals"],
+  programs: [
+    'test/system/acceptance/programs/run.ts',
+    'kinds of programs at a stop signal, with Conclave and without',
+  ],
   rollouts: ['test/system/acceptance/web-rollouts/run.ts', 'web frameworks in a rollout'],
   stores: ['test/system/acceptance/stores/run.ts', 'the stores for sessions and rate limits'],
   memory: ['test/system/memory/run.ts', 'replicas that fill small containers'],

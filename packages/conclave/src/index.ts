@@ -7,7 +7,7 @@
  * @module conclave
  */
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'
-export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
+export type { CloseOnSignalsOptions } from './stopping/close-on-signals.ts'
 export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export { isWaitTimeout } from '@conclave/recipes'
 export type {

@@ -3,7 +3,7 @@
  *
  * @module conclave/recipes
  */
-export type { CloseOnSignalsOptions } from './join/close-on-signals.ts'
+export type { CloseOnSignalsOptions } from './stopping/close-on-signals.ts'
 export type { ClientOptions, ServiceOptions } from './client/client-options.ts'
 export { connectToService } from './client/connect-to-service.ts'
 export { join, type JoinOptions, type JoinSource } from './join/join.ts'

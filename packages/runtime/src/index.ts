@@ -70,10 +70,12 @@ export {
   defaultGraceMs,
   defaultWorkMs,
   keepVoteMs,
+  retireMs,
   planPeerClose,
   planPeerStep,
   planShutdown,
   voterWorkMs,
+  type Schedule,
   type ShutdownFacts,
 } from './shutdown-schedule.ts'
 export { tooOld } from './too-old.ts'

@@ -4,6 +4,7 @@
  * becomes empty when it would without Conclave.
  *
  * The clocks register every timer, and the lint rule `own-handles` demands the same for sockets, servers and threads.
+ * A call is counted by what it waits with: `withCaller`, a `Deadline` or a `PendingCall`.
  */
 import timers from 'node:timers'
 import { TransientSet } from '@conclave/core/internal'

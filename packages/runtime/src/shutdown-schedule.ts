@@ -16,6 +16,8 @@ export const defaultWorkMs = 10_000
 export const voterWorkMs = 7_000
 /** A shutdown that lasts this long hands over the peer's vote beside its other steps, because Docker kills after 10 s. */
 export const keepVoteMs = 2_000
+/** How long a server's `close` event waits for the runs, leaders and partitions that a stop signal has aborted. */
+export const retireMs = 4_000
 /** The default time of a shutdown with a peer, within the 30 s that Kubernetes gives a pod. */
 const defaultTotalMs = 28_000
 /** The time reserved for closing the peer. After a long grace period, callbacks get the same amount. */

@@ -47,10 +47,11 @@ import {
   closingOnSignals,
   type CloseOnSignalsOptions,
   type SignalHost,
-} from './close-on-signals.ts'
+} from '../stopping/close-on-signals.ts'
+import { closeAtExit } from '../stopping/process-exit.ts'
 import { relayOf } from './direct-channels.ts'
 import { refuseAppOptions, refuseBareEnsemble } from './misplaced-arguments.ts'
-import { isPeerOptions, sharePeer } from './owned-peer.ts'
+import { hostedDirOf, isPeerOptions, sharePeer } from './owned-peer.ts'
 import { withDefaults } from './service-defaults.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
@@ -67,10 +68,9 @@ export interface JoinOptions extends AppOptions {
   /** Connects with TLS, as for `connect`. Only if the source is an address. Default: no TLS. */
   readonly tls?: ConnectOptions['tls']
   /**
-   * What SIGTERM and SIGINT do. `true` closes the app even if the application listens for the signal too, and otherwise
-   * exits with 0. An object does the same, with its own drain or limits. `false` leaves signals alone. Default: unless the
-   * source is a peer or a function, the app closes, and the signal then ends the process. If the application listens for
-   * the signal, the app closes only when it calls `close()` or `process.exit()`.
+   * What SIGTERM and SIGINT do. `false` leaves signals alone. With `true`, the process exits with 0 instead of ending by the
+   * signal. An object sets a drain or limits. Default: unless the source is a peer or a function, the app lets its running
+   * work finish and starts no more. If nobody else listens for the signal, it then closes, and the signal ends the process.
    */
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions | undefined
 }
@@ -145,16 +145,18 @@ export async function joinBy(
   const given = closeOnSignalsOption(closeOnSignals)
   // Whoever has opened the peer or the sessions must close them, and so decides what a signal does.
   const ownsSource = isPeerOptions(source) || typeof source === 'string'
-  if (given === false || (given === undefined && !ownsSource))
-    return start(source, path, options, due)
+  const startUntil = async (stopping?: AbortSignal): Promise<App> => {
+    const app = await start(source, path, options, due, stopping)
+    if (ownsSource) closeAtExit(app, hostedDirOf(app.peer as SharedPeer | undefined))
+    return app
+  }
+  if (given === false || (given === undefined && !ownsSource)) return startUntil()
   const ownsPeer = isPeerOptions(source) && !isClient(source)
   if (typeof source === 'object' && !isPeerOptions(source)) {
     const advice =
       'the process would end with this peer still open; pass join() the options of share() in place of the peer'
     throw badOption('closeOnSignals', closeOnSignals, advice)
   }
-  const startUntil = (stopping: AbortSignal): Promise<App> =>
-    start(source, path, options, due, stopping)
   return closingOnSignals(startUntil, { given, host, clock, ownsPeer })
 }
 

@@ -30,6 +30,12 @@ export async function sharePeer(
   return { peer, owned: ownedPeer(peer, hasDiscovery ? voterWorkMs : undefined) }
 }
 
+/** Returns a function that gives the directory of a shared peer while this process runs it. */
+export function hostedDirOf(peer: SharedPeer | undefined): () => string | undefined {
+  const host = hostOf(peer)
+  return () => (host?.hostedPeer === undefined ? undefined : String(host.identity))
+}
+
 /**
  * Wraps a peer for the app's shutdown. `workMs` is how long the shutdown waits for callbacks before it closes the peer.
  */

@@ -170,7 +170,7 @@ describe('with closeOnSignals, a process', () => {
     const service = await started('plain', line)
     service.signal(signal)
 
-    expect(await service.ended, service.text).toBe(0)
+    expect(await service.ended, service.text).toBe(signal)
     expect(service.text).not.toContain('Error')
   })
 
@@ -180,7 +180,7 @@ describe('with closeOnSignals, a process', () => {
     await sleep(1_500)
     service.signal('SIGTERM')
 
-    expect(await service.ended, service.text).toBe(0)
+    expect(await service.ended, service.text).toBe('SIGTERM')
   })
 
   test('leaves its end to a listener of its own', async () => {
@@ -206,11 +206,11 @@ describe('with closeOnSignals, a process', () => {
     expect(service.text).toMatch(/CONCLAVE_CLOSE_FAILED.*lock a still runs/)
   })
 
-  test('ends at a second signal', async () => {
+  test('ends at a second Ctrl-C', async () => {
     const service = await started('deaf', 'locked')
     const repeating = setInterval(() => service.signal('SIGINT'), 200)
     onTestFinished(() => clearInterval(repeating))
 
-    expect(await service.ended).toBe(130)
+    expect(await service.ended).toBe('SIGINT')
   })
 })

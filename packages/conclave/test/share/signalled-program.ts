@@ -19,7 +19,7 @@ if (kind === 'own listener') {
 if (kind === 'hasty listener') process.once('SIGTERM', () => process.exit())
 const options = { dir, ensemble, secret: 'only for this test, and long enough' }
 const joining = join(options, '/shop', {
-  closeOnSignals: kind === 'brief' ? { timeoutMs: 600 } : { graceMs: 0 },
+  closeOnSignals: kind === 'brief' ? { timeoutMs: 600, drain: () => undefined } : { graceMs: 0 },
 })
 say('joining')
 const app = await joining

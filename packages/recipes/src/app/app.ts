@@ -158,7 +158,6 @@ export class App<Peer = any> implements AsyncDisposable {
     this.path = path
     this.id = id
     this.#reconnecting = reconnecting
-    this.#closer = new Closer(reconnecting, host.owned)
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     this.#tables = new Tables(reconnecting)
     this.#localLimiters = new LocalLimiters(
@@ -168,7 +167,7 @@ export class App<Peer = any> implements AsyncDisposable {
     )
     let onRegistered: () => void
     this.#registered = new Promise((resolve) => (onRegistered = resolve))
-    reconnecting.eachSession(membershipTask, async (session, signal) => {
+    const member = reconnecting.eachSession(membershipTask, async (session, signal) => {
       const group = new Group(session, this.#membersPath, this.#context)
       const { lastSample } = this.#tables.context
       const sentMs = lastSample.localMs
@@ -180,6 +179,9 @@ export class App<Peer = any> implements AsyncDisposable {
         await membership.leave()
       }
     })
+    // A stop signal can end the task before its first session.
+    void member.ended.then(() => onRegistered())
+    this.#closer = new Closer(reconnecting, host.owned, () => member.stop())
   }
 
   /**

@@ -3,17 +3,22 @@
  * signal, or by a framework. shutdown.ts has the steps.
  */
 import {
+  briefStepMs,
   callKeys,
   checkCallOptions,
   defaultGraceMs,
   defaultWorkMs,
   durationOption,
   keepVoteMs,
+  planShutdown,
+  retireMs,
 } from '@conclave/runtime'
 import { after } from '../support/abort-signals.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
+  cannotFinish,
   finishRuns,
+  resolves,
   shutDown,
   type CloseOptions,
   type DrainStep,
@@ -25,19 +30,30 @@ export interface StopSignal {
   readonly limits: CloseOptions
   /** True for Ctrl-C, which has no grace period by default. */
   readonly isInterrupt: boolean
-  /** Returns the drain step, and begins it at the first call. */
-  readonly drain: () => DrainStep
+  /** Returns the first step of the close, and begins it at the first call. */
+  readonly beginClose: () => DrainStep
+  /** Stops waiting for the application's function `drain`. */
+  readonly endDrain: () => void
+}
+
+/** @internal The callback to which the calling code belongs. */
+export interface Caller {
+  /** True for the run of a job, and for a `once`. */
+  readonly isJob: boolean
+  readonly isRunning: () => boolean
 }
 
 export class Closer {
   /** Called whenever a shutdown has ended. */
-  onClosed: (() => void) | undefined
+  readonly onClosed: (() => unknown)[] = []
   readonly #app: ReconnectingSession
   readonly #owned: OwnedPeer | undefined
+  readonly #leaveGroup: () => Promise<void>
   #stopSignal: StopSignal | undefined
   /** The limits of a framework's adapter, once that framework shuts down. */
   #hostLimits: CloseOptions | undefined
-  #drain: DrainStep | undefined
+  /** The `graceMs` of the `close()` that is under way. */
+  #closeGraceMs: number | undefined
   /** Without a peer, each call has its own shutdown. The first one since the signal, and the one with the defaults. */
   #firstSinceSignal: Promise<void> | undefined
   #withDefaults: Promise<void> | undefined
@@ -45,8 +61,13 @@ export class Closer {
   #withPeer: Promise<void> | undefined
   #isVotingLimited = false
 
-  constructor(app: ReconnectingSession, owned: OwnedPeer | undefined) {
+  constructor(
+    app: ReconnectingSession,
+    owned: OwnedPeer | undefined,
+    leaveGroup: () => Promise<void>,
+  ) {
     this.#app = app
+    this.#leaveGroup = leaveGroup
     this.#owned = owned
   }
 
@@ -57,6 +78,25 @@ export class Closer {
     return [...running.map(({ name }) => name), ...grace.runs.values()]
   }
 
+  /** The names of the running callbacks and runs, without handles. */
+  get running(): string[] {
+    return [...this.#app.callbacks, ...this.#app.grace.runs.values()]
+  }
+
+  /** The id of the session, if closing it would free nothing that a callback or a handle holds. */
+  get idleSessionId(): string | undefined {
+    return this.#app.invocations.length === 0 ? this.#app.currentSession?.id : undefined
+  }
+
+  get hasStopSignal(): boolean {
+    return this.#stopSignal !== undefined
+  }
+
+  get caller(): Caller | undefined {
+    const binding = this.#app.bindings.current()
+    return binding && { isJob: this.#app.interruptions.isInJob, isRunning: () => binding.isRunning }
+  }
+
   /** Starts the grace period, aborts `shutdownSignal`, and closes nothing. Listeners run at once, and may call `close()`. */
   begin(): void {
     this.#app.grace.begin()
@@ -64,15 +104,25 @@ export class Closer {
     this.#app.interruptions.announce()
   }
 
-  /** Notes a stop signal. It changes nothing yet, so that the application's own listeners can still use the app. */
-  onStopSignal(stopSignal: StopSignal): void {
+  /** Notes a stop signal, and leaves the group. Resolves when others can know that, or after a second. */
+  async onStopSignal(stopSignal: StopSignal): Promise<void> {
     this.#stopSignal = stopSignal
+    await resolves(this.#app, this.#leaveGroup(), { timeoutMs: briefStepMs })
   }
 
-  /** Begins the shutdown with the drain step of the stop signal. */
-  beginDrain(): void {
-    this.#drain = this.#stopSignal?.drain()
-    this.begin()
+  /** Resolves when the runs and calls in progress have ended, or with the grace period. A `close()` can change that. */
+  earlierWorkEnded(): Promise<void> {
+    const app = this.#app
+    return app.grace.earlierEnded(() => {
+      const limits = this.#limitsOf({ graceMs: this.#closeGraceMs })
+      const { grace } = planShutdown(limits, { startMs: app.grace.begin(), peer: this.#owned })
+      return app.isClosing || app.clock.now() >= grace || cannotFinish(app)
+    })
+  }
+
+  /** Stops the runs, leaders and partitions for good, and waits some seconds for their callbacks. The app stays open. */
+  async retire(): Promise<void> {
+    await resolves(this.#app, this.#app.retire(), { timeoutMs: retireMs })
   }
 
   /** Begins the shutdown because a framework does. Its limits become the defaults of `close()`. */
@@ -84,18 +134,12 @@ export class Closer {
   /** Waits for the runs of jobs, so that a framework closes their database only afterwards. */
   async finishRuns(): Promise<void> {
     if (this.#app.grace.runs.size === 0) return
-    this.#drain?.extend()
     await finishRuns(this.#app, this.#limitsOf({}).graceMs ?? 0)
   }
 
-  /** Calls `listener` with the name of each call that is refused from now on, because the app has begun to close. */
-  watchRefusals(listener: (name: string) => void): void {
-    this.#app.onRefused = listener
-  }
-
-  /** Ends the drain step, if there is one. */
+  /** Notes that a framework has drained. A `drain` function that closes the framework is waiting for the app's close. */
   endDrain(): void {
-    this.#drain?.end()
+    this.#stopSignal?.endDrain()
   }
 
   /** Implements `App.close`. */
@@ -105,8 +149,6 @@ export class Closer {
       'graceMs',
     ])
     if (graceMs !== undefined) durationOption(graceMs, 'graceMs')
-    this.#drain = this.#stopSignal?.drain()
-    if (this.#drain?.endsAtClose === true) this.#drain.end()
     if (this.#owned !== undefined)
       return this.closeWith(this.#owned, { signal, graceMs, timeoutMs })
     if ((this.#stopSignal ?? this.#hostLimits) === undefined) return this.#closeAlone(given)
@@ -157,6 +199,9 @@ export class Closer {
   }
 
   #shutDown(options: CloseOptions, peer?: OwnedPeer): Promise<void> {
-    return shutDown(this.#app, options, peer, this.#drain).finally(this.onClosed)
+    this.#closeGraceMs = options.graceMs ?? 0
+    return shutDown(this.#app, options, peer, this.#stopSignal?.beginClose()).finally(() => {
+      for (const callback of this.onClosed) callback()
+    })
   }
 }

@@ -94,8 +94,6 @@ export class ReconnectingSession {
   readonly beforeClosing = new Set<() => void>()
   /** Set when `drained` aborts, by direct channels that still send their last messages. It never rejects. */
   lastMessages: Promise<void> | undefined
-  /** Called with the name of each task that is refused, because the app has begun to close. */
-  onRefused: ((name: string) => void) | undefined
   /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
@@ -260,6 +258,14 @@ export class ReconnectingSession {
     return this.#run(name, call, this.closing, task, 'wait')
   }
 
+  inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void {
+    if (this.drained.aborted) return
+    const running = unbound(() => task((this.isClosing ? this.drained : this.#flushed).signal))
+    const tracked = this.isClosing ? running : this.#track(name, running)
+    // It rejects only because the app closes.
+    tracked.catch(() => undefined)
+  }
+
   readonly reading: Sessions['during'] = (name, call, task) =>
     this.#run(name, call, this.closing, task, 'read')
 
@@ -344,7 +350,6 @@ export class ReconnectingSession {
 
   #refuse(name: string): never {
     this.interruptions.onFailure()
-    this.onRefused?.(name)
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 

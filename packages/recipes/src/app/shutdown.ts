@@ -29,16 +29,11 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
 
 /** The first step of a shutdown on a signal, in which the application finishes its requests. */
 export interface DrainStep {
-  /** When the signal came. All deadlines count from then. */
+  /** When the close has begun. All deadlines count from then. */
   readonly startMs: number
   readonly drainMs: number
   /** Resolves when the step has ended, for whatever reason. */
   readonly over: Promise<void>
-  /** True if a call of `close()` means that the application has drained. Otherwise that call waits for the step. */
-  readonly endsAtClose: boolean
-  end(): void
-  /** Moves its time limit as far back as the deadline allows, because it now includes the wait for runs of jobs. */
-  extend(): void
 }
 
 /**
@@ -63,15 +58,11 @@ export async function shutDown(
   if (drain !== undefined)
     await resolves(app, drain.over, until(planShutdown(options, facts).drain))
 
-  // 2. Grace period: calls and runs may finish. Skip it if there is no quorum and only `lasting` callbacks are running,
-  // such as a leader's, which never finish by themselves.
+  // 2. Grace period: calls and runs may finish.
   if (graceMs > 0 && !app.isClosing) {
-    const cannotFinish = (): boolean =>
-      app.currentSession?.state !== 'connected' &&
-      app.invocations.every(({ kind }) => kind === 'lasting')
     // A framework begins the period before it closes the app.
     const untilMs = Math.min(planShutdown(options, facts).grace, app.grace.begin() + graceMs)
-    const over = app.grace.give(untilMs, cannotFinish)
+    const over = app.grace.give(untilMs, () => cannotFinish(app))
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
 
@@ -95,6 +86,12 @@ export async function shutDown(
     return ended
   if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return
   app.leaveUnanswered(listOf(app.pending), 'a function has ended only after the peer had to close')
+}
+
+/** Returns true if there is no quorum, and only callbacks run that never finish by themselves, such as a leader's. */
+export function cannotFinish(app: ReconnectingSession): boolean {
+  const isConnected = app.currentSession?.state === 'connected'
+  return !isConnected && app.invocations.every(({ kind }) => kind === 'lasting')
 }
 
 /** Gives the runs of jobs the grace period, and aborts those that outlast it. Everything else continues. */
@@ -141,7 +138,11 @@ async function awaitWork(
 }
 
 /** Returns true if the step succeeds within the limits. */
-function resolves(app: ReconnectingSession, step: Promise<unknown>, call: Call): Promise<boolean> {
+export function resolves(
+  app: ReconnectingSession,
+  step: Promise<unknown>,
+  call: Call,
+): Promise<boolean> {
   const waiting = new Deadline(call, app.clock, 'close').awaitAtMost(step.then(() => true))
   return waiting.then(Boolean, () => false)
 }

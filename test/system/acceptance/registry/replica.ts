@@ -64,8 +64,10 @@ const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET, backup: 
 process.on('warning', (warning) => reportError('warning', warning))
 report({ type: 'joining', atMs: nowMs() })
 const source = CLIENT === undefined ? options : { ...options, replica: false }
-// The lock of `hold` never ends by itself, so a grace period would only delay each stop.
-export const app = await join(source, '/shop', { closeOnSignals: { graceMs: 0 } })
+// The lock of `hold` never ends by itself, so a grace period would only delay each stop. With a `drain`, the process exits with 0.
+export const app = await join(source, '/shop', {
+  closeOnSignals: { graceMs: 0, drain: () => undefined },
+})
 // The replica counts as ready at its first write, so the migration comes before that.
 const invoices =
   INVOICES === undefined

@@ -1,19 +1,17 @@
 /**
  * `npm run acceptance -- rollouts [--short] [names]`: replaces three replicas of each web service one by one, under requests that
  * take locks and write. No request may be cut, no write lost, and each replica must hand over in time. It takes about
- * ten minutes. `without-options` takes ten more: see without-options.ts. The short form replaces only one replica of a
+ * ten minutes. `without-options` and `express-handler` take ten more each: see without-options.ts. The short form replaces only one replica of a
  * web service, and has two rollouts without options.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Project, run } from '../../../package/install/project.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
 import { nowMs, sleep, until } from '../../../support/processes/waiting.ts'
-import { root } from '../../../support/source-files.ts'
 import { Runner, type ProgramOf } from '../runner.ts'
+import { newProject, scratch } from './projects.ts'
 import { assertNothingLost, Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
 import { rollOutWithoutOptions } from './without-options.ts'
@@ -112,16 +110,6 @@ async function rollOut(service: Service, program: string, replacedCount: number)
   }
 }
 
-let packed: Promise<string> | undefined
-
-/** Returns a new project with the package from its tarball. */
-async function newProject(name: string): Promise<Project> {
-  packed ??= run('npm', ['pack', '--pack-destination', scratch], { cwd: root })
-  const project = new Project(join(scratch, name))
-  await project.install([join(scratch, (await packed).trim().split('\n').at(-1) ?? '')])
-  return project
-}
-
 const programs: Record<string, ProgramOf<Extent>> = {}
 for (const [name, service] of Object.entries(services)) {
   programs[name] = async ({ replacedCount }, say) => {
@@ -130,6 +118,8 @@ for (const [name, service] of Object.entries(services)) {
     if (service.alsoAlone) say(`alone: ${await replaceAlone(service, program)}`)
   }
 }
+programs['express-handler'] = async ({ rolloutCount }, say) =>
+  rollOutWithoutOptions(await newProject('express-handler'), Math.min(rolloutCount, 20), say, true)
 programs['without-options'] = async ({ rolloutCount }, say) =>
   rollOutWithoutOptions(await newProject('without-options'), rolloutCount, say)
 
@@ -138,8 +128,6 @@ const runner = new Runner<Extent>(
   { replacedCount: 3, rolloutCount: 30 },
   { replacedCount: 1, rolloutCount: 2 },
 )
-const scratch = mkdtempSync(join(tmpdir(), 'conclave-rollouts-'))
-process.once('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }))
 await runner.run(runner.named.length > 0 ? runner.named : Object.keys(programs))
 runner.finish()
 process.exit()

@@ -37,11 +37,14 @@ const { PORT: port, DATA, ENSEMBLE, SECRET, BACKUP } = process.env
 const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET, backup: BACKUP }
 `
 
-/** The versions of the packages that only these services need. */
+/** The versions of the packages that only the acceptance suites need. */
 const otherVersions = {
   '@apollo/server': '5.5.4',
   '@godaddy/terminus': '4.12.1',
+  '@opentelemetry/auto-instrumentations-node': '0.85.0',
+  'close-with-grace': '2.5.0',
   graphql: '16.16.0',
+  'signal-exit': '4.1.0',
 }
 
 function replaced(text: string, from: string, to: string): string {
@@ -54,15 +57,20 @@ function codeWith(text: string, page: string, language: string): string {
   return readCode(page, language).find((block) => block.includes(text)) ?? assert.fail(page)
 }
 
-/** Installs the packages in the versions of this checkout, and writes the program as JavaScript. */
+/** Installs the packages in the versions of this checkout. */
+export async function installKnown(project: Project, packages: readonly string[]): Promise<void> {
+  const { devDependencies = {} } = JSON.parse(readText('package.json')) as Manifest
+  const versions: Record<string, string> = { ...otherVersions, ...devDependencies }
+  await project.install(packages.map((name) => `${name}@${versions[name]}`))
+}
+
+/** Installs the packages, and writes the program as JavaScript. */
 export async function written(
   project: Project,
   packages: readonly string[],
   source: string,
 ): Promise<string> {
-  const { devDependencies = {} } = JSON.parse(readText('package.json')) as Manifest
-  const versions: Record<string, string> = { ...otherVersions, ...devDependencies }
-  await project.install(packages.map((name) => `${name}@${versions[name]}`))
+  await installKnown(project, packages)
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
   const withOptions = source.replace("import { source } from './peer.ts'", 'const source = options')
   const { code } = await transform(settings + pay + withOptions, {

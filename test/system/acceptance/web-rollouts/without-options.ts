@@ -30,7 +30,7 @@ const program = `
     console.log('run ends', plannedAt.toISOString())
   })
   const store = expressSessionStore(session, app, 'sessions')
-  express()
+  const server = express()
     .use(session({ store, secret: SECRET, resave: false, saveUninitialized: false }))
     .get('/login', (request, response) => response.send((request.session.user = 'ada')))
     .get('/pay', async (request, response) => {
@@ -41,17 +41,23 @@ const program = `
     })
     .listen(port, '127.0.0.1')`
 
+/** The handler from the manual of Express. The process then ends because its event loop is empty. */
+const handler = `
+  process.on('SIGTERM', () => server.close(() => console.log('HTTP server closed')))`
+
 /** The replicas of one service, past and present. */
 class Service {
   readonly all: Replica[] = []
   readonly stopsMs: number[] = []
   readonly #file: string
   readonly #url: string
+  readonly #hasHandler: boolean
   readonly #loads: Promise<void>[] = []
   /** The one login, which must outlast all rollouts. */
   #cookie = ''
 
-  constructor(file: string, url: string) {
+  constructor(file: string, url: string, hasHandler: boolean) {
+    this.#hasHandler = hasHandler
     this.#file = file
     this.#url = url
   }
@@ -78,7 +84,8 @@ class Service {
     const end = await replica.process.ended
     clearTimeout(late)
     this.stopsMs.push(nowMs() - signalledMs)
-    assert.equal(end, replica.isProcessOne ? 143 : 'SIGTERM', replica.log)
+    const bySignal = replica.isProcessOne ? 143 : 'SIGTERM'
+    assert.equal(end, this.#hasHandler ? 0 : bySignal, replica.log)
     assert.doesNotMatch(
       replica.log,
       /CONCLAVE_(CLOSE_FAILED|NO_HANDOVER|BACKUP_FAILED|WORK_FAILED)/,
@@ -136,17 +143,26 @@ async function rollOut(
   return `${rolloutCount} rollouts; ${count('before') + count('after')} requests, ${count('after')} of them during a drain, none cut; ${begun.length} runs, each finished once; ${metCount} of ${stopsMs.length} stops waited for a run, and the longest took ${Math.round(Math.max(...stopsMs))} ms; warnings: ${[...codes].join(' ')}`
 }
 
-/** Runs a service of one replica and one of two, side by side. */
+/** Runs a service of one replica and one of two, side by side. With a signal handler, runs only the latter. */
 export async function rollOutWithoutOptions(
   project: Project,
   rolloutCount: number,
   say: (line: string) => void,
+  hasHandler = false,
 ): Promise<void> {
-  const file = await written(project, ['express', 'express-session', 'pg'], program)
+  const file = await written(
+    project,
+    ['express', 'express-session', 'pg'],
+    hasHandler ? program + handler : program,
+  )
   const postgres = await startPostgres()
   const rollOutOf = async (replicaCount: number): Promise<void> => {
     await postgres.query(`CREATE DATABASE shop${replicaCount}`)
-    const service = new Service(file, postgres.address.replace(/postgres$/, `shop${replicaCount}`))
+    const service = new Service(
+      file,
+      postgres.address.replace(/postgres$/, `shop${replicaCount}`),
+      hasHandler,
+    )
     try {
       say(`${replicaCount} at a time: ${await rollOut(service, replicaCount, rolloutCount)}`)
     } catch (error) {
@@ -156,7 +172,7 @@ export async function rollOutWithoutOptions(
       await service.kill()
     }
   }
-  const results = await Promise.allSettled([1, 2].map(rollOutOf))
+  const results = await Promise.allSettled((hasHandler ? [2] : [1, 2]).map(rollOutOf))
   await postgres.close()
   const errors = results.flatMap((one): unknown[] =>
     one.status === 'rejected' ? [one.reason] : [],

@@ -26,7 +26,7 @@ import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { plainCopy, plainOptions } from './plain-copy.ts'
 import { answerDiscovery } from './discovery-relay.ts'
 import { answerPassword } from './password-relay.ts'
-import { announceAtExit } from './process-exit.ts'
+import { tellAtExit } from '../../stopping/process-exit.ts'
 import { ThreadHost } from './thread-host.ts'
 
 export class ThreadBackend implements PeerBackend {
@@ -35,7 +35,7 @@ export class ThreadBackend implements PeerBackend {
   readonly #options: PeerOptions
   readonly #thread: WorkerChannel
   readonly #host: ThreadHost
-  readonly #forgetExit: (() => void) | undefined
+  readonly #forgetExit: () => void
   #backupCount = 0
   readonly #clock: Clock
   /** The last known status. It is final once the peer has closed or failed. */
@@ -62,7 +62,14 @@ export class ThreadBackend implements PeerBackend {
       (message) => this.#onMessage(message),
       () => this.#host.afterTurn(),
     )
-    if (options.archive !== null) this.#forgetExit = announceAtExit(thread)
+    this.#forgetExit = tellAtExit({
+      dir: options.dir,
+      tell: (close, untilMs) => {
+        // Only the replicas of a shared storage gain from hearing of a crash.
+        if (close !== undefined || options.archive !== null)
+          thread.askNow({ type: 'exit', close }, untilMs)
+      },
+    })
   }
 
   get id(): number {
@@ -255,7 +262,7 @@ export class ThreadBackend implements PeerBackend {
   #end(error: CoordinationError | undefined, over: CoordinationError, keepsThread = false): void {
     if (this.#finalError !== undefined) return
     this.#finalError = over
-    this.#forgetExit?.()
+    this.#forgetExit()
     this.#host.end(this.#finalError, new Set())
     const settle = (): void => this.#settleClosed(error)
     this.#thread.end(over, keepsThread).then(settle, settle)

@@ -16,6 +16,7 @@ import type {
   StorageTrouble,
 } from '@conclave/core/internal'
 import type { Change, Depth, ReadResult } from '@conclave/core'
+import type { ExitClose } from '../../stopping/process-exit.ts'
 import type { DatabaseLogin } from '../../archive/url/database-password.ts'
 import type { StateRead } from '../../session/local/applied-state.ts'
 import type { Query } from '../../peer/monitoring/inspection.ts'
@@ -47,7 +48,7 @@ export type WorkerRequest =
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
-  | { readonly type: 'exit' }
+  | { readonly type: 'exit'; readonly close: ExitClose | undefined }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 
 /** Asks for znodes or changes that arrive in parts. `beginning` has the first changes of a watch. */

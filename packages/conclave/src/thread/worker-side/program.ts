@@ -2,12 +2,14 @@
 import { getHeapStatistics } from 'node:v8'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import type { ReadResult } from '@conclave/core'
-import { isError, type MemberAddress } from '@conclave/core/internal'
-import { alignClock } from '@conclave/runtime'
+import { formatSessionId, isError, type MemberAddress } from '@conclave/core/internal'
+import { alignClock, planPeerClose } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
 import { machineClock } from '@conclave/runtime'
 import { CloseBudget } from '../../peer/close-budget.ts'
+import { endSessions } from '../../peer/driver/earlier-sessions.ts'
+import type { ExitClose } from '../../stopping/process-exit.ts'
 import { BackupTable, ownBuffersOf } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
 import { openHere } from '../../peer/opening/open-here.ts'
@@ -105,7 +107,8 @@ class PeerService {
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
-        if (message.request.type === 'exit') return this.#announceExit(message.number)
+        if (message.request.type === 'exit')
+          return this.#onExit(message.number, message.request.close)
         return this.#answerNow(message.number, this.#replyNow(message.request))
       case 'begin':
         this.#sessions.tellAllGaps()
@@ -128,9 +131,18 @@ class PeerService {
     this.#sharedState.answered()
   }
 
-  #announceExit(number: number): void {
-    this.#started.driver.announceExit()
-    machineClock.after(sendingMs, () => this.#answerNow(number, { value: undefined }))
+  /** The application's thread is blocked in the event `exit`, so this one closes its sessions for it. */
+  #onExit(number: number, close: ExitClose | undefined): void {
+    const { driver, peer } = this.#started
+    const answer = (): void => this.#answerNow(number, { value: undefined })
+    if (close === undefined) {
+      driver.announceExit()
+      machineClock.after(sendingMs, answer)
+      return
+    }
+    endSessions(driver, peer.id, ({ id }) => close.sessionIds.includes(formatSessionId(id)))
+    const limits = { signal: undefined, ...planPeerClose(close.timeoutMs) }
+    peer.close(new CloseBudget(limits, machineClock)).then(answer, answer)
   }
 
   #answerRead(number: number, request: WorkerRequest & { readonly type: 'read' }): void {

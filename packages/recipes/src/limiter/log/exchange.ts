@@ -135,8 +135,7 @@ export class Exchange {
     this.#checkpoints = new Checkpoints(location.checkpoint)
     this.#checkpointDue = new Wakeup(sessions.clock)
     this.caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
-    // Rejects only at shutdown.
-    sessions.during(location.name, undefined, () => this.#run()).catch(() => undefined)
+    sessions.inBackground(location.name, () => this.#run())
   }
 
   /** The local time, for durations only. */

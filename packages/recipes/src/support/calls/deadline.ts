@@ -1,6 +1,7 @@
 /** Enforces the `signal` and `timeoutMs` options of one recipe call. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
+import { beginCall } from '@conclave/runtime'
 import {
   after,
   link,
@@ -59,6 +60,7 @@ export class Deadline {
     const budget = { leftMs: this.#outageLeftMs, giveUp: () => this.#timeOut(limits) }
     if (this.#witness !== undefined && budget.leftMs !== Infinity)
       limits.onRelease(chargeOutages(this.#witness, this.#clock, budget))
+    const endCall = beginCall()
     try {
       return await wait(limits)
     } catch (error) {
@@ -66,6 +68,7 @@ export class Deadline {
         ? asTimeout(error, limits.reason)
         : error
     } finally {
+      endCall()
       limits.release()
       this.#outageLeftMs = budget.leftMs
       // The clock can go back.

@@ -52,6 +52,11 @@ export interface Sessions extends StorageWitness {
    * owner's callback is cancelled when the owner's session ends.
    */
   writing: Sessions['during']
+  /**
+   * Runs a task that lasts until `closing`, with a signal that aborts at the flush deadline. `close` waits for it. Unlike a
+   * call, it does not keep a stopping process alive.
+   */
+  inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void
   /** Runs `work` in each session until it is stopped. */
   eachSession(
     name: string,
@@ -145,6 +150,10 @@ class OneSession implements Sessions {
   }
 
   readonly writing: Sessions['during'] = (...call) => this.reading(...call).catch(asWaitTimeout)
+
+  inBackground(name: string, task: (flushed: AbortSignal) => Promise<void>): void {
+    this.during(name, undefined, task).catch(() => undefined)
+  }
 
   eachSession(
     name: string,

@@ -14,7 +14,6 @@ import {
   type TimedCall,
   type PendingCall,
 } from '../calls/call-timeouts.ts'
-import { unbound } from '../calls/binding.ts'
 import type { Admission } from '../calls/admission.ts'
 import { BacklogRoom } from '../calls/backlog-room.ts'
 import { retry } from './retry.ts'
@@ -82,11 +81,7 @@ export class WriteQueue<
     this.#sessions = sessions
     this.#options = options
     this.timeouts = new CallTimeouts(sessions, options)
-    // Register the flush. That fails only if the app is already closed, and then every call is rejected too.
-    const flush = (over: AbortSignal): Promise<void> => this.#flush(over)
-    unbound(() => sessions.writing(options.name, { timeoutMs: Infinity }, flush)).catch(
-      () => undefined,
-    )
+    sessions.inBackground(options.name, (flushed) => this.#flush(flushed))
   }
 
   /** Returns the lane of a path. Do not keep it: an idle one can be dropped. */

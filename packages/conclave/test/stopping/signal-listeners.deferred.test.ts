@@ -4,7 +4,7 @@ import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/share/listening-program.ts')
+const program = await bundled('packages/conclave/test/stopping/listening-program.ts')
 
 describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
   test.each([
@@ -24,16 +24,4 @@ describe.each(['its own', 'a remote'])('in an app with %s peer', (peer) => {
 
     expect([await service.ended, service.text]).toEqual([0, `${outcome}\n`])
   })
-})
-
-test('a listener whose call finds the app closed is told the remedy', async () => {
-  const source = JSON.stringify({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-  const command = [process.execPath, program, source, 'comes too late']
-  const service = new ServiceProcess({ command, channel: 'text' })
-  onTestFinished(() => service.kill())
-  await service.ended
-
-  expect(service.text).toMatch(
-    /CONCLAVE_NO_DRAIN.* lock a was refused.* remove the option closeOnSignals/,
-  )
 })

@@ -1,15 +1,16 @@
 /** What a stop signal does to a service with a request and a job in progress, if `join` has no `closeOnSignals`. */
 import { once } from 'node:events'
 import { Agent, get, type IncomingMessage } from 'node:http'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
-import { until } from '../../../../test/support/processes/waiting.ts'
+import { sleep, until } from '../../../../test/support/processes/waiting.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/share/default-program.ts')
-const lateProgram = await bundled('packages/conclave/test/share/late-join-program.ts')
+const program = await bundled('packages/conclave/test/stopping/default-program.ts')
+const lateProgram = await bundled('packages/conclave/test/stopping/late-join-program.ts')
+const earlyProgram = await bundled('packages/conclave/test/stopping/early-server-program.ts')
 
 async function started(kind: string, peer = 'inline', env = {}) {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
@@ -33,7 +34,6 @@ test.each([
   ['no listener', 'inline', 'SIGTERM'],
   ['no listener', 'remote', 'SIGTERM'],
   ['closes its server, and exits', 'inline', 5],
-  ['exits at once', 'inline', 5],
   ['closes its server and the app', 'remote', 5],
   ['closes its server, and raises the signal', 'inline', 'SIGTERM'],
 ])('after SIGTERM, the request and the job finish: %s, %s', async (kind, peer, end) => {
@@ -73,33 +73,72 @@ test('a request finishes on a connection that is older than the call of join', a
   expect([await text(response), await service.ended]).toEqual(['paid', 'SIGTERM'])
 })
 
-test('a shutdown names the job that it waits for, and a second signal ends it', async () => {
+test('a download that is still being sent arrives whole', async () => {
+  const { service, url, said } = await started('no listener')
+  const [response] = (await once(get(`${url}/download`), 'response')) as [IncomingMessage]
+  service.signal('SIGTERM')
+  await until('the job has finished', () => said().includes('finished'))
+
+  expect([(await buffer(response)).length, await service.ended]).toEqual([24 << 20, 'SIGTERM'])
+})
+
+test('a job can open and close a server of its own in its grace period', async () => {
+  const { service, said } = await started('a job with a server')
+  service.signal('SIGTERM')
+
+  expect([await service.ended, said()]).toEqual(['SIGTERM', ['rendered', 'finished']])
+})
+
+test('the close of a server that is older than join, and has had no connection, waits for the job', async () => {
+  const command = [process.execPath, earlyProgram, await temporaryFolder()]
+  const service = new ServiceProcess({ command, channel: 'text' })
+  onTestFinished(() => service.kill())
+
+  expect([await service.ended, service.text]).toEqual([5, expect.stringMatching(/^finished$/m)])
+})
+
+test('a shutdown names the job that it waits for, ignores a second SIGTERM, and ends at Ctrl-C', async () => {
   const { service, url } = await started('long job')
   service.signal('SIGTERM')
   await until('it says why', () => /CONCLAVE_STOPPING.*SIGTERM.*schedule report/.test(service.text))
-  await expect(fetch(url)).rejects.toThrow('fetch failed')
+  await until('it accepts no connection', () =>
+    fetch(url).then(
+      () => false,
+      () => true,
+    ),
+  )
   service.signal('SIGTERM')
+  await sleep(1_000)
+  expect(service.isUp).toBe(true)
+  service.signal('SIGINT')
 
-  expect(await service.ended).toBe(143)
+  expect(await service.ended).toBe('SIGINT')
 })
 
-test('a listener that never closes the app is named', async () => {
-  const { service, said } = await started('only closes its server')
+test('an exit in a listener is real, and a warning names the job that it cuts', async () => {
+  const { service, said } = await started('exits at once')
   service.signal('SIGTERM')
-  await until('it says why', () => /CONCLAVE_STOPPING.*your listener/.test(service.text))
 
-  expect([service.isUp, said()]).toEqual([true, ['finished']])
+  expect([await service.ended, said()]).toEqual([5, []])
+  expect(service.text).toMatch(/CONCLAVE_CLOSE_FAILED.*exits before the end of schedule report/)
 })
 
-test('a listener that continues keeps the app and the server, until a signal without a listener', async () => {
+test('an uncaught error beside a listener ends the process as it would without Conclave', async () => {
+  const { service } = await started('throws')
+  service.signal('SIGTERM')
+
+  expect([await service.ended, service.text]).toEqual([1, expect.stringContaining('Error: a bug')])
+})
+
+test('a listener that continues is named, and keeps the app and the server until a signal without a listener', async () => {
   const { service, url, said } = await started('continues')
   service.signal('SIGTERM')
-  await until('it has taken a lock', () => said().length > 0)
+  await until('it says why', () => /CONCLAVE_STOPPING.*another listener/.test(service.text))
   const response = await fetch(url)
   service.signal('SIGTERM')
 
   expect(await response.text()).toBe('paid')
-  expect([await service.ended, said()]).toEqual(['SIGTERM', ['paid, false', 'finished']])
+  expect([await service.ended, said().sort()]).toEqual(['SIGTERM', ['finished', 'paid, true']])
 })
 
 test('with closeOnSignals: false, the signal ends the process at once', async () => {

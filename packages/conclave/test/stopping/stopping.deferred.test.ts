@@ -10,7 +10,7 @@ import { until } from '../../../../test/support/processes/waiting.ts'
 import { authority, certificate } from '../certificates.ts'
 import { temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/share/stopping-program.ts')
+const program = await bundled('packages/conclave/test/stopping/stopping-program.ts')
 
 async function started(kind: string): Promise<{ service: ServiceProcess; port: number }> {
   const tls = JSON.stringify(certificate('server'))
@@ -22,45 +22,22 @@ async function started(kind: string): Promise<{ service: ServiceProcess; port: n
 }
 
 test.each([
-  ['by its number', ''],
-  ['after the close', ''],
-  ['after a drain', 'paid\n'],
-  ['while another framework drains', 'paid\n'],
-  ['while a function drains', 'paid\n'],
-])('a signal that is raised %s ends the process once the app has closed', async (kind, drained) => {
-  const { service } = await started(kind)
-  service.signal('SIGTERM')
+  ['at once', [], 'SIGTERM'],
+  ['by its number', [], 'SIGTERM'],
+  ['after the close', [], 'SIGTERM'],
+  ['after a drain', ['paid'], 'SIGTERM'],
+  ['while another framework drains', ['paid'], 'SIGTERM'],
+  ['while a function drains', ['paid'], 0],
+])(
+  'a signal that is raised %s ends the process once the app has closed',
+  async (kind, drained, end) => {
+    const { service } = await started(kind)
+    service.signal('SIGTERM')
 
-  expect(await service.ended).toBe(143)
-  expect(service.text).toBe(`ready 0\n${drained}resigned\n`)
-})
-
-test.each([
-  ['at once', 'resigned\n'],
-  [
-    'at once, while a `once` listener drains',
-    'paid\nresigned\nflushed\nthe process still runs 10000 ms after its stop signal\n',
-  ],
-  [
-    'at once, while a `once` listener has a long job',
-    'resigned\nfinished\nthe process still runs 14000 ms after its stop signal\n',
-  ],
-])('a signal that is raised %s cuts no work, and the process ends with 0', async (kind, said) => {
-  const { service } = await started(kind)
-  service.signal('SIGTERM')
-
-  expect([await service.ended, service.text]).toEqual([0, `ready 0\n${said}`])
-})
-
-test('a second signal from outside ends the process, even if the listener is gone', async () => {
-  const { service } = await started('a listener that hangs')
-  service.signal('SIGTERM')
-  await until('it drains', () => service.text.includes('draining'))
-  service.signal('SIGTERM')
-
-  expect(await service.ended).toBe(143)
-  expect(service.text).toBe('ready 0\ndraining\n')
-})
+    expect(await service.ended).toBe(end)
+    expect(service.text.trim().split('\n').sort()).toEqual([...drained, 'ready 0', 'resigned'])
+  },
+)
 
 test('shutdownSignal aborts before the drain, while locks still work', async () => {
   const { service, port } = await started('HTTP/1.1')
@@ -72,19 +49,16 @@ test('shutdownSignal aborts before the drain, while locks still work', async () 
   expect(service.text).toBe(`ready ${port}\nresigned\n`)
 })
 
-test('a drain answers the request after a keep-alive response, even if the framework half-closes', async () => {
+test('a response of the drain invites no further request, because the framework may half-close', async () => {
   const { service, port } = await started('a server that half-closes')
-  const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+  const agent = new Agent({ keepAlive: true })
   onTestFinished(() => agent.destroy())
-  const send = async (): Promise<IncomingMessage> =>
-    (await once(get({ host: '127.0.0.1', port, agent }), 'response'))[0] as IncomingMessage
-  const first = await send()
+  const answered = once(get({ host: '127.0.0.1', port, agent }), 'response')
+  await until('it has begun', () => service.text.includes('begun'))
   service.signal('SIGTERM')
+  const [response] = (await answered) as [IncomingMessage]
 
-  expect(await Promise.all([text(first), send().then(text)])).toEqual([
-    'begun, paid',
-    'begun, paid',
-  ])
+  expect([response.headers.connection, await text(response)]).toEqual(['close', 'paid'])
   expect(await service.ended).toBe(0)
 })
 
@@ -98,7 +72,6 @@ test.each(['http', 'https'])(
       await once(session, 'remoteSettings')
       return session
     }
-    // The first session of a server is found in another way than the later ones.
     await open()
     const busy = await open()
     const stream = busy.request()
@@ -112,10 +85,11 @@ test.each(['http', 'https'])(
 )
 
 test.each([
+  'listened before join',
   'has a callback, and awaits other work',
   'awaits other work',
   'does not await its callback',
-])('an HTTP/2 drain that %s waits for the request', async (kind) => {
+])('an HTTP/2 service that %s waits for the request', async (kind) => {
   const { service, port } = await started(kind)
   const session = connect(`http://127.0.0.1:${port}`).on('error', () => undefined)
   onTestFinished(() => session.destroy())

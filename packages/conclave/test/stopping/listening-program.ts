@@ -14,13 +14,6 @@ async function work({ signal }: { readonly signal: AbortSignal }): Promise<void>
 if (kind === 'takes a lock') {
   process.once('SIGTERM', () => void app.lock('a', work).then(() => app.close()))
   process.kill(process.pid, 'SIGTERM')
-} else if (kind === 'comes too late') {
-  const save = async (): Promise<void> => {
-    await app.close()
-    await app.lock('a', work).catch(() => undefined)
-  }
-  process.once('SIGTERM', () => void save())
-  process.kill(process.pid, 'SIGTERM')
 } else {
   process.once(
     'SIGTERM',

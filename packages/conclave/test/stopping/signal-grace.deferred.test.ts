@@ -4,7 +4,7 @@ import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { ServiceProcess } from '../../../../test/support/processes/service-process.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/share/graceful-program.ts')
+const program = await bundled('packages/conclave/test/stopping/graceful-program.ts')
 
 test.each(['its own', 'a remote'])('the callback finishes in an app with %s peer', async (kind) => {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const

@@ -12,10 +12,10 @@ const pay = (): Promise<string> => sleep(300).then(() => app.lock('invoice', () 
 const listeners: Record<string, () => unknown> = {
   'closes its server, and exits': () => server.close(() => process.exit(5)),
   'exits at once': () => process.exit(5),
+  throws: () => sleep(10).then(() => Promise.reject(new Error('a bug of the shop'))),
   'closes its server and the app': () => (server.close(), app.close().then(() => process.exit(5))),
   'closes its server, and raises the signal': () =>
     server.close(() => process.kill(process.pid, 'SIGTERM')),
-  'only closes its server': () => server.close(),
   continues: async () => say(`${await pay()}, ${String(app.shutdownSignal.aborted)}`),
 }
 const listener = listeners[kind]
@@ -28,7 +28,8 @@ const app = await join(JSON.parse(source) as JoinSource, '/shop', {
   onError: (error, work) => say(`${work}: ${String(error)}`),
 })
 const shutdown = once(app.shutdownSignal, 'abort')
-const server = createServer((_, response) => {
+const server = createServer(({ url }, response) => {
+  if (url === '/download') return void response.end(Buffer.alloc(24 << 20))
   response.flushHeaders()
   void shutdown
     .then(pay)
@@ -41,12 +42,22 @@ server.on('upgrade', (_, socket) =>
 )
 await once(server.listen(0, '127.0.0.1'), 'listening')
 
+/** Serves one request from a server of its own, and awaits that server's close. */
+async function render(): Promise<void> {
+  const own = createServer((_, response) => response.end('rendered'))
+  await once(own.listen(0, '127.0.0.1'), 'listening')
+  await sleep(100)
+  say(await (await fetch(`http://127.0.0.1:${(own.address() as AddressInfo).port}`)).text())
+  await once(own.close(), 'close')
+}
+
 const job = app.schedule('report', '0 0 1 1 *', async ({ signal }) => {
   say(`port ${(server.address() as AddressInfo).port}`)
   await Promise.race([
     once(signal, 'abort'),
     shutdown.then(() => sleep(kind === 'long job' ? 600_000 : 1_000)),
   ])
+  if (kind === 'a job with a server') await render()
   if (signal.aborted) say('aborted')
   signal.throwIfAborted()
   say('finished')

@@ -10,7 +10,7 @@ import { ServiceProcess } from '../../../../test/support/processes/service-proce
 import { until } from '../../../../test/support/processes/waiting.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const program = await bundled('packages/conclave/test/share/draining-program.ts')
+const program = await bundled('packages/conclave/test/stopping/draining-program.ts')
 
 async function started(kind: string, isRemote = false): Promise<ServiceProcess> {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
@@ -45,18 +45,19 @@ test.each([
   ['a function beside a listener that closes the app', true, 0],
   ['a listener that exits', false, 143],
   ['a listener that raises the signal again', false, 'SIGTERM'],
+  ['only a limit', false, 'SIGTERM'],
+  ["the word 'listener'", false, 'SIGTERM'],
 ])(
   '%s drains requests that take locks, and no run starts (remote: %s)',
   async (kind, isRemote, end) => {
     const service = await started(kind, isRemote)
-    const [idle, busy] = [clientOf(service), clientOf(service)]
-    const answers = Promise.all([idle(), busy(), busy()])
+    const answers = Promise.all([clientOf(service)(), clientOf(service)()])
     await until('both have begun', () => service.text.endsWith('begun\nbegun\n'))
     service.signal('SIGTERM')
 
-    expect(await answers).toEqual(['paid, keep-alive', 'paid, keep-alive', 'paid, close'])
+    expect(await answers).toEqual(['paid, close', 'paid, close'])
     expect(await service.ended).toBe(end)
-    expect(service.text).toMatch(/^port \d+\n(begun\n){3}(the app is closed\n)?$/)
+    expect(service.text).toMatch(/^port \d+\n(begun\n){2}(the app is closed\n)?$/)
   },
 )
 
@@ -73,24 +74,15 @@ test.each([
   await until('it has begun', () => service.text.endsWith('begun\n'))
   service.signal('SIGTERM')
 
-  expect(await answer).toBe('paid, keep-alive')
+  expect(await answer).toBe('paid, close')
   expect(await service.ended).toBe(end)
   expect(service.text).toMatch(/^port \d+\nbegun\nthe app is closed\n$/)
-})
-
-test('an exit right at the signal waits for the close', async () => {
-  const service = await started('a listener that exits')
-  service.signal('SIGTERM')
-
-  expect(await service.ended).toBe(143)
-  expect(service.text).toMatch(/^port \d+\nthe app is closed\n$/)
 })
 
 test.each([
   ['a function that hangs', 'the drain has not ended within 300 ms'],
   ['a function that outlasts the deadline', 'the drain has not ended within 2000 ms'],
   ['a function that throws', 'Error: no server'],
-  ['no listener', 'nothing else listens for this signal'],
 ])('with %s, onError is told, and the app closes', async (kind, message) => {
   const service = await started(kind)
   service.signal('SIGTERM')

@@ -18,16 +18,17 @@ const ways: Record<string, () => CloseOnSignalsOptions> = {
     return { drain: close }
   },
   'a listener that exits': () => {
-    listen(() => server.close(() => process.exit(143)))
-    return { drain: 'listener' }
+    listen(() => server.close(() => void app.close().then(() => process.exit(143))))
+    return {}
   },
   'a listener that raises the signal again': () => {
     const raise = (): unknown => process.kill(process.pid, 'SIGTERM')
     listen(() => server.close(() => void app.close().then(raise)))
     setInterval(() => undefined, 1_000)
-    return { drain: 'listener' }
+    return {}
   },
-  'no listener': () => ({ drain: 'listener' }),
+  'only a limit': () => ({ graceMs: 60_000 }),
+  "the word 'listener'": () => ({ drain: 'listener' }),
   'a function that hangs': () => ({ drain: () => sleep(600_000), drainMs: 300 }),
   'a function that outlasts the deadline': () => ({
     drain: () => sleep(600_000),

@@ -3,6 +3,8 @@ import { machineClock, warn, type CancelTimer } from '@conclave/runtime'
 
 /** With this, Ctrl-C gets an answer within a second. */
 const reportMs = 800
+/** How long the application gets to end the process after the app has retired, before a warning. */
+const listenerMs = 5_000
 
 /** The state of a shutdown. */
 export interface StopState {
@@ -10,8 +12,10 @@ export interface StopState {
   readonly connectionCount: number
   /** The names of the calls and runs in progress. */
   readonly work: readonly string[]
-  /** True while the application's own listener decides when the app closes. */
-  readonly awaitsListener: boolean
+  /** The time since the runs, leaders and partitions have ended; negative before that. */
+  readonly retiredForMs: number
+  /** False while the application's own listener decides when the app closes. */
+  readonly isClosing: boolean
   /** True if somebody waits at a terminal. After a deploy's signal, the peer's hand-over is not worth a line. */
   readonly isInterrupt: boolean
 }
@@ -35,8 +39,16 @@ function waitOf(state: StopState): readonly [kind: string, awaited: string] | un
   const { connectionCount: count, work } = state
   const requests = `the requests of ${String(count)} HTTP ${count === 1 ? 'connection' : 'connections'}`
   const names = [...(count > 0 ? [requests] : []), ...[...new Set(work)].slice(0, 20)]
+  if (!state.isClosing && state.retiredForMs >= listenerMs) {
+    const advice =
+      'close your servers and pools in a listener, or pass closeOnSignals: false if the signal is no stop'
+    return [
+      'listener',
+      `another listener of that signal to end the process. It runs no more jobs or leaders; ${advice}`,
+    ]
+  }
   if (names.length > 0) return ['work', names.join(', ')]
-  if (state.awaitsListener)
-    return ['listener', 'your listener of that signal to call app.close() or process.exit()']
-  return state.isInterrupt ? ['peer', 'its session and its peer to close'] : undefined
+  return state.isClosing && state.isInterrupt
+    ? ['peer', 'its session and its peer to close']
+    : undefined
 }

@@ -23,13 +23,6 @@ function framework(drain: () => Promise<unknown>, raised: string | number = 'SIG
   process.on('SIGTERM', listener)
 }
 
-async function finishWork(): Promise<void> {
-  say(await pay())
-  await app.close()
-  await sleep(200)
-  say('flushed')
-}
-
 function serve(given: Server): CloseOnSignalsOptions {
   server = given
   return { drain: () => given.close() }
@@ -48,16 +41,6 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
     framework(async () => undefined)
     return {}
   },
-  'at once, while a `once` listener drains': () => {
-    framework(async () => undefined)
-    process.once('SIGTERM', () => void finishWork())
-    return { drain: 'listener' }
-  },
-  'at once, while a `once` listener has a long job': () => {
-    framework(async () => undefined)
-    process.once('SIGTERM', () => void sleep(11_000).then(() => say('finished')))
-    return { timeoutMs: 14_000 }
-  },
   'by its number': () => {
     framework(() => sleep(150), 15)
     return {}
@@ -68,30 +51,28 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
   },
   'after a drain': () => {
     framework(() => pay().then(say))
-    return { drain: 'listener' }
+    return {}
   },
   'while another framework drains': () => {
     framework(() => sleep(150))
     framework(() => pay().then(say))
-    return { drain: 'listener' }
+    return {}
   },
   'while a function drains': () => {
     framework(() => sleep(150))
     return { drain: () => pay().then(say) }
   },
-  'a listener that hangs': () => {
-    process.once('SIGTERM', () => void sleep(150).then(() => say('draining')))
-    return { drain: 'listener' }
-  },
   'HTTP/1.1': () => serve(createServer(onRequest)),
   'a server that half-closes': () =>
     serve(
       createServer((request, response) => {
+        say('begun')
         response.once('finish', () => request.socket.end())
-        onRequest(request, response)
+        void shutdown.then(pay).then((text) => response.end(text))
       }),
     ),
   http: () => serve(http2.createServer(onRequest)),
+  'listened before join': () => serve(http2.createServer(onRequest)),
   'has a callback, and awaits other work': () => ({
     ...serve(http2.createServer(onRequest)),
     drain: () => (server!.close(() => undefined), sleep(50)),
@@ -107,8 +88,13 @@ const scenarios: Record<string, () => CloseOnSignalsOptions> = {
   https: () => serve(http2.createSecureServer(JSON.parse(tls) as object, onRequest)),
 }
 
+const closeOnSignals = scenarios[kind]!()
+const listen = async (): Promise<unknown> =>
+  server && once(server.listen(0, '127.0.0.1'), 'listening')
+const isEarly = kind === 'listened before join'
+if (isEarly) await listen()
 const app = await join({ dir, ensemble: 'standalone', thread: 'inline' }, '/shop', {
-  closeOnSignals: scenarios[kind]!(),
+  closeOnSignals,
   onWait: () => undefined,
   onError: (error, work) => say(`${work}: ${String(error)}`),
 })
@@ -118,7 +104,7 @@ process.removeAllListeners('warning').on('warning', ({ message }) => {
 const shutdown = once(app.shutdownSignal, 'abort')
 // As a database pool would.
 setInterval(() => undefined, 1_000)
-if (server !== undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
+if (!isEarly) await listen()
 app.lead('poller', async ({ signal }) => {
   say(`ready ${(server?.address() as AddressInfo | undefined)?.port ?? 0}`)
   await once(signal, 'abort')
