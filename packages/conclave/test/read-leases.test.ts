@@ -147,7 +147,6 @@ test('holders, leaders, jobs and stored schedules are read linearizably, and fro
   await group.advance(200)
   const plan = new PlanControl(session, '/shop/schedules/x', 'key')
   const reads = (): Promise<unknown>[] => [
-    apps[2]!.holder('x'),
     apps[2]!.leader('x'),
     apps[2]!.schedules('x').get('key'),
     apps[2]!.schedules('x').list(),
@@ -167,7 +166,10 @@ test('holders, leaders, jobs and stored schedules are read linearizably, and fro
 
   group.partition([ids[2]!])
   await group.advance(500)
-  const answers = reads().map((read) => read.catch(() => undefined).then(() => 'answered'))
+  // The leader answers for the locks of apps.
+  const answers = [apps[2]!.holder('x'), ...reads()].map((read) =>
+    read.catch(() => undefined).then(() => 'answered'),
+  )
   const first = Promise.race([...answers, group.clock.sleep(2_000).then(() => 'none')])
   expect((await timed(group, first)).value).toBe('none')
   group.heal()

@@ -349,3 +349,23 @@ export {
 } from './formation/identity/identity.ts'
 export { describeDifference, describeMove } from './formation/support/identity-reasons.ts'
 export { epochsSkippedAfterCrash, sessionGraceMs } from './formation/archive/support/timing.ts'
+export {
+  lockFlags,
+  lockGenerations,
+  lockNotices,
+  lockOps,
+  type LeaseClock,
+  type LockBatch,
+  type LockLine,
+  type LockListener,
+  type LockLoss,
+  type LockNotices,
+  type LockRefusal,
+  type LockRow,
+  type LockValue,
+} from './api/lock-line.ts'
+export { maxTableBytes } from './locks/lock-batches.ts'
+export { offNotice } from './locks/lock-leader.ts'
+export { recordPath, tokenOfRecord } from './locks/lock-paths.ts'
+export { leaseFraction } from './host/local-deadlines.ts'
+export { isLockMessage, type LockMessage } from './step/lock-messages.ts'

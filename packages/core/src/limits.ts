@@ -81,7 +81,7 @@ export interface Limits {
    * `BUSY`. Default: 33,554,432.
    */
   readonly maxWaitingBytes: number
-  /** Maximum number of ephemeral znodes of a session. Default: 20,000. */
+  /** Maximum number of ephemeral znodes of a session, and of the locks that it holds or awaits. Default: 20,000. */
   readonly maxSessionEphemerals: number
   /**
    * Interval between scans for empty containers to delete, in ms. Also the longest that an election delays the expiry
@@ -130,7 +130,7 @@ export interface Limits {
   readonly checkpointLogBytes: number
   /** Time after which a peer updates its snapshot on disk, in ms. Default: 30,000. */
   readonly checkpointMs: number
-  /** Number of writes after which a leader starts a new epoch. At most 4,294,967,295. Default: 4,294,967,295. */
+  /** Number of writes after which a leader starts a new epoch. It does so after 2,147,483,647 anyway. Default: 2,147,483,647. */
   readonly maxCounter: number
 }
 
@@ -177,7 +177,7 @@ export const defaultLimits: Limits = {
   checkpointZnodes: 4_096,
   checkpointLogBytes: 64 * mib,
   checkpointMs: 30_000,
-  maxCounter: 2 ** 32 - 1,
+  maxCounter: 2 ** 31 - 1,
 }
 
 /**
@@ -203,6 +203,11 @@ export interface Timing {
    * `silentPeerMs`. Default: 50.
    */
   readonly electionSettleMs: number
+  /**
+   * Time for which a leader must have seen only peers newer than 0.11.0, in ms, before the locks of an existing service
+   * switch to the lock table. Until then, a rollback works. Default: 3,600,000.
+   */
+  readonly lockSwitchMs: number
 }
 
 export const defaultTiming: Timing = {
@@ -210,6 +215,7 @@ export const defaultTiming: Timing = {
   silentPeerMs: 1_000,
   diskStallMs: 2_000,
   electionSettleMs: 50,
+  lockSwitchMs: 3_600_000,
 }
 
 /** The longest time for which the others wait for the holder of a read lease. All peers must agree. */

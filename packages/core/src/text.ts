@@ -42,3 +42,11 @@ function bytesAfter(lead: number): number {
   if (lead < 0xf0) return 2
   return lead < 0xf8 ? 3 : -1
 }
+
+/** Encodes a short text as UTF-8. The core has no `TextEncoder`. */
+export function encodeUtf8(text: string): Uint8Array {
+  const units = encodeURIComponent(text.toWellFormed()).match(/%..|./g) ?? []
+  return Uint8Array.from(units, (unit) =>
+    unit.length === 1 ? unit.charCodeAt(0) : Number.parseInt(unit.slice(1), 16),
+  )
+}

@@ -24,8 +24,11 @@ export type Zxid = number & {
 const counterSpan = 2 ** 32
 /** The last possible epoch: 2^21 - 1, so that every zxid is a safe integer. */
 export const maxEpoch = 2 ** 21 - 1
-/** The last counter of an epoch. A leader ends its epoch before it needs a higher one. */
+/** The last counter of an epoch. */
 export const maxCounter = counterSpan - 1
+
+/** The log uses only the lower half of the counters. The upper half is for the tokens of the lock table (L3). */
+export const maxLogCounter = 2 ** 31 - 1
 
 /** The zxid before the first txn, which ends an empty history. */
 export const zeroZxid = 0 as Zxid

@@ -232,6 +232,29 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
   'session-moves': message('session-moves', {
     requests: fc.array(record({ session, replaces: zxid }), { maxLength: 12 }),
   }),
+  'lock-table': message('lock-table', {
+    ensembleId: count,
+    epoch,
+    seq: count,
+    part: path,
+    isLast: fc.boolean(),
+  }),
+  'lock-request': message('lock-request', {
+    session,
+    identities: fc.array(identity, { maxLength: 3 }),
+    generation: count,
+    number: count,
+    ops: path,
+  }),
+  'lock-changes': message('lock-changes', { seq: count, changes: path, wantsAck: fc.boolean() }),
+  'lock-ack': message('lock-ack', { seq: count }),
+  'lock-answer': message('lock-answer', {
+    session,
+    after: zxid,
+    generation: count,
+    answered: count,
+    notices: path,
+  }),
   goodbye: message('goodbye', { successor: fc.integer({ min: 1, max: 255 }) }),
 }
 

@@ -2,7 +2,19 @@
 import { readFileSync } from 'node:fs'
 import type { Definitions } from './spin.ts'
 
-type Invariant = 'B12' | 'C12' | 'U1' | 'U8' | 'U12' | 'U14' | 'U22'
+type Invariant =
+  | 'B12'
+  | 'C12'
+  | 'L1'
+  | 'L2'
+  | 'L3'
+  | 'L8'
+  | 'L9'
+  | 'U1'
+  | 'U8'
+  | 'U12'
+  | 'U14'
+  | 'U22'
 
 export interface Check {
   readonly model: URL
@@ -222,12 +234,54 @@ const ofIdentity = checksOf('identity.pml', {
   },
 })
 
+const ofLocks = checksOf('locks.pml', {
+  isLarge: true,
+  settings: {
+    locks: { ELECTIONS: 1, RESTARTS: 1, WRITES: 1 },
+    'locks-of-one-peer': { FIRST_VOTERS: 1, ELECTIONS: 2, RESTARTS: 2, REVOKES: 1, WRITES: 1 },
+    'locks-of-a-pair': { FIRST_VOTERS: 3, NEXT_VOTERS: 1, HAS_VOTE: 1, ELECTIONS: 2, RESTARTS: 1 },
+    'locks-and-a-takeover': {
+      FIRST_VOTERS: 3,
+      NEXT_VOTERS: 1,
+      HAS_VOTE: 1,
+      HAS_TAKEOVER: 1,
+      WRITES: 1,
+    },
+    'locks-and-new-voters': { FIRST_VOTERS: 1, NEXT_VOTERS: 6, ELECTIONS: 2, RESTARTS: 1 },
+    'locks-and-the-switch': { FIRST_VOTERS: 3, HAS_OLD_CLIENT: 1, RESTARTS: 1 },
+  },
+  admitted: {},
+  rules: {
+    QUORUM_FIRST: ['locks', 'L1'],
+    NO_CASTING_VOTE: ['locks-of-a-pair', 'L1'],
+    STORAGE_LEASE: ['locks-and-a-takeover', 'L2'],
+    NEWEST_TABLE: ['locks', 'L1'],
+    BLANK_QUORUM: ['locks', 'L1'],
+    OWN_ENSEMBLE: ['locks-and-a-takeover', 'L1'],
+    TABLE_BEFORE_PAGES: ['locks-and-new-voters', 'L1'],
+    DOUBT: ['locks-of-one-peer', 'L1'],
+    DOUBT_WAITS: ['locks-of-one-peer', 'L1'],
+    TABLE_LEASE: ['locks-of-one-peer', 'L1'],
+    LEASE_FROM_SEND: ['locks-of-one-peer', 'L1'],
+    GENERATIONS: ['locks-of-one-peer', 'L1'],
+    RECORDS_BLOCK: ['locks-of-one-peer', 'L1'],
+    NOTE_REVOCATION: ['locks-of-one-peer', 'L9'],
+    RELEASE_WAITS: ['locks-of-one-peer', 'L8'],
+    MISSED_WRITES_WAIT: ['locks-of-one-peer', 'L8'],
+    MISSED_CLAIMS_FAIL: ['locks-of-one-peer', 'L9'],
+    SEALED_FOLDER: ['locks-and-the-switch', 'L1'],
+    ZNODES_FIRST: ['locks-and-the-switch', 'L1'],
+    TOKENS_ABOVE_ZXIDS: ['locks-and-the-switch', 'L3'],
+  },
+})
+
 export const checks: readonly Check[] = [
   ...ofCommits,
   ...ofOwnership,
   ...ofPair,
   ...ofReadLeases,
   ...ofIdentity,
+  ...ofLocks,
 ]
 
 /** Longer logs, which take minutes. */

@@ -36,16 +36,21 @@ export type WireKind = (typeof wireKinds)[number] | 'leaseless-socket'
 /** A peer without a quorum serves its clients for longer than the shorter one. */
 const sessionTimeoutsMs = [3_000, 10_000]
 
+/** What the sessions need of a test ensemble. */
+type Group = Pick<TestEnsemble, 'seed' | 'inside'> & {
+  readonly peers: readonly { readonly id: number }[]
+}
+
 export class WireSessions {
   /** Called before a client sends a frame other than a ping. */
   onRequest: (() => void) | undefined
-  readonly #group: TestEnsemble
+  readonly #group: Group
   readonly #kind: WireKind
   readonly #random: Random
   readonly #endpoints = new WeakMap<StartedPeer['driver'], Promise<Endpoint>>()
   readonly #members = new Map<number, MemberClocks>()
 
-  constructor(group: TestEnsemble, kind: WireKind) {
+  constructor(group: Group, kind: WireKind) {
     this.#group = group
     this.#kind = kind
     this.#random = new Random(group.seed, 'connect', 0)

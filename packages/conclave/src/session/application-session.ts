@@ -77,6 +77,10 @@ export class ApplicationSession implements Session {
     return this.#backend.runsBatches
   }
 
+  get locks(): SessionBackend['locks'] {
+    return this.#backend.locks
+  }
+
   get timeoutMs(): number {
     return this.#backend.timeoutMs
   }

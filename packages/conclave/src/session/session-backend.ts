@@ -4,6 +4,7 @@
  */
 import type {
   Limits,
+  LockLine,
   TreeRequest,
   UnorderedReads,
   Zxid,
@@ -84,6 +85,7 @@ export interface SessionBackend {
   readonly storageTrouble?: StorageTrouble | undefined
   readonly unordered: UnorderedReads
   readonly runsBatches: boolean
+  readonly locks: LockLine
   /**
    * The fast path for reads: returns a copy of a znode if it is available synchronously. Unlike with
    * `peek`, `undefined` does not mean that the znode is missing.

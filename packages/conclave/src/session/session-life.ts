@@ -131,6 +131,15 @@ export class SessionLife {
     })
   }
 
+  /** Closes the session like `close`, but the application sees it as expired. */
+  expire(message: string, begin: () => Promise<void>): void {
+    const closed = this.close(() => {
+      this.end('expired', { code: 'SESSION_EXPIRED', message })
+      return begin()
+    })
+    closed.catch(() => undefined)
+  }
+
   /** Closes the session with `begin`, once. Resolves at once if the session is over. */
   close(begin: () => Promise<void>): Promise<void> {
     this.#closing ??= this.isOver ? Promise.resolve() : begin()

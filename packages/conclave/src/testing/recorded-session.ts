@@ -16,6 +16,7 @@ import { entryOperations, entryStat, entryValue } from './entry-values.ts'
 import { RecordedWatch } from './recorded-watch.ts'
 import type { Recorder, RecordedResult } from './recorder.ts'
 import type { TestPeer } from './test-peer.ts'
+import { TimedLockLine } from './timed-lock-line.ts'
 import { TimedScan } from './timed-scan.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
@@ -27,6 +28,7 @@ export class RecordedSession implements SessionBackend {
   readonly life: SessionLife
   readonly unordered: UnorderedReads
   readonly runsBatches = true
+  readonly locks: TimedLockLine
   /** The wrapped session and its peer, for `TestEnsemble`. */
   readonly local: LocalSession
   readonly host: TestPeer
@@ -44,6 +46,7 @@ export class RecordedSession implements SessionBackend {
       known: (path) => local.unordered.known(path),
       find: (path, read) => time.whileAwaited(null, local.unordered.find(path, read)),
     }
+    this.locks = new TimedLockLine(local.locks, time, local.id)
     this.local = local
     this.host = host
     this.#time = time

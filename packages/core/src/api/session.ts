@@ -3,6 +3,7 @@
  * `connect`. Types only; each implementation documents its own state.
  */
 import type { Zxid } from '../zxid.ts'
+import type { LockLine } from './lock-line.ts'
 import type { Scan, ScanOptions } from './scan.ts'
 import type { StorageTrouble } from './storage-trouble.ts'
 import type { UnorderedReads } from './unordered-reads.ts'
@@ -298,6 +299,8 @@ export interface Session extends AsyncDisposable {
     data: Uint8Array,
     options?: Call & Pick<CreateOptions, 'acl'>,
   ): Promise<ReadResult>
+  /** @internal */
+  readonly locks?: LockLine | undefined
   /** @internal Set while commits wait for the shared storage. It stays available after the session has ended. */
   readonly storageTrouble?: StorageTrouble | undefined
   /**

@@ -35,6 +35,7 @@ export type SessionEvent = Extract<
       | 'session-authenticated'
       | 'request-received'
       | 'sync-requested'
+      | 'lock-batch-received'
       | 'call-aborted'
       | 'watch-added'
       | 'watch-removed'
@@ -106,7 +107,7 @@ export class Hosting {
     this.arriving.failSent(detail)
   }
 
-  handle(event: SessionEvent): void {
+  handle(event: Exclude<SessionEvent, { type: 'lock-batch-received' }>): void {
     switch (event.type) {
       case 'session-requested':
         this.arriving.request(event)

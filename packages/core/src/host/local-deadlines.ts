@@ -17,7 +17,7 @@ import { Fifo } from '../fifo.ts'
 import { maxClockNoiseMs } from '../limits.ts'
 
 /** Leaves a tenth of the timeout for clocks that are up to 5 % too fast or too slow. */
-const leaseFraction = 0.9
+export const leaseFraction = 0.9
 /** Maximum number of heartbeats that a session sends within one session timeout. */
 const heartbeatsPerTimeout = 10
 /** Minimum time between two lists of session heartbeats, for any number of sessions. */

@@ -14,7 +14,7 @@ import { assert } from '../assert.ts'
 import type { Limits } from '../limits.ts'
 import type { Page, PageDraft } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
-import { advanceZxid, counterOf, epochOf, makeZxid, type Zxid } from '../zxid.ts'
+import { advanceZxid, counterOf, epochOf, makeZxid, maxLogCounter, type Zxid } from '../zxid.ts'
 import { Fifo } from '../fifo.ts'
 import { txnBytes } from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
@@ -25,6 +25,7 @@ export type NextTxn = (zxid: Zxid) => Txn | null
 export class Pagination {
   readonly #epoch: number
   readonly #limits: Limits
+  readonly #maxCounter: number
   readonly #nextTxn: NextTxn
   /** Pages that are not applied yet, oldest first. */
   readonly #drafts = new Fifo<PageDraft>()
@@ -35,6 +36,7 @@ export class Pagination {
   constructor(epoch: number, limits: Limits, nextTxn: NextTxn) {
     this.#epoch = epoch
     this.#limits = limits
+    this.#maxCounter = Math.min(limits.maxCounter, maxLogCounter)
     this.#nextTxn = nextTxn
   }
 
@@ -45,7 +47,7 @@ export class Pagination {
 
   /** True if the epoch has no zxid left (Z16). */
   get isExhausted(): boolean {
-    return this.#lastCounter >= this.#limits.maxCounter
+    return this.#lastCounter >= this.#maxCounter
   }
 
   /** Drafts the page after `previous`. Returns `null` if there is nothing to propose. */
@@ -54,7 +56,7 @@ export class Pagination {
     assert(counter === this.#lastCounter, 'Z5: a page follows the last drafted page')
     if (this.isExhausted) return null
     const first = makeZxid(this.#epoch, counter + 1)
-    const most = Math.min(this.#limits.maxPageTxns, this.#limits.maxCounter - counter)
+    const most = Math.min(this.#limits.maxPageTxns, this.#maxCounter - counter)
     const txns: Txn[] = []
     let bytes = 0
     let reconfigures = false

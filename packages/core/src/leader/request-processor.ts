@@ -22,6 +22,8 @@ import type { Agreement } from '../zab/agreement.ts'
 import { Fifo } from '../fifo.ts'
 import { unlimitedMemory } from '../budgets.ts'
 import { OutstandingChanges } from './outstanding-changes.ts'
+import { GuardedRequests, type Guards } from './guarded-requests.ts'
+import { OwnWrites, type OwnWrite } from './own-writes.ts'
 import { Pagination } from './paginate.ts'
 import { Preparation } from './prepare.ts'
 import { validateReconfiguration } from './reconfiguration.ts'
@@ -45,15 +47,18 @@ interface Sender {
   bytesWaiting: number
 }
 
+interface RequestWork {
+  readonly type: 'request'
+  readonly sender: Sender
+  readonly session: PendingSession
+  readonly forwarded: ForwardedRequest
+  readonly bytes: number
+}
+
 /** Work that will become a txn, oldest first. */
 type Work =
-  | {
-      readonly type: 'request'
-      readonly sender: Sender
-      readonly session: PendingSession
-      readonly forwarded: ForwardedRequest
-      readonly bytes: number
-    }
+  | RequestWork
+  | { readonly type: 'own'; readonly write: OwnWrite }
   | { readonly type: 'create-session'; readonly from: PeerId; readonly request: SessionRequest }
   | { readonly type: 'move-session'; readonly from: PeerId; readonly request: SessionMove }
   | { readonly type: 'expire-session'; readonly session: SessionId }
@@ -83,6 +88,8 @@ export class RequestProcessor {
   readonly #expiry: SessionExpiry
   readonly #reaper: Reaper
   readonly #readIndexes = new ReadIndexQueue()
+  readonly #ownWrites: OwnWrites
+  readonly #guarded = new GuardedRequests<RequestWork>()
   #work = new Fifo<Work>()
   /** While the archive pauses the ensemble: the work that would change what sessions see. Otherwise `null`. */
   #held: Fifo<Work> | null = null
@@ -111,7 +118,12 @@ export class RequestProcessor {
     this.#sessions = new PendingSessions(replica.sessions)
     this.#changes = new OutstandingChanges(replica.tree, this.#sessions)
     this.#preparation = new Preparation(this.#changes, limits)
-    this.#pagination = new Pagination(epoch, limits, (zxid) => this.#nextTxn(zxid))
+    this.#ownWrites = new OwnWrites(this.#changes, this.#sessions, limits)
+    this.#pagination = new Pagination(epoch, limits, (zxid) => {
+      const txn = this.#nextTxn(zxid)
+      if (txn !== null) this.#ownWrites.lastZxid = zxid
+      return txn
+    })
     this.#expiry = new SessionExpiry(nowMs)
     this.#reaper = new Reaper(replica.tree, limits, nowMs)
     this.#wallMs = wallMs
@@ -173,6 +185,37 @@ export class RequestProcessor {
   /** Queues a new marker of the archive. */
   mark(marker: ArchiveMarker): void {
     this.#work.push({ type: 'mark', marker })
+  }
+
+  set guards(guards: Guards) {
+    this.#guarded.guards = guards
+  }
+
+  /** Queues a write of the lock table. */
+  write(write: OwnWrite): void {
+    if (!this.#isDraining) this.#work.push({ type: 'own', write })
+  }
+
+  /** Calls back those writes that are applied. */
+  completeWrites(): void {
+    this.#ownWrites.complete(this.#replica.lastApplied)
+  }
+
+  /** Puts the parked requests back, ahead of all others. Returns true if there were any. */
+  retryGuarded(): boolean {
+    const parked = this.#guarded.takeParked()
+    if (parked.length === 0) return false
+    const work = new Fifo<Work>()
+    for (const one of [...parked, ...(this.#held ?? this.#work)]) work.push(one)
+    if (this.#held === null) this.#work = work
+    else this.#held = work
+    return true
+  }
+
+  /** Returns the host of a session that does not end. */
+  hostOf(id: SessionId): PeerId | undefined {
+    const session = this.#sessions.get(id)
+    return session?.isClosing === false ? session.host : undefined
   }
 
   tick(nowMs: number, wallMs: number, memory = unlimitedMemory): void {
@@ -294,6 +337,8 @@ export class RequestProcessor {
         case 'close-session':
           this.#sessions.onClosed(txn.closed)
           this.#expiry.remove(txn.closed)
+          for (const { sender, bytes } of this.#guarded.takeParked(txn.closed))
+            sender.bytesWaiting -= bytes
           if (txn.reason === 'expired') this.expirationCount += 1
           break
         case 'configure':
@@ -303,18 +348,26 @@ export class RequestProcessor {
           break
       }
     }
+    this.#guarded.guards?.onApplied(txns)
     this.#changes.forget(page.last)
   }
 
   #nextTxn(zxid: Zxid): Txn | null {
     while (this.#changes.walkedCount < this.#walksUpTo) {
-      const work = this.#work.shift()
+      const own = this.#held === null ? this.#ownWrites.nextTxn(zxid, this.#wallMs) : null
+      if (own !== null) return own
+      const work = this.#work.first
       if (work === undefined) return null
-      if (this.#held !== null && work.type !== 'configure' && work.type !== 'mark') {
-        this.#held.push(work)
+      const isHeld = this.#held !== null && work.type !== 'configure' && work.type !== 'mark'
+      const verdict = work.type === 'request' && !isHeld ? this.#guarded.admit(work) : 'ready'
+      if (typeof verdict === 'object') {
+        this.#ownWrites.begin(verdict)
         continue
       }
-      const txn = this.#validate(work, zxid)
+      this.#work.shift()
+      if (isHeld) this.#held?.push(work)
+      if (isHeld || verdict === 'parked') continue
+      const txn = this.#validate(work, zxid, verdict === 'expire')
       if (txn !== null) return txn
     }
     return null
@@ -323,12 +376,16 @@ export class RequestProcessor {
   /**
    * Turns queued work into a txn. Returns `null` if the work is obsolete, for example because its session has ended.
    */
-  #validate(work: Work, zxid: Zxid): Txn | null {
+  #validate(work: Work, zxid: Zxid, expires: boolean): Txn | null {
     switch (work.type) {
+      case 'own':
+        this.#ownWrites.begin(work.write)
+        return null
       case 'request': {
         const { session, forwarded, sender } = work
         sender.bytesWaiting -= work.bytes
         if (session.isClosing || session.hostedSince !== forwarded.hostedSince) return null
+        if (expires) return this.#preparation.expire(session, zxid, this.#wallMs)
         const { request, requestId } = forwarded
         session.lastValidated = requestId
         if (request.type === 'reconfigure') return this.#reconfigure(forwarded, request, zxid)

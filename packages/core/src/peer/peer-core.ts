@@ -18,6 +18,8 @@ import { Archiver, type ArchiveView } from '../formation/archive/archiver.ts'
 import { Formation } from '../formation/formation.ts'
 import type { FormationView } from '../formation/view.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
+import type { LockTable } from '../locks/lock-table.ts'
+import { Locks } from '../locks/locks.ts'
 import { isSaveMessage, type SaveMessage } from '../step/messages.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
@@ -73,6 +75,7 @@ export class PeerCore {
   readonly #state: ZabState
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
+  readonly #locks: Locks
   readonly #formation: Formation | null
   readonly #archiver: Archiver | null
   #status: CoreStatus | null = null
@@ -87,6 +90,15 @@ export class PeerCore {
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
     this.reads = new CurrentReads(this.#state, (page) => this.#router.preview(page))
+    this.#locks =
+      this.#state.locks =
+      this.#router.locks =
+        new Locks({
+          state: this.#state,
+          replica: () => this.replica,
+          identitiesOf: (session) => this.#router.identitiesOf(session),
+          mayServe: () => !this.#router.isPaused() && this.storageTrouble?.isOutage !== true,
+        })
     const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
     const archiver =
       archive &&
@@ -124,6 +136,11 @@ export class PeerCore {
   /** The state for local reads. Changes only during `step`. */
   get replica(): Replica {
     return this.#router.replica
+  }
+
+  /** This peer's copy of the lock table. Do not change it. */
+  get lockTable(): LockTable | null {
+    return this.#locks.table
   }
 
   /** The last zxid that the snapshot on disk contains. */
@@ -202,6 +219,7 @@ export class PeerCore {
     this.#router.flush()
     this.#zab.endStep()
     this.#archiver?.endStep()
+    this.#locks.endStep(this.#zab.servedLearners, this.#router.wallMs)
     // A pause can end with a page that this step has applied. The requests that it has kept back need another step.
     if (wasPaused && !this.#router.isPaused()) this.#outbox.stepAgain()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)

@@ -9,11 +9,13 @@
  * Invariants: R2 after a change of leader, unanswered requests are sent again, in order, before new
  * ones; C8 a reply of a former leader does not count; Z17 pages are applied whole, in order, and once.
  */
+import type { Identity } from '../access/acl.ts'
 import { assert } from '../assert.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import { isReadOnlySession, type PeerId, type SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
+import type { Locks } from '../locks/locks.ts'
 import type { WireWatches } from '../session/wire-watches.ts'
 import type { Outbox } from '../step/outbox.ts'
 import { LostSessions } from '../state/lost-sessions.ts'
@@ -64,6 +66,8 @@ export class RequestRouter implements StateMachine {
   readonly lostSessions = new LostSessions()
   /** Set right after the constructor, because agreement and this router need each other. */
   agreement: Agreement | null = null
+  /** Likewise. */
+  locks: Locks | null = null
   /** See `memory-measured` in events.ts. */
   memory = unlimitedMemory
   /** Returns true while the archive forbids serving. Requests wait, and no session's lease is extended. */
@@ -150,7 +154,18 @@ export class RequestRouter implements StateMachine {
   }
 
   handle(event: SessionEvent): void {
-    this.#hosting.handle(event)
+    if (event.type === 'lock-batch-received') this.locks?.receive(event.session, event.batch)
+    else this.#hosting.handle(event)
+  }
+
+  /** The time that a txn would have. */
+  get wallMs(): number {
+    return this.#wallMs
+  }
+
+  /** Returns `undefined` unless this peer hosts the session. */
+  identitiesOf(session: SessionId): readonly Identity[] | undefined {
+    return this.#hosting.sessions.get(session)?.identities
   }
 
   /**
@@ -199,6 +214,7 @@ export class RequestRouter implements StateMachine {
       this.#nowMs,
       this.#wallMs,
     )
+    this.locks?.lead(this.#upstream)
     this.#sendAgain()
   }
 
@@ -206,6 +222,7 @@ export class RequestRouter implements StateMachine {
     this.dropLeader()
     this.#upstream = { leader, epoch }
     this.#sendAgain()
+    this.locks?.follow(leader)
   }
 
   dropLeader(): void {
@@ -272,7 +289,7 @@ export class RequestRouter implements StateMachine {
   }
 
   get counterExhausted(): boolean {
-    return this.#processor?.isExhausted ?? false
+    return this.#processor?.isExhausted === true || this.locks?.isExhausted === true
   }
 
   drain(): void {

@@ -9,6 +9,7 @@
  * A step handles one batch of events. A page is a batch of txns. A session's host is the peer that serves it. `wire-`
  * items are for clients that use ZooKeeper's wire protocol.
  */
+import type { LockNotices } from '../api/lock-line.ts'
 import type { Configuration, MemberAddress, Membership } from '../ensemble/configuration.ts'
 import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from './events.ts'
@@ -88,6 +89,8 @@ export type Delivery =
     }
   /** Everything committed before the call is applied here, up to `zxid`. */
   | { readonly type: 'synced'; readonly call: CallId; readonly zxid: Zxid }
+  /** Notices of the lock table. */
+  | ({ readonly type: 'lock-notices' } & LockNotices)
   /** The session has ended by a committed txn. Nothing follows. */
   | { readonly type: 'ended'; readonly reason: 'closed' | 'expired' | 'moved' }
 

@@ -2,6 +2,7 @@
  * Events: the input of the pure core. The driver, which does all I/O, passes them in batches. Many report the result of
  * an effect (effects.ts). Their names are past participles.
  */
+import type { LockBatch } from '../api/lock-line.ts'
 import type { ArchiveEvent, SaveEvent } from './archive.ts'
 import type { Listing, Registration } from './registry.ts'
 import type { Identity } from '../access/acl.ts'
@@ -141,6 +142,8 @@ export type Event =
       readonly readsBefore?: readonly ReadBefore[]
       readonly requestId?: RequestId | undefined
     }
+  /** A hosted session sends operations on the lock table. */
+  | { readonly type: 'lock-batch-received'; readonly session: SessionId; readonly batch: LockBatch }
   /** A caller wants to read everything that was committed before this event. */
   | { readonly type: 'sync-requested'; readonly session: SessionId; readonly call: CallId }
   /** A caller has cancelled. A write that was not forwarded yet will not be. */

@@ -13,6 +13,7 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { ForwardedRequest, SessionMove, SessionRequest } from '../state/request.ts'
 import type { Zxid } from '../zxid.ts'
+import type { LockMessage } from './lock-messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
@@ -276,7 +277,7 @@ type SpreadMessage =
   /** The answer. There are no such peers, so `upTo` is the highest zxid. */
   | { readonly type: 'spread'; readonly upTo: Zxid }
 
-export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage
+export type Message = LivenessMessage | DataMessage | SaveMessage | SpreadMessage | LockMessage
 
 /** The messages that Zab handles. */
 export type ZabMessage = Exclude<

@@ -18,6 +18,7 @@
  */
 import { formatMembers, sameMembers, type Configuration } from '../ensemble/configuration.ts'
 import type { PeerId } from '../ids.ts'
+import { isLockMessage, type LockMessage } from '../step/lock-messages.ts'
 import type { LogRecord } from '../step/log-record.ts'
 import type { Replica } from '../state/replica.ts'
 import type { RoutineStep } from '../step/reason.ts'
@@ -154,6 +155,7 @@ export class Following {
   }
 
   onMessage(message: Exclude<ZabMessage, { type: 'notification' }>): void {
+    if (isLockMessage(message)) return this.#onLockMessage(message)
     switch (message.type) {
       case 'ping':
         this.#onPing(message)
@@ -254,6 +256,11 @@ export class Following {
     this.#incoming.close()
   }
 
+  #onLockMessage(message: LockMessage): void {
+    if (this.#phase === 'discovery') this.#end(`Z14: ${message.type} before ACKEPOCH`)
+    else this.#endIf(this.#state.locks?.onLeaderMessage(this.leader, message) ?? null)
+  }
+
   #onPing(ping: Received<'ping'>): void {
     const { machine, nowMs } = this.#state
     if (this.#phase === 'broadcast') {
@@ -327,6 +334,7 @@ export class Following {
     const { currentEpoch, history, notedLeases } = this.#state
     const { last, crc } = history.durable
     this.#phase = 'synchronization'
+    this.#state.locks?.report(this.leader)
     this.#send({
       type: 'ack-epoch',
       epoch: this.#epoch,
@@ -366,6 +374,7 @@ export class Following {
   #onPlan(plan: Received<'diff' | 'trunc' | 'snap'>): string | null {
     if (this.#phase !== 'synchronization') return `Z14: ${plan.type} outside synchronization`
     this.#noteProgress()
+    this.#state.locks?.onSynchronization()
     return this.#incoming.onPlan(plan)
   }
 

@@ -18,6 +18,7 @@ import { assert } from '../assert.ts'
 import type { Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
 import type { PeerId } from '../ids.ts'
+import { isLockMessage } from '../step/lock-messages.ts'
 import type { RoutineStep } from '../step/reason.ts'
 import { formatZxid, type Zxid } from '../zxid.ts'
 import { Broadcast } from './broadcast.ts'
@@ -157,7 +158,8 @@ export class Leading {
       return
     }
     for (const learner of [...this.#learners.values()]) {
-      const reason = dropReasonOf(learner, this.#state)
+      const reason =
+        dropReasonOf(learner, this.#state) ?? this.#state.locks?.refusalOf(learner.peer) ?? null
       if (reason !== null) this.#drop(learner.peer, reason)
     }
     const established = this.#phase === 'broadcast'
@@ -264,6 +266,10 @@ export class Leading {
     const { nowMs } = this.#state
     learner.lastHeardMs = nowMs
     if (message.type !== 'pong') learner.lastProgressMs = nowMs
+    if (isLockMessage(message)) {
+      const isDiscovery = this.#phase === 'discovery'
+      return this.#state.locks?.onLearnerMessage(learner, message, isDiscovery) ?? null
+    }
     switch (message.type) {
       case 'pong':
         this.#heartbeat.onPong(learner, this.epoch, message)
@@ -359,6 +365,7 @@ export class Leading {
   #maybeSynchronize(): void {
     if (this.#phase !== 'discovery' || !this.#discovery.hasQuorum) return
     this.#phase = 'synchronization'
+    this.#state.locks?.choose(this.epoch)
     this.#reason = null
     this.#epochSeq = this.#state.append({ type: 'current-epoch', epoch: this.epoch })
     for (const learner of this.#learners.values()) {
@@ -371,6 +378,7 @@ export class Leading {
     assert(history !== null, 'Z13: a learner has sent its history')
     learner.stage = 'syncing'
     learner.history = null
+    this.#state.locks?.enroll(learner.peer)
     warnOfUnsavedCommits(this.#state, learner.peer)
     const isEstablished = (): boolean => this.#phase === 'broadcast'
     learner.sync = new LearnerSync(this.#state, learner.peer, this.epoch, isEstablished)
@@ -476,6 +484,7 @@ export class Leading {
     this.#heartbeat.forget(peer)
     this.#leases.onLearnerGone(peer)
     this.#state.machine.onLearnerGone(peer)
+    this.#state.locks?.onLearnerGone(peer)
   }
 
   #end(reason: string): void {

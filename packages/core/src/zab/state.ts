@@ -31,6 +31,7 @@ import { epochOf, formatZxid, type Zxid } from '../zxid.ts'
 import { HeldLease } from './held-lease.ts'
 import { NotedLeases } from './noted-leases.ts'
 import { hasFoundingPage } from './lost-stores.ts'
+import type { MirroredLocks } from './mirrored-locks.ts'
 import { History } from './history.ts'
 import { SilenceDeadline } from './silence-deadline.ts'
 import { protocolVersion, type Message } from '../step/messages.ts'
@@ -90,6 +91,8 @@ export class ZabState {
   claimedEpoch = 0
   /** True if this peer may have committed pages that the shared storage lacks (B15). */
   hasUnsavedCommits = false
+  /** Set right after the constructor, because the lock table needs this state too. */
+  locks: MirroredLocks | undefined
   /** Asks the archiver whether the ensemble must not serve. */
   isPaused: () => boolean = () => false
 

@@ -418,6 +418,7 @@ export class Zab implements Agreement {
     }
     this.#state.heldLease.onLeaderGone()
     this.#state.machine.dropLeader()
+    this.#state.locks?.onLeaderGone()
     const { nowMs, options } = this.#state
     const standsAsideUntilMs = this.#standsAsideNext ? nowMs + options.timing.silentPeerMs : 0
     this.#standsAsideNext = false

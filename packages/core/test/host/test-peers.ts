@@ -325,6 +325,8 @@ export function wordsOf(items: readonly Delivery[]): string[] {
         return `wire ${item.event} ${item.path}${item.zxid === null ? ' missed' : ''}`
       case 'wire-gap':
         return 'wire gap'
+      case 'lock-notices':
+        return `locks ${item.notices}`
       case 'wire-readings':
         return `${String(item.call)} wire readings ${item.readings.map(textOfReading).join(' ')}`
       case 'wire-watches':

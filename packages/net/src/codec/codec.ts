@@ -24,7 +24,7 @@ import {
 import { maxFrameElements, type TransportLimits } from '../limits.ts'
 import { readMessage, writeMessage, type TupleMessage } from './message-codec.ts'
 import { ProtocolError } from '../protocol-error.ts'
-import { weighForwarded } from './request-codec.ts'
+import { weighForwarded, weighIdentities } from './request-codec.ts'
 import { readTokens } from './token-reader.ts'
 
 /** The bytes sent and received on the data connection since it was opened, as one side counts them. */
@@ -172,10 +172,7 @@ class Batch {
     } else if (message.type === 'session-requests' || message.type === 'session-moves') {
       this.#addList<unknown>(message, message.requests, () => 64)
     } else {
-      this.#addWhole(
-        message,
-        message.type === 'ack-epoch' ? 64 + 18 * message.epochEnds.length : 64,
-      )
+      this.#addWhole(message, 64 + weighContent(message))
     }
   }
 
@@ -253,4 +250,14 @@ function tooLong(what: string, bytes: number, limit: number): ProtocolError {
     'MESSAGE_TOO_LONG',
     `${what} of ${String(bytes)} bytes exceeds the limit of ${String(limit)}; raise it on all peers`,
   )
+}
+
+/** Estimates the encoded size of the fields that can be large. */
+function weighContent(message: TupleMessage): number {
+  if (message.type === 'ack-epoch') return 18 * message.epochEnds.length
+  if (message.type === 'lock-request')
+    return 3 * message.ops.length + weighIdentities(message.identities)
+  if (message.type === 'lock-changes') return 3 * message.changes.length
+  if (message.type === 'lock-answer') return 3 * message.notices.length
+  return message.type === 'lock-table' ? 3 * message.part.length : 0
 }

@@ -27,6 +27,7 @@ import { maxListLength } from '../limits.ts'
 import { ProtocolError } from '../protocol-error.ts'
 import {
   readForwardedRequests,
+  readIdentities,
   readSessionMove,
   readSessionRequest,
   writeForwardedRequests,
@@ -329,6 +330,60 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'unsaved-commits': { number: 48, write: () => [], read: () => ({ type: 'unsaved-commits' }) },
     'saved-commits': { number: 49, write: () => [], read: () => ({ type: 'saved-commits' }) },
+    'lock-table': {
+      number: 50,
+      write: (m) => [m.ensembleId, m.epoch, m.seq, m.part, m.isLast],
+      read: (tuple) => ({
+        type: 'lock-table',
+        ensembleId: tuple.count('ensembleId'),
+        epoch: tuple.epoch('epoch'),
+        seq: tuple.count('seq'),
+        part: tuple.string('part'),
+        isLast: tuple.boolean('isLast'),
+      }),
+    },
+    'lock-request': {
+      number: 51,
+      write: (m) => {
+        const identities = m.identities.map(({ scheme, id }) => [scheme, id])
+        return [m.session, identities, m.generation, m.number, m.ops]
+      },
+      read: (tuple) => ({
+        type: 'lock-request',
+        session: tuple.count('session') as SessionId,
+        identities: readIdentities(tuple.list('identities')),
+        generation: tuple.count('generation'),
+        number: tuple.count('number'),
+        ops: tuple.string('ops'),
+      }),
+    },
+    'lock-changes': {
+      number: 52,
+      write: (m) => [m.seq, m.changes, m.wantsAck],
+      read: (tuple) => ({
+        type: 'lock-changes',
+        seq: tuple.count('seq'),
+        changes: tuple.string('changes'),
+        wantsAck: tuple.boolean('wantsAck'),
+      }),
+    },
+    'lock-ack': {
+      number: 53,
+      write: (m) => [m.seq],
+      read: (tuple) => ({ type: 'lock-ack', seq: tuple.count('seq') }),
+    },
+    'lock-answer': {
+      number: 54,
+      write: (m) => [m.session, m.after, m.generation, m.answered, m.notices],
+      read: (tuple) => ({
+        type: 'lock-answer',
+        session: tuple.count('session') as SessionId,
+        after: tuple.zxid('after'),
+        generation: tuple.count('generation'),
+        answered: tuple.count('answered'),
+        notices: tuple.string('notices'),
+      }),
+    },
     goodbye: {
       number: 30,
       write: ({ successor }) => (successor === undefined ? [] : [successor]),

@@ -74,7 +74,7 @@ export function weighForwarded(
   return weighRequest(request) + (sharesIdentities ? 0 : weighIdentities(identities))
 }
 
-function weighIdentities(identities: readonly Identity[]): number {
+export function weighIdentities(identities: readonly Identity[]): number {
   return identities.reduce(
     (total, one) => total + entryBytes + one.scheme.length + one.id.length,
     0,
@@ -391,7 +391,7 @@ function readEntry(value: unknown): AclEntry {
   return { permissions, ...readIdentityOf(tuple) }
 }
 
-function readIdentities(value: unknown): readonly Identity[] {
+export function readIdentities(value: unknown): readonly Identity[] {
   const tuple = wireTuple(value, 'identities')
   const identities: Identity[] = []
   while (tuple.more) identities.push(readIdentityOf(tuple.tuple('identity')))

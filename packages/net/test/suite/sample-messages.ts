@@ -199,6 +199,32 @@ const samples: { readonly [T in Message['type']]: Extract<Message, { type: T }> 
     type: 'session-moves',
     requests: [{ session, replaces: makeZxid(4, 1) }],
   },
+  'lock-table': {
+    type: 'lock-table',
+    ensembleId: 7,
+    epoch: 4,
+    seq: 9,
+    part: '[3,0]',
+    isLast: true,
+  },
+  'lock-request': {
+    type: 'lock-request',
+    session,
+    identities: [{ scheme: 'ip', id: '127.0.0.1' }],
+    generation: makeZxid(4, 2 ** 31),
+    number: 2,
+    ops: '[0,1,"/shop/locks/é",0]',
+  },
+  'lock-changes': { type: 'lock-changes', seq: 10, changes: '[2,19327352833]', wantsAck: true },
+  'lock-ack': { type: 'lock-ack', seq: 10 },
+  'lock-answer': {
+    type: 'lock-answer',
+    session,
+    after: makeZxid(4, 1),
+    generation: makeZxid(4, 2 ** 31),
+    answered: 2,
+    notices: '[3,1]',
+  },
   goodbye: { type: 'goodbye', successor: 3 },
 }
 

@@ -15,7 +15,6 @@ import {
 } from '../lock/contend.ts'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { publishTimedOut } from '../lock/lock-waits.ts'
-import { isHandle } from '../lock/layout.ts'
 import { lockRequest } from '../lock/lock.ts'
 import { ContenderQueue, type Contender, type QueueOptions } from '../lock/queue.ts'
 import { readRequest } from '../lock/read-write-lock.ts'
@@ -129,7 +128,7 @@ export class AppLocks {
     const what = `${isShared ? 'read ' : ''}lock ${name}`
     const requestOf = isShared ? readRequest : lockRequest
     const requestIn = (session: Session): LockRequest =>
-      requestOf(new ContenderQueue(session, path, this.#options), what)
+      requestOf(new ContenderQueue(session, path, this.#options), what, true)
     return { what, path, isShared, requestIn }
   }
 
@@ -463,11 +462,7 @@ export class AppLocks {
     const session = this.#reconnecting.currentSession
     if (session?.state !== 'connected') return undefined
     const { queue, size } = requestIn(session)
-    const names = await queue.holders(size ?? 1)
-    const [first] = await queue.describe(names.slice(0, 1))
-    // Use the newest holder as the key: a semaphore is stuck only if no permit changes hands.
-    const key = names.at(-1)?.path ?? ''
-    return first && { key, id: first.id, isHandle: names.every(({ path }) => isHandle(path)) }
+    return queue.findHolder(size ?? 1)
   }
 
   /**

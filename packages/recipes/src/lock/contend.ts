@@ -22,14 +22,18 @@ import { ownerSignalOf } from '../support/ownership/owner.ts'
 import { resumed } from '../support/ownership/ownership.ts'
 import { Supervisor } from '../support/ownership/supervisor.ts'
 import { silenceError } from '../support/calls/wait-timeout.ts'
+import { retry } from '../support/writes/retry.ts'
 import { mustAwaitStorage, outageEnd } from '../support/calls/storage-outage.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
 import { handleId, type ContenderKind } from './layout.ts'
 import { LocalQueue } from './local-queue.ts'
-import { LockNode, type Acquisition } from './lock-node.ts'
+import { LockNode } from './lock-node.ts'
 import { publishAcquired, publishTimedOut } from './lock-waits.ts'
 import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
+import { cancel, type Acquisition, type QueueEntry } from './queue-entry.ts'
+import type { TableClient } from './table/table-client.ts'
+import { TableEntrance } from './table-entrance.ts'
 import { tryInRounds } from './tries.ts'
 
 type Turn = Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>
@@ -45,6 +49,8 @@ export interface LockRequest {
   readonly size?: number
   /** True if the caller gets the lock itself, and so can forget to release it. */
   readonly isHandle?: boolean
+  /** True for the lock of an app, whose folder may switch to the lock table. */
+  readonly isOfApp?: boolean
   /** Runs before the contender enters the queue. A rejection fails the acquisition. */
   readonly onEntering?: () => Promise<void>
   /**
@@ -86,23 +92,61 @@ export function contend(
   signal: LinkedSignal,
   turn: Turn,
 ): Promise<Holding | undefined> {
-  const { queue, kind, size = 1, what } = request
-  if (turn.waits || kind === 'read') return enterAndOwn(request, signal, turn)
-  const { session, layout, path, clock } = queue
-  const contested = { session, key: `${layout} ${String(size)} ${path}`, size }
-  return tryInRounds(contested, signal, () => enterAndOwn(request, signal, turn)).catch(
-    (error: unknown) => {
-      if (error !== signal.reason || codeOf(error) !== 'TIMEOUT') throw error
-      publishTimedOut(path)
-      throw silenceError({ ...turn, what, path, clock }, { outcome: 'not-applied' }, session)
-    },
-  )
+  const { queue, kind } = request
+  const table = kind === 'lock' || kind === 'read' ? queue.table : undefined
+  return table === undefined
+    ? withZnode(request, signal, turn)
+    : withTable(table, request, signal, turn)
 }
 
+/** Takes a lock that may be in the table. A folder that has switched to the table refuses znodes, and only such a one has entries. */
+async function withTable(
+  table: TableClient,
+  request: LockRequest,
+  signal: LinkedSignal,
+  turn: Turn,
+): Promise<Holding | undefined> {
+  const entrance = new TableEntrance(table, request, turn.waits)
+  if (entrance.isWorthTrying) {
+    const held = await enterAndOwn(request, signal, turn, entrance)
+    if (!entrance.isClosed) return held
+  }
+  try {
+    return await withZnode(request, signal, turn)
+  } catch (error) {
+    if (codeOf(error) !== 'NO_AUTH') throw error
+    // Answers of the table from before the switch may still be on their way.
+    await retry(request.queue, () => request.queue.session.sync({ signal: signal.signal }))
+    const again = new TableEntrance(table, request, turn.waits)
+    const held = await enterAndOwn(request, signal, turn, again)
+    if (again.isClosed) throw error
+    return held
+  }
+}
+
+function withZnode(
+  request: LockRequest,
+  signal: LinkedSignal,
+  turn: Turn,
+): Promise<Holding | undefined> {
+  const { queue, kind, size = 1, what } = request
+  const attempt = (): Promise<Holding | undefined> => enterAndOwn(request, signal, turn)
+  if (turn.waits || kind === 'read') return attempt()
+  const { session, layout, path, clock } = queue
+  const contested = { session, key: `${layout} ${String(size)} ${path}`, size }
+  return tryInRounds(contested, signal, attempt).catch((error: unknown) => {
+    if (error !== signal.reason || codeOf(error) !== 'TIMEOUT') throw error
+    publishTimedOut(path)
+    throw silenceError({ ...turn, what, path, clock }, { outcome: 'not-applied' }, session)
+  })
+}
+
+/** Enters through `entrance`, or else with a znode. Also returns `undefined` if the entrance turns out to be closed. */
 async function enterAndOwn(
   request: LockRequest,
   signal: LinkedSignal,
   { waits, timeoutMs, onQueued }: Turn,
+  entrance?: TableEntrance,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
   const acquisition: Acquisition = {
@@ -115,33 +159,32 @@ async function enterAndOwn(
     onQueued,
   }
   const sinceMs = queue.clock.now()
-  let node: LockNode | undefined
+  let node: QueueEntry | undefined
   try {
     signal.throwIfAborted()
     if (queue.session.state === 'suspended') await resumed(queue.session, signal)
-    if (!waits && (await isTaken(request, signal))) return undefined
+    if (!waits && entrance === undefined && (await isTaken(request, signal))) return undefined
     if (mustAwaitStorage(queue.session)) await outageEnd(queue.session, queue.clock, signal)
     for (;;) {
       signal.throwIfAborted()
-      if (onEntering !== undefined) await orAborted(onEntering(), signal)
-      const id = queue.entropy.id()
-      node = new LockNode(queue, kind, request.isHandle === true ? handleId(id) : id)
+      const prepared = entrance?.preparation ?? onEntering?.()
+      if (prepared !== undefined) await orAborted(prepared, signal)
+      node = entrance?.enter() ?? newNode(request)
       const ownership = await node.own(acquisition, signal, onEntered)
+      entrance?.onTurn()
       if (typeof ownership !== 'string') {
         // Keep elections out of the wait metrics: a standby can wait for days.
         if (kind !== 'leader') publishAcquired(queue.path, sinceMs, queue.clock.now())
         return new Holding(acquisition, node, ownership)
       }
-      if (ownership === 'busy') {
-        await orAborted(node.leave(), signal)
-        return undefined
-      }
-      // Somebody deleted the znode. Enter the queue again, at its end.
+      if (ownership === 'busy') await orAborted(node.leave(), signal)
+      if (ownership === 'busy' || entrance?.isClosed === true) return undefined
+      // Somebody has removed it. Enter the queue again, at its end.
     }
   } catch (error) {
     const isTimeout = signal.aborted && codeOf(signal.reason) === 'TIMEOUT'
     if (isTimeout && kind !== 'leader') publishTimedOut(queue.path)
-    if (node !== undefined) throw await node.cancel(acquisition, error)
+    if (node !== undefined) throw await cancel(node, acquisition, error)
     throw isTimeout
       ? silenceError(
           { ...acquisition, path: queue.path, clock: queue.clock },
@@ -150,6 +193,11 @@ async function enterAndOwn(
         )
       : error
   }
+}
+
+function newNode({ queue, kind, isHandle }: LockRequest): LockNode {
+  const id = queue.entropy.id()
+  return new LockNode(queue, kind, isHandle === true ? handleId(id) : id)
 }
 
 /** Returns true if the lock is held. This read-only check lets most failing `tryLock` calls avoid a write. */

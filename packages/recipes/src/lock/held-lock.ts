@@ -5,8 +5,7 @@ import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf, isRevoked } from '../support/error-codes.ts'
 import { lostHandleError } from '../support/ownership/lost-error.ts'
 import { enumerableGetters, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
-import type { Ownership } from '../support/ownership/ownership.ts'
-import type { LockNode, Acquisition } from './lock-node.ts'
+import { cancel, type Acquisition, type Loss, type Owned, type QueueEntry } from './queue-entry.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
 export interface HeldLock extends Owner, AsyncDisposable {
@@ -23,23 +22,18 @@ export interface HeldLock extends Owner, AsyncDisposable {
 /** How long a call waits for a suspended session to show that it still had the lock. */
 const confirmationMs = 1_000
 
-/** Why an owner may not have been the only one. */
-interface Loss {
-  readonly cause: unknown
-}
-
 export class Holding implements HeldLock {
   static readonly #getters = enumerableGetters(this.prototype, ['signal', 'token', 'proof'])
   readonly #acquisition: Acquisition
-  readonly #node: LockNode
-  readonly #ownership: Ownership
+  readonly #node: QueueEntry
+  readonly #ownership: Owned
   #released: Promise<void> | undefined
   #onRelease: (() => void) | undefined
   /** What spoke for a loss when the release began. */
   #doubt: Loss | undefined
   #expiry: Loss | undefined
 
-  constructor(acquisition: Acquisition, node: LockNode, ownership: Ownership) {
+  constructor(acquisition: Acquisition, node: QueueEntry, ownership: Owned) {
     this.#acquisition = acquisition
     this.#node = node
     this.#ownership = ownership
@@ -63,7 +57,7 @@ export class Holding implements HeldLock {
     return this.#ownership.ending
   }
 
-  /** The session that has the znode. */
+  /** The session that has the lock. */
   get session(): Session {
     return this.#node.queue.session
   }
@@ -111,7 +105,7 @@ export class Holding implements HeldLock {
       .own(this.#acquisition, signal)
       .catch(async (error: unknown) => {
         this.#released ??= this.#node.leave()
-        throw await this.#node.cancel(this.#acquisition, error)
+        throw await cancel(this.#node, this.#acquisition, error)
       })
     if (typeof ownership === 'string') return undefined
     const renewed = new Holding(this.#acquisition, this.#node, ownership)
@@ -151,16 +145,17 @@ export class Holding implements HeldLock {
     if (isRevoked(ending)) return { cause: ending.reason }
     // A valid lease proves that the session has lived all the time.
     const certain = this.session.certain()
-    return certain.aborted ? { cause: certain.reason } : undefined
+    return certain.aborted ? { cause: certain.reason } : this.#node.lapse
   }
 
   #findDeletion(): Loss | undefined {
     if (!this.#node.wasDeleted) return undefined
     const { path } = this.#ownership.proof
-    return { cause: new CoordinationError('NO_NODE', 'somebody deleted its znode', { path }) }
+    const cause = new CoordinationError('NO_NODE', 'somebody has revoked it', { path })
+    return this.#node.lapse ?? { cause }
   }
 
-  /** The lock was held throughout if its session lives to delete the znode itself. */
+  /** The lock was held throughout if its session lives to release it. */
   async #confirm(doubt: Loss): Promise<Loss | undefined> {
     const { session, clock } = this.#node.queue
     const { what, timeoutMs = Infinity } = this.#acquisition
@@ -174,14 +169,16 @@ export class Holding implements HeldLock {
     return hasLeft === true ? this.#findDeletion() : doubt
   }
 
-  async #release(): Promise<void> {
+  #release(): Promise<void> {
     this.#doubt = this.#findDoubt()
     // Abort the signal first: the next owner must not start before this one has been told to stop.
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue
     const { what, timeoutMs } = this.#acquisition
+    const left = timeoutMs === undefined ? this.#node.leaveWhileCertain?.() : undefined
+    if (left !== undefined) return left
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
-    await deadline.awaitAtMost(this.#node.leave())
+    return deadline.awaitAtMost(this.#node.leave())
   }
 }

@@ -9,42 +9,18 @@
  * The waiters of one session also line up in memory (`LocalQueue`), and only the first of them reads the queue.
  * `certain` is always a signal from `session.certain()`, which aborts when the session's lease lapses.
  */
-import { CoordinationError, type Stat } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import type { Stat } from '@conclave/core'
 import { orAborted, type Abortable } from '../support/abort-signals.ts'
 import { caughtUp } from '../support/ownership/copies.ts'
-import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { certainty, endWatch, Ownership } from '../support/ownership/ownership.ts'
-import { heldError, silenceError } from '../support/calls/wait-timeout.ts'
 import { BlockerWatch, type FindBlocker } from './blocker.ts'
 import { enter, leave, type Entered } from './contender-writes.ts'
 import type { ContenderKind } from './layout.ts'
 import type { Listing } from './listing.ts'
 import { LocalQueue } from './local-queue.ts'
 import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
-
-/**
- * How long a cancelled call waits for the deletion of its znode. After that, the deletion goes on in the background.
- */
-const leavingMs = 1_000
-/** Replaces `leavingMs` if the create is still unanswered, or if the cause of the timeout is already known. */
-const briefLeavingMs = 100
-
-/** How a contender behaves in its queue. */
-export interface Acquisition {
-  /** The resource, for errors: `lock /a`. */
-  readonly what: string
-  /** The call's timeout. It applies to the wait, and separately to the release. */
-  readonly timeoutMs: number | undefined
-  readonly findBlocker: FindBlocker
-  /** True for semaphores: a new owner rewrites its znode, to wake the next waiter. */
-  readonly isMarked: boolean
-  /** If false, `own` returns `busy` instead of waiting. */
-  readonly waits: boolean
-  /** Called when the contender has entered a queue in which it may have to wait. */
-  readonly onQueued?: (() => void) | undefined
-}
+import type { Acquisition, QueueEntry } from './queue-entry.ts'
 
 /** One check of the queue. */
 interface QueueCheck {
@@ -53,7 +29,7 @@ interface QueueCheck {
   readonly reads: Promise<readonly [readonly QueuedName[] | undefined, Stat | undefined]>
 }
 
-export class LockNode {
+export class LockNode implements QueueEntry {
   readonly queue: ContenderQueue
   /** True once `leave` has found that somebody else had deleted the znode. */
   wasDeleted = false
@@ -69,13 +45,17 @@ export class LockNode {
   /** True once the contender has missed the uncontended fast path. */
   #hasWaited = false
 
-  /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
+  /** Enters the queue. The methods wait until the znode exists. End with `leave`. */
   constructor(queue: ContenderQueue, kind: ContenderKind, id: string) {
     this.queue = queue
     this.#local = LocalQueue.of(queue)
     this.#local.hold()
     this.#certainSinceEntry = queue.session.certain()
     this.#entered = enter(queue, this.#local, kind, id)
+  }
+
+  get hasEntered(): boolean {
+    return this.#znode !== undefined
   }
 
   /**
@@ -218,39 +198,8 @@ export class LockNode {
     return this.#leaving
   }
 
-  /**
-   * Leaves after an error, and returns the error for the caller. Its outcome is `unknown` if the znode could not be
-   * deleted soon; then the deletion continues in the background. A `TIMEOUT` names the holder.
-   */
-  async cancel(acquisition: Acquisition, error: unknown): Promise<unknown> {
-    const { session, clock, path } = this.queue
-    const code = codeOf(error)
-    let holder: Contender | undefined
-    const leave = async (): Promise<true> => {
-      // The holder is read first, because a read after the deletion would have to wait for its commit.
-      if (code === 'TIMEOUT' && this.#hasWaited) holder = await this.#local.holder(this.queue)
-      await this.leave()
-      return true
-    }
-    const left = leave().catch(() => undefined)
-    const within = (timeoutMs: number): Promise<true | undefined> =>
-      new Deadline({ timeoutMs }, clock, acquisition.what).awaitAtMost(left)
-    // A non-blocking call times out only if the ensemble is unresponsive, so do not wait for the deletion.
-    const isTimedOutTry = code === 'TIMEOUT' && !acquisition.waits
-    let hasLeft = isTimedOutTry ? undefined : await within(briefLeavingMs)
-    const isWorthWaiting =
-      this.#znode !== undefined && holder === undefined && !session.certain().aborted
-    if (!isTimedOutTry && isWorthWaiting) hasLeft ??= await within(leavingMs - briefLeavingMs)
-    if (code === 'TIMEOUT') {
-      const wait = { ...acquisition, path, clock }
-      const outcome = hasLeft === undefined ? 'unknown' : 'not-applied'
-      const isAnswering = hasLeft !== undefined || !session.certain().aborted
-      if (holder !== undefined && isAnswering) return heldError(wait, holder.id, outcome)
-      return silenceError(wait, { outcome }, session)
-    }
-    if (hasLeft !== undefined || code === undefined) return error
-    const message = `${messageOf(error)}; its znode could not be deleted yet, so it may still block others until the session ends`
-    return new CoordinationError(code, message, { outcome: 'unknown', cause: error })
+  findHolder(): Promise<Contender | undefined> | undefined {
+    return this.#hasWaited ? this.#local.holder(this.queue) : undefined
   }
 
   async #leave(): Promise<void> {

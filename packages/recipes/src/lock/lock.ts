@@ -30,8 +30,8 @@ export const oneAtATime: FindBlocker = (ahead) => {
 }
 
 /** Returns the request for an exclusive lock. */
-export function lockRequest(queue: ContenderQueue, what: string): LockRequest {
-  return { queue, kind: 'lock', findBlocker: oneAtATime, what }
+export function lockRequest(queue: ContenderQueue, what: string, isOfApp = false): LockRequest {
+  return { queue, kind: 'lock', findBlocker: oneAtATime, what, isOfApp }
 }
 
 /**

@@ -1,20 +1,31 @@
 /**
  * The queue of contenders below one znode, which locks, semaphores and elections share. Each contender is an ephemeral
  * sequential znode; those with lower numbers entered before it. lock-node.ts implements the lifecycle of one contender.
+ * Where the locks of an app are in the lock table instead, `contenders`, `findHolder` and `removeHolders` ask that.
  */
 import { TextDecoder } from 'node:util'
 import type { Call, ReadOptions, Session } from '@conclave/core'
-import { childPath, validatePath } from '@conclave/core/internal'
+import { childPath, lockFlags, validatePath, type LockRow } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import { orUnknown } from '../support/writes/unknown-outcome.ts'
-import { remainingLimits } from '../support/calls/deadline.ts'
+import { Deadline, remainingLimits } from '../support/calls/deadline.ts'
 import { latestRead } from '../support/calls/latest-read.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { tokenOf } from '../support/ownership/ownership.ts'
 import { retry } from '../support/writes/retry.ts'
-import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
+import type { Holder } from '../support/calls/long-waits.ts'
+import {
+  isBefore,
+  isHandle,
+  isUnordered,
+  parseName,
+  type Layout,
+  type ParsedName,
+} from './layout.ts'
+import { TableClient } from './table/table-client.ts'
+import { lookAt, mayBeInTable, revoke } from './table/table-reads.ts'
 
 /** A contender's znode, from its name alone. */
 export interface QueuedName extends ParsedName {
@@ -70,6 +81,13 @@ export class ContenderQueue {
     this.parentData = parentData
   }
 
+  /** The session's client of the lock table, if a lock at this path can be there. */
+  get table(): TableClient | undefined {
+    return this.layout === 'native' && mayBeInTable(this.path)
+      ? TableClient.of(this.session)
+      : undefined
+  }
+
   /** Reads all contenders, in the order in which they entered. */
   async names(options?: ReadOptions): Promise<QueuedName[]> {
     const remaining = remainingLimits(options, this.clock)
@@ -91,6 +109,14 @@ export class ContenderQueue {
   async contenders(from: number, to: number, given?: ReadOptions): Promise<Contender[]> {
     const options = latestRead(given)
     const remaining = remainingLimits(options, this.clock)
+    if (this.table !== undefined) {
+      const wanted = { count: to, isLocal: options.read === 'local' }
+      const deadline = new Deadline(options, this.clock, `reading the holder of ${this.path}`)
+      const rows = await deadline.during((signal) =>
+        lookAt(this.session, this.path, wanted, signal),
+      )
+      if (rows !== undefined) return rows.slice(from).map(contenderOf)
+    }
     for (let call = options; ; call = remaining()) {
       const names = (await this.names(call)).slice(from, to)
       const contenders = await this.describe(names, remaining())
@@ -109,12 +135,38 @@ export class ContenderQueue {
     return names.slice(0, size ?? (writerAt < 0 ? Infinity : Math.max(1, writerAt)))
   }
 
-  /** Deletes the znodes of the holders, which aborts their signals. Returns who they were. */
+  /** Reads who keeps the waiters waiting, from the session's own peer. `size` is the number of permits. */
+  async findHolder(size: number): Promise<Holder | undefined> {
+    const { session, path } = this
+    const rows =
+      this.table && (await lookAt(session, path, { count: 1, isLocal: true }, session.alive))
+    if (rows !== undefined) {
+      const [first] = rows
+      if (first === undefined) return undefined
+      const [id, , token, , flags] = first
+      return { key: String(token), id, isHandle: (flags & lockFlags.handle) !== 0 }
+    }
+    const names = await this.holders(size)
+    const [first] = await this.describe(names.slice(0, 1))
+    // Use the newest holder as the key: a semaphore is stuck only if no permit changes hands.
+    const key = names.at(-1)?.path ?? ''
+    return first && { key, id: first.id, isHandle: names.every((one) => isHandle(one.path)) }
+  }
+
+  /** Takes the lock from its holders, which aborts their signals. Returns who they were. */
   async removeHolders(signal: AbortSignal): Promise<Contender[]> {
+    const { session, path } = this
+    const rows = this.table && (await lookAt(session, path, { count: 0, isLocal: false }, signal))
+    if (rows?.length === 0) return []
+    if (rows !== undefined) {
+      const upTo = rows.reduce((highest, [, , token]) => Math.max(highest, token), 0)
+      await orUnknown(`the release of ${path}`, revoke(session, path, upTo, signal), signal)
+      return rows.map(contenderOf)
+    }
     const names = await orAborted(this.holders(undefined, { read: 'linearizable', signal }), signal)
     const holders = await orAborted(this.describe(names, { signal }), signal)
-    const remove = ({ path }: QueuedName): Promise<void> =>
-      retry(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
+    const remove = (name: QueuedName): Promise<void> =>
+      retry(this, () => session.delete(name.path).catch(ignoring('NO_NODE')))
     await orUnknown(`the release of ${this.path}`, Promise.all(names.map(remove)), signal)
     return holders
   }
@@ -150,4 +202,8 @@ export class ContenderQueue {
     }
     return created.sort((a, b) => a.czxid - b.czxid).map(({ name }) => name)
   }
+}
+
+function contenderOf([id, , token, sinceMs]: LockRow): Contender {
+  return { id, token: BigInt(token), sinceMs }
 }

@@ -13,8 +13,8 @@ const afterWriters: FindBlocker = (ahead) => {
 }
 
 /** Returns the request of a reader. */
-export function readRequest(queue: ContenderQueue, what: string): LockRequest {
-  return { queue, kind: 'read', findBlocker: afterWriters, what }
+export function readRequest(queue: ContenderQueue, what: string, isOfApp = false): LockRequest {
+  return { queue, kind: 'read', findBlocker: afterWriters, what, isOfApp }
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Builds the overview's entries for locks, read/write locks, semaphores and leaderships: their holders and waiters. */
+import { lockFlags, type LockRow } from '@conclave/core/internal'
 import type { Layout } from '../lock/layout.ts'
 import type { RecognizedName } from './contenders.ts'
 import { placeOf, type Place } from './places.ts'
@@ -39,11 +40,11 @@ export interface LockState extends Place {
   readonly waiters: readonly LockUser[]
 }
 
-/** A contender's znode. */
+/** A contender's znode, or an entry of the lock table. */
 export interface FoundContender extends RecognizedName {
   readonly data: string
   readonly session: string
-  readonly czxid: number
+  readonly token: number
   readonly sinceMs: number
 }
 
@@ -57,12 +58,12 @@ export function lockAt(
   size: number | undefined,
   nameOf: (session: string) => string | undefined,
 ): LockState {
-  const queue = found.sort((a, b) => a.czxid - b.czxid)
-  const users = queue.map(({ data, session, czxid, sinceMs, side }) => ({
+  const queue = found.sort((a, b) => a.token - b.token)
+  const users = queue.map(({ data, session, token, sinceMs, side }) => ({
     name: nameOf(session) ?? (data === '' ? session : data),
     data,
     session,
-    token: String(czxid),
+    token: String(token),
     sinceMs,
     isReader: side === 'read',
   }))
@@ -76,6 +77,18 @@ export function lockAt(
     owners: users.slice(0, ownerCount),
     waiters: users.slice(ownerCount),
   }
+}
+
+/** Returns the contenders in the rows of a survey, by the path of their lock. */
+export function contendersIn(rows: readonly LockRow[]): Map<string, FoundContender[]> {
+  const byPath = new Map<string, FoundContender[]>()
+  for (const [data, session, token, sinceMs, flags, path = ''] of rows) {
+    const side = flags & lockFlags.shared ? 'read' : 'write'
+    const found = byPath.get(path) ?? []
+    byPath.set(path, found)
+    found.push({ layout: 'native', side, data, session, token, sinceMs })
+  }
+  return byPath
 }
 
 function kindOf(queue: readonly RecognizedName[]): LockState['kind'] {

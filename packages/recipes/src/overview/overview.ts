@@ -3,19 +3,24 @@
  * consistent snapshot. A tree that is too large for a scan is read znode by znode, and a tree with large topics, maps
  * or limiters is read in parts (stores.ts).
  *
+ * The locks of apps come from the lock table, just before that.
+ *
  * Znodes are recognized by their names and data. Ambiguous znodes are ignored.
  */
 import { TextDecoder } from 'node:util'
-import type { ReadOptions, ScannedZnode, ZnodeSource, Zxid } from '@conclave/core'
-import { zeroZxid } from '@conclave/core/internal'
+import type { Call, ReadOptions, ScannedZnode, Session, ZnodeSource, Zxid } from '@conclave/core'
+import { tokenOfRecord, zeroZxid, type LockRow } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { decodeMember, type Member } from '../group/member.ts'
 import type { StoredRun } from '../jobs/runs/run-record.ts'
 import { detailsName, parseDetails } from '../jobs/schedule/job-details.ts'
+import { survey } from '../lock/table/table-reads.ts'
+import { Deadline } from '../support/calls/deadline.ts'
+import { systemClock } from '../support/clock.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { recognize } from './contenders.ts'
 import { isRunName, jobAt, maybeRecord, recordAt, type JobRequests, type JobState } from './jobs.ts'
-import { lockAt, type FoundContender, type LockState } from './locks.ts'
+import { contendersIn, lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
 import { FoundSchedules, type SchedulesState } from './schedules.ts'
@@ -102,17 +107,26 @@ export async function overview(
   const stores = new FoundStores(session, call)
   await stores.search(path)
   const skipped = stores.znodeCount > maxStoreZnodes ? stores.paths : new Set<string>()
+  const rows = await tableRowsOf(session, path, call)
   const scan = scanAround(session, path, skipped, call)
-  const found = await overviewOf(scan, stores, maxZnodes).catch((error: unknown) => {
+  const found = await overviewOf(scan, stores, rows, maxZnodes).catch((error: unknown) => {
     if (codeOf(error) !== 'LIMIT_EXCEEDED' || !canWalk(session)) throw error
-    return overviewOf(walk(session, path, skipped, call), stores, maxZnodes)
+    return overviewOf(walk(session, path, skipped, call), stores, rows, maxZnodes)
   })
   return { ...found, zxid: skipped.size > 0 ? zeroZxid : found.zxid, stores: await stores.read() }
+}
+
+/** Reads the lock table, unless the source is only a tree. */
+async function tableRowsOf(source: ZnodeSource, path: string, call: Call): Promise<LockRow[]> {
+  if (!('locks' in source)) return []
+  const deadline = new Deadline(call, systemClock, `reading the locks below ${path}`)
+  return [...((await deadline.during((signal) => survey(source as Session, path, signal))) ?? [])]
 }
 
 async function overviewOf(
   znodes: AsyncIterable<ScannedZnode | Walked>,
   stores: FoundStores,
+  rows: readonly LockRow[],
   maxZnodes: number,
 ): Promise<Omit<Overview, 'stores'>> {
   const found = new FoundZnodes()
@@ -130,7 +144,7 @@ async function overviewOf(
   let znodeCount = 0
   for await (const znode of znodes) {
     if (znodeCount === maxZnodes) {
-      return { zxid, znodeCount, isComplete: false, unreadable: [], ...found.describe() }
+      return { zxid, znodeCount, isComplete: false, unreadable: [], ...found.describe(rows) }
     }
     // A walk yields only the path of a znode that it may not read.
     if (typeof znode === 'string') {
@@ -147,7 +161,7 @@ async function overviewOf(
     stores.add(znode.path)
   }
   const unreadable = Array.from(unseen, ([path, count]) => ({ path, count })).sort(byPath)
-  return { zxid, znodeCount, isComplete: true, unreadable, ...found.describe() }
+  return { zxid, znodeCount, isComplete: true, unreadable, ...found.describe(rows) }
 }
 
 type Znode = Parameters<typeof decodeMember>[1] & { readonly path: string }
@@ -192,7 +206,10 @@ class FoundZnodes {
     }
   }
 
-  describe(): Pick<Overview, 'locks' | 'jobs' | 'schedules' | 'partitions' | 'groups'> {
+  /** The rows of the lock table include the znodes of their locks. */
+  describe(
+    rows: readonly LockRow[],
+  ): Pick<Overview, 'locks' | 'jobs' | 'schedules' | 'partitions' | 'groups'> {
     const owners = groupOwners(this.#owners, this.#assignments)
     const partitions: PartitionsState[] = []
     const groups: GroupState[] = []
@@ -214,7 +231,7 @@ class FoundZnodes {
       const members = this.#members.get(`${path}/members`) ?? []
       partitions.push(partitionsAt(path, members, owned, nameOf))
     }
-    const locks = [...this.#contenders].map(([path, found]) =>
+    const locks = [...new Map([...this.#contenders, ...contendersIn(rows)])].map(([path, found]) =>
       lockAt(path, found, this.#sizes.get(path), nameOf),
     )
     const jobs = [...this.#records].map(([path, stored]) =>
@@ -236,8 +253,8 @@ class FoundZnodes {
       const recognized = recognize(name)
       if (recognized === undefined) return
       const text = this.#decoder.decode(data).slice(0, maxTextLength)
-      const { czxid, ctime: sinceMs } = stat
-      push(this.#contenders, parentOf(path), { ...recognized, data: text, session, czxid, sinceMs })
+      const [token, sinceMs] = [tokenOfRecord(path) ?? stat.czxid, stat.ctime]
+      push(this.#contenders, parentOf(path), { ...recognized, data: text, session, token, sinceMs })
     }
   }
 }

@@ -23,6 +23,7 @@ export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
  */
 export class LinkedSignal {
   #sources: readonly Abortable[]
+  #poll: Callback | undefined
   #releases: Callback[] = []
   #callbacks: TransientSet<Callback> | undefined
   #controller: AbortController | undefined
@@ -31,8 +32,11 @@ export class LinkedSignal {
   #reason: unknown
   #why: Abort = 'lost'
 
-  constructor(sources: readonly Abortable[]) {
+  /** `poll` is called before each read of `aborted`, and may abort the signal. */
+  constructor(sources: readonly Abortable[], poll?: Callback) {
     this.#sources = sources
+    this.#poll = poll
+    if (sources.length === 0) return
     if (this.aborted) return
     for (const source of sources) this.#releases.push(listen(source, () => this.#abortWith(source)))
   }
@@ -91,6 +95,7 @@ export class LinkedSignal {
   release(): void {
     const releases = this.#releases
     this.#sources = []
+    this.#poll = undefined
     this.#releases = []
     for (const release of releases) release()
   }
@@ -110,6 +115,7 @@ export class LinkedSignal {
   }
 
   #pollSources(): void {
+    this.#poll?.()
     for (const source of this.#sources) if (source.aborted) this.#abortWith(source)
   }
 

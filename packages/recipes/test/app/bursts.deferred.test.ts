@@ -31,7 +31,11 @@ test.each<[string, (app: App, name: string) => Promise<unknown>]>([
   await call(app, 'first')
   const session = await app.session()
   const spies = (['find', 'children', 'txn', 'sync'] as const).map((one) => vi.spyOn(session, one))
-  const sentCount = (): number => spies.reduce((sum, { mock }) => sum + mock.calls.length, 0)
+  const batches = vi.spyOn(session.locks!, 'send').mock.calls
+  const namesSent = (): number =>
+    batches.flatMap(([{ ops }]) => ops.match(/\/locks\//g) ?? []).length
+  const sentCount = (): number =>
+    spies.reduce((sum, { mock }) => sum + mock.calls.length, namesSent())
   group.partition([1])
   // The reads of a session wait for its writes.
   const written = session.set('/shop', 'open').catch(nothing)

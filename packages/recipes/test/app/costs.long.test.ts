@@ -30,18 +30,20 @@ function times<T>(length: number, act: (index: number) => Promise<T>): Promise<T
 }
 
 describe('without contention', () => {
-  test.each<[string, string, (app: App, name: string) => Promise<unknown>]>([
-    ['lock', 'locks', (app, name) => app.lock(name, () => 1)],
-    ['tryLock', 'locks', (app, name) => app.tryLock(name, () => 1)],
-    ['readLock', 'locks', (app, name) => app.readLock(name, () => 1)],
-    ['semaphore', 'semaphores', (app, name) => app.semaphore(name, 3, () => 1)],
-  ])('%s takes two writes, and leaves nothing behind', async (_name, folder, use) => {
+  test.each<[string, number, string, (app: App, name: string) => Promise<unknown>]>([
+    ['lock', 0, 'locks', (app, name) => app.lock(name, () => 1)],
+    ['tryLock', 0, 'locks', (app, name) => app.tryLock(name, () => 1)],
+    ['readLock', 0, 'locks', (app, name) => app.readLock(name, () => 1)],
+    ['semaphore', 2, 'semaphores', (app, name) => app.semaphore(name, 3, () => 1)],
+  ])('%s takes %i writes, and leaves nothing behind', async (_name, count, folder, use) => {
     await using group = await ensemble({ peers: 1 })
     const app = await appOf(group)
     await use(app, 'first')
+    const before = group.peer(1).lastApplied
+    await use(app, 'new')
+    await use(app, 'new')
 
-    expect((await costOf(group, () => use(app, 'new'))).writes).toBe(2)
-    expect((await costOf(group, () => use(app, 'new'))).writes).toBe(2)
+    expect(group.peer(1).lastApplied - before).toBe(2 * count)
     expect(await (await app.session()).children(`/shop/${folder}`)).toEqual([])
   })
 

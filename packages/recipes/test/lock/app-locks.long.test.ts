@@ -36,10 +36,9 @@ describe('a lock of several names', () => {
     await using group = await ensemble({ peers: 1 })
     const [{ app }, other] = [await memberOf(group), await memberOf(group)]
     const held = await other.app.acquire('y')
-    const session = await other.app.session()
     const both = app.lock(['x', 'y'], async (locks) => {
       const wasAborted = locks.signal.aborted
-      await session.delete(locks.owner('x').proof.path)
+      await other.app.forceRelease('x')
       await serve(locks)
       return wasAborted
     })

@@ -121,7 +121,9 @@ describe('a call that returns before its release', () => {
     let resume = (): void => undefined
     await app.lock(
       'x',
-      ({ proof }) => {
+      async ({ proof }) => {
+        // By then the lock is logged, and has a znode.
+        await group.advance(1_200)
         resume = stall(group)
         void session.delete(proof.path)
       },

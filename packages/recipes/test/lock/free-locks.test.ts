@@ -10,6 +10,9 @@ async function lockerOf(group: TestEnsemble): Promise<Member> {
   return member
 }
 
+/** A lock that has been held for so long is logged, and so has a znode. */
+const loggedMs = 1_200
+
 function names(length: number): string[] {
   return Array.from({ length }, (_, at) => `n${at}`)
 }
@@ -94,7 +97,10 @@ describe('the znode of a free lock is deleted', () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await lockerOf(group)
     const session = await app.session()
-    const call = app.lock('a', ({ proof }) => void session.delete(proof.path))
+    const call = app.lock('a', async ({ proof }) => {
+      await group.advance(loggedMs)
+      void session.delete(proof.path)
+    })
 
     await expect(call).rejects.toMatchObject(lost)
     expect(errors).toEqual([])

@@ -1,5 +1,5 @@
 /** A new owner sees all that was acknowledged before its predecessor's release. The workload `visibility` adds faults. */
-import { join, type App } from 'conclave/recipes'
+import { join, Lock, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
@@ -65,12 +65,15 @@ test('a lock begins only when a cache has taken in a backlog of changes', async 
   await other.create('/orders')
   const cache = await app.cache('/orders')
   await app.lock('a', () => undefined)
+  await new Lock(other, '/shop/locks/a', { clock: group.clock }).acquire()
+  const size = app.lock('a', () => cache.znodes.size)
+  await group.advance(10)
   const txn = other.txn()
   for (let order = 0; order < 500; order += 1) txn.create(`/orders/${order}`)
 
   // Both writes are committed together, so the events and the grant arrive in one step.
-  const [, size] = await Promise.all([txn.commit(), app.lock('a', () => cache.znodes.size)])
-  expect(size).toBe(501)
+  await Promise.all([txn.commit().catch(() => undefined), other.close()])
+  expect(await size).toBe(501)
 })
 
 test('a lock does not wait for the first reading of a cache, which then has all earlier writes', async () => {

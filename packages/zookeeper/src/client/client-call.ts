@@ -53,6 +53,8 @@ export class ClientCall {
   number: number | undefined
   /** True while the call is queued, before it is sent or sent again. */
   isWaiting = false
+  /** True once the server has replied, even if the call was cancelled. */
+  wasAnswered = false
   #callbacks: CallCallbacks | undefined
   #wasSent = false
 
@@ -98,6 +100,7 @@ export class ClientCall {
   }
 
   answer(answer: Answer): void {
+    this.wasAnswered = true
     // Clear the callbacks only afterwards: a malformed body throws here, and `fail` still needs them.
     this.#callbacks?.onAnswer(answer)
     this.#callbacks = undefined

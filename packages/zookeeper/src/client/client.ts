@@ -13,6 +13,7 @@
 import {
   CoordinationError,
   zeroZxid,
+  type LockNotices,
   type Zxid,
   parseTrouble,
   type StorageTrouble,
@@ -33,6 +34,7 @@ import type {
   ClientDependencies,
   SessionEnding,
 } from './client-options.ts'
+import { LockPings } from './lock-pings.ts'
 import { syncRequest } from './requests.ts'
 import {
   readUnorderedReading,
@@ -68,6 +70,7 @@ export const authenticationRequired =
 
 export class Client implements ConnectionListener {
   readonly watches: ArmedWatches
+  readonly locks = new LockPings()
   readonly #options: ClientOptions
   readonly #dependencies: ClientDependencies
   readonly #listener: ClientListener
@@ -98,6 +101,9 @@ export class Client implements ConnectionListener {
   #wasAuthRequired = false
   #isOpen = false
   #isOver = false
+  #lastWrite: ClientCall | undefined
+  /** Number of writes so far. */
+  writeCount = 0
   /** Number of connections that broke after their server had accepted the session. */
   breakCount = 0
   /** The last reason for having no connection, for error messages. */
@@ -157,6 +163,11 @@ export class Client implements ConnectionListener {
     return this.#unsent.bytes
   }
 
+  /** False if the server has answered the last write, and so all before it. */
+  get mayHaveOpenWrites(): boolean {
+    return this.#lastWrite?.wasAnswered === false
+  }
+
   /** Starts to connect. */
   start(): void {
     this.#dial()
@@ -168,6 +179,10 @@ export class Client implements ConnectionListener {
     if (this.#isOver) {
       call.fail('over')
       return
+    }
+    if (call.isWrite) {
+      this.writeCount += 1
+      this.#lastWrite = call
     }
     this.#unsent.push(call)
     this.sendNext()
@@ -292,6 +307,7 @@ export class Client implements ConnectionListener {
     this.watches.restore(connection, this.#lastZxid, this.#options.limits.maxRestoredBytes)
     if (this.#hasLostWrites) this.#syncAfterLostWrites(connection)
     if (this.#save !== undefined) connection.savePing(this.#save.request)
+    this.locks.onUp(connection)
     this.#openIfAuthenticated()
     this.#listener.onTime()
     this.sendNext()
@@ -339,6 +355,10 @@ export class Client implements ConnectionListener {
   onSaveAnswer(answer: SaveProgress | null): void {
     this.#save?.resolve(answer)
     this.#save = undefined
+  }
+
+  onLockNotices(notices: LockNotices): void {
+    this.locks.listener?.onNotices(notices)
   }
 
   /** Sends waiting requests, as many as the limits allow. */

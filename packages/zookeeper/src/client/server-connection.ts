@@ -11,7 +11,7 @@
  *
  * Over a Conclave peer's local socket, writes carry sequence numbers for deduplication: see messages/connect.ts.
  */
-import { Fifo, isZxid, type Zxid } from '@conclave/core/internal'
+import { Fifo, type LockBatch, type LockNotices, isZxid, type Zxid } from '@conclave/core/internal'
 import { tooOld, type Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import type { Long } from '../jute/long.ts'
@@ -42,6 +42,7 @@ import {
   type SaveProgress,
   type SaveRequest,
 } from '../messages/saves.ts'
+import { readLockNotices, writeLockBatch } from '../messages/locks.ts'
 import { readWatcherEvent, type WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { ClientCall, NoAnswer } from './client-call.ts'
@@ -73,6 +74,7 @@ export interface ConnectionListener {
   onPong(leaseMs: number | undefined, trouble?: string | null): void
   /** A save ping was answered; with `null` by a server without shared storage. */
   onSaveAnswer(answer: SaveProgress | null): void
+  onLockNotices(notices: LockNotices): void
   /** Replies have arrived, so more requests may be sent. */
   sendNext(): void
   onBroken(connection: ServerConnection, why: string): void
@@ -176,6 +178,12 @@ export class ServerConnection implements WireListener {
   ping(xid: number): void {
     this.#pings.push({ xid })
     this.#wire.write(frameOf(xid, opcodes.ping))
+  }
+
+  lockPing(batch: LockBatch): void {
+    this.#wire.write(
+      frameOf(xids.lockPing, opcodes.ping, (writer) => writeLockBatch(writer, batch)),
+    )
   }
 
   savePing(request: SaveRequest): void {
@@ -329,6 +337,12 @@ export class ServerConnection implements WireListener {
         // ZooKeeper answers all pings with this xid, in their order.
         this.#onPlainPong(this.#pings.shift())
         break
+      case xids.lockPing:
+        // A later connection must not show an older state than the one at the grant.
+        if (zxid !== undefined) this.#listener.onZxid(zxid)
+        this.#listener.onLockNotices(readLockNotices(reader))
+        return
+      case xids.lockProbe:
       case xids.readPing:
       case xids.syncPing:
         this.#onInquiryAnswer(header, reader)

@@ -25,6 +25,7 @@ import type { OutputBudget } from './output-budget.ts'
 import type { Outstanding } from './outstanding.ts'
 import { ReadPings } from './read-pings.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'
+import { ServedLockPings } from './served-lock-pings.ts'
 import type { WrittenLists } from './written-lists.ts'
 
 export interface SessionListener {
@@ -51,6 +52,7 @@ export class ClientSession implements HostedClient, ReadContext {
   readonly #outstanding: Outstanding
   readonly lists: WrittenLists
   readonly readPings: ReadPings
+  readonly lockPings: ServedLockPings
   #connection: ClientConnection | null = null
   #identities: readonly Identity[] = []
   readonly #requests: OpenRequests
@@ -81,6 +83,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.password = session.password
     this.#requests = new OpenRequests(host, this, outstanding, budget)
     this.readPings = new ReadPings(host, this)
+    this.lockPings = new ServedLockPings(host, this)
   }
 
   /** The session whose ephemerals `getEphemerals` lists. */
@@ -230,6 +233,9 @@ export class ClientSession implements HostedClient, ReadContext {
         case 'wire-event':
           this.#requests.onEvent(item)
           break
+        case 'lock-notices':
+          this.lockPings.onNotices(item)
+          break
         case 'wire-gap':
           this.#connection?.destroy()
           break
@@ -261,6 +267,7 @@ export class ClientSession implements HostedClient, ReadContext {
   /** Answers or submits the queued requests that are no longer blocked. */
   answerWaiting(): void {
     this.#requests.proceed()
+    if (!this.#requests.hasQueuedEvents) this.lockPings.flush()
     if (this.#hasEnded) this.#maybeFinish()
   }
 

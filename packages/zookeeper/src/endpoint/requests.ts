@@ -31,6 +31,7 @@ import {
   type SetWatchesRequest,
 } from '../messages/watches.ts'
 import { readSyncRequest } from '../messages/reads.ts'
+import { readLockBatch } from '../messages/locks.ts'
 import { readSaveRequest } from '../messages/saves.ts'
 import { handleAuth, handleSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
@@ -62,7 +63,9 @@ export function handleRequest(
   const opcode = reader.int()
   if (opcode === opcodes.ping) {
     connection.tellReplicas?.()
-    if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
+    if (xid === xids.lockPing) session.lockPings.onBatch(readLockBatch(reader))
+    else if (xid === xids.lockProbe) session.lockPings.onProbe(connection)
+    else if (xid === xids.savePing) answerSavePing(session, connection, readSaveRequest(reader))
     else if (xid === xids.readPing) session.readPings.onReadPing(connection, reader.string() ?? '')
     else if (xid === xids.syncPing) session.readPings.onSyncPing(connection, session.sessionId)
     else if (xid === xids.pendingPing) connection.refuse(`it ${tooOld.fact}; ${tooOld.remedy}`)

@@ -43,6 +43,10 @@ export const xids = {
   readPing: -112,
   /** A ping that is a `sync` outside the order of the session's requests. The reply has the applied zxid as a long. */
   syncPing: -113,
+  /** A ping that asks whether the server knows `lockPing`. The reply has a bool. */
+  lockProbe: -120,
+  /** A ping with a record of locks.ts. It gets no reply, but the server sends its notices with the same xid. */
+  lockPing: -121,
 } as const
 
 export interface RequestHeader {

@@ -311,12 +311,12 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/leader/paginate.ts',
-        from: 'return this.#lastCounter >= this.#limits.maxCounter',
+        from: 'return this.#lastCounter >= this.#maxCounter',
         to: 'return false',
       },
       {
         file: 'packages/core/src/leader/paginate.ts',
-        from: 'Math.min(this.#limits.maxPageTxns, this.#limits.maxCounter - counter)',
+        from: 'Math.min(this.#limits.maxPageTxns, this.#maxCounter - counter)',
         to: 'this.#limits.maxPageTxns',
       },
     ],

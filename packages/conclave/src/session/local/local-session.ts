@@ -40,6 +40,7 @@ import { checkQuota, refuseRelated, writeQuota } from '../session-quotas.ts'
 import { SessionSaves, type SaveSource } from '../session-saves.ts'
 import { SessionUnorderedReads, type ReadSource } from '../unordered-reads.ts'
 import { knownAt, readAt } from './host-reads.ts'
+import { LocalLockLine } from './local-lock-line.ts'
 import type { SessionListener, SessionHost } from './session-host.ts'
 import { SessionIdentities } from './session-identities.ts'
 import { SessionReads } from './session-reads.ts'
@@ -56,6 +57,7 @@ export class LocalSession implements SessionBackend, SessionListener {
   readonly life: SessionLife
   readonly unordered: SessionUnorderedReads
   readonly runsBatches = true
+  readonly locks: LocalLockLine
   readonly #host: SessionHost
   readonly #calls: UnansweredCalls
   readonly #identities: SessionIdentities
@@ -87,6 +89,14 @@ export class LocalSession implements SessionBackend, SessionListener {
     this.#scans = new SessionScans(host, this.life, this.#reads, this.#identities)
     this.#watches = new SessionWatches(host, sessionId, this.#identities)
     this.unordered = new SessionUnorderedReads(this.#readSource())
+    this.locks = new LocalLockLine({
+      host,
+      timeoutMs,
+      session: sessionId,
+      calls: this.#calls,
+      write: (request) => attempt(() => this.#write(request, undefined)),
+      expire: (message) => this.life.expire(message, () => this.#close(undefined)),
+    })
   }
 
   get limits(): Limits {
@@ -177,6 +187,9 @@ export class LocalSession implements SessionBackend, SessionListener {
           break
         case 'watch-refused':
           this.#watches.refuse(item.watch, item.limit)
+          break
+        case 'lock-notices':
+          this.locks.listener?.onNotices(item)
           break
         case 'wire-event':
         case 'wire-gap':

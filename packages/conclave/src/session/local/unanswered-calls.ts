@@ -66,6 +66,10 @@ export class UnansweredCalls {
   readonly #syncs = new CallQueue<UnansweredCall>()
   readonly #reads: WaitingRead[] = []
   #lastWrite: CallId = 0
+  /** The last write that has failed with an unknown outcome, until a later one is answered; or 0. */
+  #lastUnknown: CallId = 0
+  /** Number of writes so far. */
+  writeCount = 0
 
   /** `onCancel` informs the core that a caller has cancelled. */
   constructor(host: Host, onCancel: (call: CallId) => void) {
@@ -78,6 +82,11 @@ export class UnansweredCalls {
     return this.#writes.size > 0
   }
 
+  /** True if a write that has failed can still take effect. */
+  get hasUnknownWrites(): boolean {
+    return this.#lastUnknown !== 0
+  }
+
   /** Number of reads that wait for writes. */
   get readCount(): number {
     return this.#reads.length
@@ -86,6 +95,7 @@ export class UnansweredCalls {
   /** Registers a write that the caller is about to submit. Resolves with its result. */
   addWrite<T>(call: CallId, request: WriteRequest, options: Call | undefined): Promise<T> {
     this.#lastWrite = call
+    this.writeCount += 1
     return this.#add(this.#writes, call, request, options)
   }
 
@@ -114,6 +124,10 @@ export class UnansweredCalls {
     if (unanswered === undefined) return
     const { subject, cancelState, resolve, reject } = unanswered
     cancelState?.release()
+    if (item.type === 'failed' && item.outcome === 'unknown')
+      this.#lastUnknown = Math.max(this.#lastUnknown, item.call)
+    else if (item.type !== 'failed' && item.type !== 'synced' && item.call > this.#lastUnknown)
+      this.#lastUnknown = 0
     switch (item.type) {
       case 'reply':
         resolve(answerTo(subject, item.result, item.zxid))

@@ -9,6 +9,7 @@
  */
 import {
   CoordinationError,
+  leaseFraction,
   messageOf,
   type Limits,
   type StorageTrouble,
@@ -26,6 +27,7 @@ import { SessionUnorderedReads } from '../unordered-reads.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
 import { RemoteCredentials } from './remote-credentials.ts'
+import { RemoteLockLine } from './remote-lock-line.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
 import { RemoteReadSource, type NearbyHost } from './remote-read-source.ts'
 import { RemoteReads } from './remote-reads.ts'
@@ -53,6 +55,7 @@ export class RemoteSession implements SessionBackend {
   readonly limits: Limits
   readonly life: SessionLife
   readonly unordered: SessionUnorderedReads
+  readonly locks: RemoteLockLine
   readonly #client: Client
   readonly #nearby: NearbyHost | undefined
   readonly #clock: Clock
@@ -69,8 +72,8 @@ export class RemoteSession implements SessionBackend {
   /** Takes over a session that the ensemble has just granted to this client. */
   constructor(client: Client, options: RemoteSessionOptions) {
     const { clock, limits, maxFrameBytes, chroot, graceMs = 0 } = options
-    const deadlineMs = (): number =>
-      client.deadlineMs - Math.min(graceMs, maxGraceShare * client.timeoutMs)
+    const marginMs = (): number => Math.min(graceMs, maxGraceShare * client.timeoutMs)
+    const deadlineMs = (): number => client.deadlineMs - marginMs()
     this.#client = client
     this.#clock = clock
     // The server has its own limit for data. Here, only the size of the request counts.
@@ -98,6 +101,15 @@ export class RemoteSession implements SessionBackend {
     )
     this.#scans = new RemoteScans(client, calls, this.#reads, this.life, chroot)
     this.#watches = new RemoteWatches(client, calls, this.life, order, chroot)
+    this.locks = new RemoteLockLine({
+      client,
+      order,
+      clock,
+      root: chroot.prefix,
+      leaseMs: () => leaseFraction * client.timeoutMs - marginMs(),
+      sync: () => this.#reads.sync(undefined),
+      expire: (message) => this.life.expire(message, () => this.#close(undefined)),
+    })
     this.#ended = new Promise((resolve) => {
       this.#onEnded = resolve
     })

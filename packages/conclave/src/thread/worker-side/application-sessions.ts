@@ -228,7 +228,7 @@ export class ApplicationSessions implements GuestSessions {
         if (guest.overflowed.size > 0) sent.push(...takeGaps(guest))
         sent.push(withCallId(item, call))
       } else {
-        if (item.type === 'ended') sent.push(...takeGaps(guest))
+        if (item.type === 'ended' || item.type === 'lock-notices') sent.push(...takeGaps(guest))
         sent.push(item)
       }
     }

@@ -28,6 +28,7 @@ export type ClientEvent = Extract<
       | 'session-heard'
       | 'request-received'
       | 'sync-requested'
+      | 'lock-batch-received'
       | 'wire-watch-added'
       | 'wire-watches-asked'
       | 'wire-watches-restored'

@@ -163,6 +163,7 @@ function drawMembers(random: Random): readonly Member[] {
 function drawTiming(random: Random): Timing {
   const scale = random.pick([1, 1, 0.5])
   return {
+    ...defaultTiming,
     heartbeatMs: defaultTiming.heartbeatMs * scale,
     silentPeerMs: defaultTiming.silentPeerMs * scale,
     diskStallMs: defaultTiming.diskStallMs * scale,
