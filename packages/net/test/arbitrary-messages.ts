@@ -150,6 +150,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
     holders: fc.array(fc.integer({ min: 1, max: maxPeerId }), { maxLength: 10 }),
   }),
   pong: message('pong', {
+    lateMs: count,
     epoch,
     round: count,
     proofs: fc.option(

@@ -31,6 +31,7 @@ import {
   type MemberAddress,
 } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
+import type { PeerId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Replica } from '../state/replica.ts'
 import type { CoreStatus } from '../step/effects.ts'
@@ -130,6 +131,7 @@ export class Formation {
     this.#discovered = discovered
     this.#neighbours = neighbours
     this.memoryRoom = new MemoryRoom(state, discovered)
+    state.starvation.isUnfit = (peer) => this.#isUnfitToLead(peer)
     this.#chosen = new ChosenEnsemble(state, parts.zab, discovered, options.directoryId)
     this.#boot = random.identifier()
     this.#address = hasRegistry
@@ -154,6 +156,13 @@ export class Formation {
         ? new AutoRecovery({ ...parts, applicant, options, discovered, voterCount })
         : null
     this.#addressToCheck = this.#chosen.member?.address
+  }
+
+  #isUnfitToLead(peer: PeerId): boolean {
+    const member = this.#state.members.find(({ id }) => id === peer)
+    const heard = this.#discovered.heardOf(member?.directoryId)
+    if (heard === undefined) return false
+    return heard.isLeaving || heard.isNearDeadline || heard.ownership?.isHeadFailing === true
   }
 
   get announcement(): Announcement {

@@ -312,6 +312,9 @@ export class PeerCore {
         this.#checkpoints.maxBacklogBytes = event.maxBacklogBytes
         this.#checkpoints.hasSpareMemory = event.hasSpareMemory
         return
+      case 'lateness-measured':
+        this.#state.starvation.lateMs = event.lateMs
+        return
       case 'disk-measured':
         this.#state.retention = event.retention
         return

@@ -99,6 +99,8 @@ export type Event =
       readonly hasSpareMemory: boolean
       readonly size?: MemorySize
     }
+  /** How late the peer's thread has been running for some seconds. */
+  | { readonly type: 'lateness-measured'; readonly lateMs: number }
   /** The driver has measured the free space of the disk. `retention` takes the place of the same `limits`. */
   | { readonly type: 'disk-measured'; readonly retention: LogRetention }
   /** The application asks for a new session. */

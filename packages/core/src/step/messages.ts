@@ -89,6 +89,8 @@ export type LivenessMessage =
       readonly round: number
       readonly proofs: SessionHeartbeats | null
       readonly progress: number
+      /** How late the learner's thread runs. Absent for 0, and towards a leader of 0.11.0. */
+      readonly lateMs?: number
     }
   /** Host to leader: asks for a quorum round, for linearizable reads and `sync`. */
   | { readonly type: 'sync-request'; readonly epoch: number; readonly sync: number }

@@ -269,15 +269,20 @@ export class Following {
       this.#state.notedLeases.replace(ping.holders ?? [])
       machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
       const proofs = machine.takeSessionHeartbeats()
-      this.#send({ type: 'pong', epoch: this.#epoch, round: ping.round, proofs, progress: 0 })
+      this.#pong(ping.round, proofs, 0)
       return
     }
     if (ping.progress > this.#leaderProgress) {
       this.#leaderProgress = ping.progress
       this.#lastHeardMs = nowMs
     }
-    const progress = this.#ownProgress
-    this.#send({ type: 'pong', epoch: this.#epoch, round: 0, proofs: null, progress })
+    this.#pong(0, null, this.#ownProgress)
+  }
+
+  #pong(round: number, proofs: Received<'pong'>['proofs'], progress: number): void {
+    const pong = { type: 'pong', epoch: this.#epoch, round, proofs, progress } as const
+    const { lateMs } = this.#state.starvation
+    this.#send(lateMs > 0 && this.#state.speaksLatest(this.leader) ? { ...pong, lateMs } : pong)
   }
 
   /** Renews or returns the read lease, and tells the leader what its commits wait for. */

@@ -14,6 +14,7 @@ import type { Zxid } from '../zxid.ts'
 import type { Heartbeat } from './heartbeat.ts'
 import type { Learner } from './learner.ts'
 import { anyMember } from './noted-leases.ts'
+import type { Starvation } from './starvation.ts'
 import type { ZabState } from './state.ts'
 
 /** A holder that lacks a quorum's page for `renewMs` is not renewed. After `lateMs`, it must keep up for `probationMs`. */
@@ -38,6 +39,7 @@ export class GrantedLeases {
   readonly #state: ZabState
   readonly #learners: ReadonlyMap<PeerId, Learner>
   readonly #heartbeat: Heartbeat
+  readonly #starvation: Starvation
   readonly #paces = new Map<PeerId, Pace>()
   #requests: Request[] = []
   /** The round that tells the learners of the return of this peer's own lease. */
@@ -45,7 +47,13 @@ export class GrantedLeases {
   /** False once this leader hands over. */
   #isGranting = true
 
-  constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>, heartbeat: Heartbeat) {
+  constructor(
+    state: ZabState,
+    learners: ReadonlyMap<PeerId, Learner>,
+    heartbeat: Heartbeat,
+    starvation: Starvation,
+  ) {
+    this.#starvation = starvation
     this.#state = state
     this.#learners = learners
     this.#heartbeat = heartbeat
@@ -151,6 +159,7 @@ export class GrantedLeases {
   #keepsUp(holder: PeerId): boolean {
     const { id, nowMs } = this.#state
     if (holder === id) return true
+    if (this.#starvation.isStarved(holder)) return false
     const pace = this.#paces.get(holder) ?? { awaited: 0, sinceMs: nowMs, barredUntilMs: -Infinity }
     this.#paces.set(holder, pace)
     return nowMs >= pace.barredUntilMs && this.#lagMsOf(holder, pace) <= lag.renewMs

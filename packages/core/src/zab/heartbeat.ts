@@ -80,6 +80,7 @@ export class Heartbeat {
 
   onPong(learner: Learner, epoch: number, pong: Received<'pong'>): void {
     const { machine, nowMs } = this.#state
+    learner.lateMs = pong.lateMs ?? 0
     if (pong.progress > learner.progress) {
       learner.progress = pong.progress
       learner.lastProgressMs = nowMs

@@ -38,10 +38,12 @@ import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { LearnerSync } from './learner-sync.ts'
 import type { ZabMessage } from '../step/messages.ts'
+import { Starvation } from './starvation.ts'
 import type { ZabState } from './state.ts'
 import { UnsavedPages, warnOfUnsavedCommits } from './unsaved-pages.ts'
 
 export class Leading {
+  readonly starvation: Starvation
   readonly #state: ZabState
   readonly #learners = new Map<PeerId, Learner>()
   readonly #discovery: Discovery
@@ -61,7 +63,8 @@ export class Leading {
     this.#state = state
     this.#discovery = new Discovery(state, this.#learners, founds)
     this.#heartbeat = new Heartbeat(state, this.#learners)
-    this.#leases = new GrantedLeases(state, this.#learners, this.#heartbeat)
+    this.starvation = new Starvation(state, this.#learners)
+    this.#leases = new GrantedLeases(state, this.#learners, this.#heartbeat, this.starvation)
     this.#broadcast = new Broadcast(state, this.#learners, this.#leases)
     this.#handOver = new HandOver(state, this.#learners)
     for (const [peer, info] of infos) this.#addLearner(peer, info)
@@ -168,6 +171,15 @@ export class Leading {
     else this.#end(lost)
   }
 
+  /** Returns the successor, if this leader is starved and should hand over now. None could serve while the shared storage fails. */
+  stepStarvation(): PeerId | null {
+    if (this.servedLearners === null) return null
+    const { isPaused, machine } = this.#state
+    return this.starvation.step(
+      () => !isPaused() && this.unsaved?.isStalled !== true && !machine.isReconfiguring,
+    )
+  }
+
   /** Handles the disk's confirmation of all log appends up to `seq`. */
   onSynced(seq: number): void {
     this.#discovery.onSynced(seq)
@@ -226,7 +238,7 @@ export class Leading {
       for (const learner of this.#learners.values()) this.#maybeUpToDate(learner)
     }
     // A leader that is being removed keeps leading until the configuration without its vote is committed.
-    if (machine.counterExhausted || !this.#state.isVoter) this.handOver()
+    if (machine.counterExhausted || !this.#state.isVoter) this.handOver(this.starvation.successor)
     this.#maybeSayGoodbye()
     this.#broadcast.endStep()
   }

@@ -40,6 +40,8 @@ export interface Learner {
   lastProgressMs: number
   /** The learner's own progress counter, from its last PONG. */
   progress: number
+  /** How late its thread runs, from the same PONG. */
+  lateMs: number
 }
 
 /** Returns the record of a learner that has just sent FOLLOWERINFO. */
@@ -63,6 +65,7 @@ export function newLearner(
     lastHeardMs: nowMs,
     lastProgressMs: nowMs,
     progress: 0,
+    lateMs: 0,
   }
 }
 

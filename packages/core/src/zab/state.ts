@@ -34,6 +34,7 @@ import { hasFoundingPage } from './lost-stores.ts'
 import type { MirroredLocks } from './mirrored-locks.ts'
 import { History } from './history.ts'
 import { SilenceDeadline } from './silence-deadline.ts'
+import { StarvationMemory } from './starvation.ts'
 import { protocolVersion, type Message } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { StateMachine } from './state-machine.ts'
@@ -70,6 +71,7 @@ export class ZabState {
   readonly silence: SilenceDeadline
   readonly configurations: Configurations
   readonly heldLease = new HeldLease()
+  readonly starvation = new StarvationMemory()
   readonly notedLeases: NotedLeases
   /** When each peer has last announced the exit of its process. */
   readonly exitedMs = new Map<PeerId, number>()

@@ -180,6 +180,8 @@ export class Zab implements Agreement {
   onTick(): void {
     this.#tickPhase()
     this.#settle()
+    const successor = this.#phase instanceof Leading ? this.#phase.stepStarvation() : null
+    if (successor !== null) this.handOver(successor)
   }
 
   speaksLatest(peer: PeerId): boolean {
@@ -270,18 +272,23 @@ export class Zab implements Agreement {
     this.#settle()
   }
 
+  /** Returns true if this peer leads, and finds that one short of CPU. */
+  isStarved(peer: PeerId): boolean {
+    return this.#phase instanceof Leading && this.#phase.starvation.isStarved(peer)
+  }
+
   /** Hands over the leadership, if there is another voter, and lets another peer be elected: `successor`, if given. */
   handOver(successor?: PeerId): void {
     if (!(this.#phase instanceof Leading) || this.#state.voters.length < 2) return
     this.#standsAsideNext = true
-    this.#phase.handOver(successor)
+    this.#phase.handOver(successor ?? this.#phase.starvation.successor)
     this.#settle()
   }
 
   /** Hands over the leadership if it has it, then emits `finish-close`. */
   close(): void {
     this.#closing = true
-    if (this.#phase instanceof Leading) this.#phase.handOver()
+    if (this.#phase instanceof Leading) this.#phase.handOver(this.#phase.starvation.successor)
     this.#settle()
   }
 

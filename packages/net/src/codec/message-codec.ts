@@ -112,6 +112,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
           ? null
           : [m.proofs.number, bounded('proofs', m.proofs.sessions).flatMap((proof) => [...proof])],
         m.progress,
+        ...(m.lateMs === undefined ? [] : [m.lateMs]),
       ],
       read: (tuple) => ({
         type: 'pong',
@@ -119,6 +120,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         round: tuple.count('round'),
         proofs: readSessionHeartbeats(tuple.tupleOrNull('proofs')),
         progress: tuple.count('progress'),
+        ...(tuple.more && { lateMs: tuple.count('lateMs') }),
       }),
     },
     'sync-request': {

@@ -48,6 +48,8 @@ export class Bucket {
   /** If true, reads take no such delay, as when only commits are slow. */
   delaysOnlyWrites = false
   requestCount = 0
+  /** How soon a request of a paused replica continues after the pause. */
+  pausePollMs = 100
   /** The requests that have met an outage or a loss. */
   faultCount = 0
   lastFaultMs = -Infinity
@@ -204,7 +206,7 @@ export class Bucket {
     const travel = (): Promise<void> => world.sleep(random.integer(1, this.maxDelayMs))
     const never = new Promise<never>(() => undefined)
     const whilePaused = async (): Promise<void> => {
-      while (pod.replica.isPaused) await world.sleep(100)
+      while (pod.replica.isPaused) await world.sleep(this.pausePollMs)
     }
     this.requestCount += 1
     const outage = this.outageOf(pod, key)

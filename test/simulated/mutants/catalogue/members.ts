@@ -70,8 +70,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/zab/leading.ts`,
-        from: 'if (machine.counterExhausted || !this.#state.isVoter) this.handOver()',
-        to: 'if (machine.counterExhausted) this.handOver()',
+        from: 'if (machine.counterExhausted || !this.#state.isVoter)',
+        to: 'if (machine.counterExhausted)',
       },
     ],
     found: scenario('changing-members', 15),

@@ -6,6 +6,7 @@ import { quietNext } from '../../../package/install/dev-servers.ts'
 import { clean } from '../../../package/install/project.ts'
 import { asProcessOne, processOneOf } from '../../../support/processes/process-one.ts'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
+import { nowMs, sleep } from '../../../support/processes/waiting.ts'
 import { httpClient, type Client } from './clients.ts'
 
 export interface Payment {
@@ -67,6 +68,16 @@ export class Replica {
   /** What it has printed besides its requests. */
   get log(): string {
     return this.process.text.replaceAll(/^begun .*\n/gm, '')
+  }
+
+  /** Lets the process run for only 10 ms of every 100, as a container's quota does, until `ms` have passed. */
+  async starve(ms: number): Promise<void> {
+    for (const endMs = nowMs() + ms; nowMs() < endMs && this.process.isUp;) {
+      this.process.signal('SIGSTOP')
+      await sleep(90)
+      this.process.signal('SIGCONT')
+      await sleep(10)
+    }
   }
 
   /** Sends SIGTERM. */

@@ -14,7 +14,7 @@ import { Runner, type ProgramOf } from '../runner.ts'
 import { newProject, scratch } from './projects.ts'
 import { assertNothingLost, Replica } from './replica.ts'
 import { services, type Service } from './services.ts'
-import { rollOutWithoutOptions } from './without-options.ts'
+import { rollOutWithoutOptions, rollOutWithStarvedReplicas } from './without-options.ts'
 
 interface Extent {
   /** How many of a web service's three replicas are replaced. */
@@ -122,6 +122,7 @@ programs['express-handler'] = async ({ rolloutCount }, say) =>
   rollOutWithoutOptions(await newProject('express-handler'), Math.min(rolloutCount, 20), say, true)
 programs['without-options'] = async ({ rolloutCount }, say) =>
   rollOutWithoutOptions(await newProject('without-options'), rolloutCount, say)
+programs['starved'] = async (_, say) => rollOutWithStarvedReplicas(await newProject('starved'), say)
 
 const runner = new Runner<Extent>(
   programs,

@@ -14,6 +14,7 @@ import { written } from './services.ts'
 
 /** The time after which Kubernetes kills. */
 const maxStopMs = 30_000
+const starvedMs = 20_000
 
 const program = `
   import { setTimeout as sleep } from 'node:timers/promises'
@@ -62,12 +63,14 @@ class Service {
     this.#url = url
   }
 
-  async start(isProcessOne: boolean): Promise<Replica> {
+  /** The replica gets a tenth of a CPU for its first `starvedMs`. */
+  async start(isProcessOne: boolean, starvedMs = 0): Promise<Replica> {
     const [port = 0, peerPort] = await freePorts(2)
     const ENSEMBLE = `${this.#url}?conclave.address=127.0.0.1:${peerPort}`
     const clientOf = () => httpClient(port, () => ({ cookie: this.#cookie }))
     const replica = new Replica(this.#file, port, { ENSEMBLE }, clientOf, isProcessOne)
     this.all.push(replica)
+    this.#loads.push(replica.starve(starvedMs))
     await until('the user has logged in', async () => {
       this.#cookie ||= await fetch(`http://127.0.0.1:${port}/login`).then(cookieOf, () => '')
       return this.#cookie !== ''
@@ -141,6 +144,39 @@ async function rollOut(
     all.reduce((sum, { answered }) => sum + answered[when], 0)
   const codes = new Set(log.match(/(?<=\[)CONCLAVE_\w+/g))
   return `${rolloutCount} rollouts; ${count('before') + count('after')} requests, ${count('after')} of them during a drain, none cut; ${begun.length} runs, each finished once; ${metCount} of ${stopsMs.length} stops waited for a run, and the longest took ${Math.round(Math.max(...stopsMs))} ms; warnings: ${[...codes].join(' ')}`
+}
+
+/** Replaces each replica of a pair by one that is short of CPU at first, as while its framework boots. The old one stays for that time. */
+async function rollOutStarved(service: Service): Promise<string> {
+  const old = [await service.start(false), await service.start(false)]
+  for (const replica of old) {
+    await Promise.all([service.start(false, starvedMs), sleep(starvedMs)])
+    await service.stop(replica)
+  }
+  await sleep(3_000)
+  const { all } = service
+  assertNothingLost(all)
+  const count = all.reduce((sum, { answered }) => sum + answered.before + answered.after, 0)
+  const codes = new Set(all.flatMap(({ log }) => log.match(/(?<=\[)CONCLAVE_\w+/g) ?? []))
+  return `${count} requests, none cut; warnings: ${[...codes].join(' ')}`
+}
+
+export async function rollOutWithStarvedReplicas(
+  project: Project,
+  say: (line: string) => void,
+): Promise<void> {
+  const file = await written(project, ['express', 'express-session', 'pg'], program)
+  const postgres = await startPostgres()
+  const service = new Service(file, postgres.address)
+  try {
+    say(await rollOutStarved(service))
+  } catch (error) {
+    for (const { log } of service.all) console.log(log)
+    throw error
+  } finally {
+    await service.kill()
+    await postgres.close()
+  }
 }
 
 /** Runs a service of one replica and one of two, side by side. With a signal handler, runs only the latter. */

@@ -22,6 +22,7 @@ import { whereaboutsOf } from '../discovery/whereabouts.ts'
 import { lookUp } from '../discovery/look-up.ts'
 import type { Peer } from '../api/peer.ts'
 import { DiskWatch, segmentBytesFor } from '../resources/disk-watch.ts'
+import { watchLateness } from '../resources/lateness-watch.ts'
 import { MemoryWatch } from '../resources/memory-watch.ts'
 import { PeerPortClients } from '../ports/peer-port-clients.ts'
 import { withSettings } from '../ports/service-settings.ts'
@@ -105,11 +106,7 @@ export async function openHere(
   const recover: Recover = (request) => replacement.recover(request)
   void started.peer.closed.then(() => ended.abort())
   watchSharers(dir, started, machineClock)
-  started.driver.afterStep = (nowMs) => {
-    memory.poll(started, nowMs)
-    disk.poll(started, nowMs)
-  }
-  started.driver.afterStep(machineClock.nowMs())
+  watchResources(options, started, memory, disk)
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
     clients.open(endpoint, started)
@@ -121,6 +118,21 @@ export async function openHere(
     await started.peer.close({ timeoutMs: 1 }).catch(() => undefined)
     throw error
   }
+}
+
+function watchResources(
+  { network }: PeerOptions,
+  started: StartedPeer,
+  memory: MemoryWatch,
+  disk: DiskWatch,
+): void {
+  const { driver, peer } = started
+  if (network !== null) void peer.closed.then(watchLateness(machineClock, driver))
+  driver.afterStep = (nowMs) => {
+    memory.poll(started, nowMs)
+    disk.poll(started, nowMs)
+  }
+  driver.afterStep(machineClock.nowMs())
 }
 
 function archiveHostOf(
