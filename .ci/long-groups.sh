@@ -410,7 +410,7 @@ long_all-released() {
   step 'split keys' 1200 "${source[@]}" test/compat/released/split-keys/run.ts
 }
 
-short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools keyv git folder fresh-clone); }
+short_all-installs() { step 'another way to install' 1800 npm run test:install -- $(pick 1 guide tools mounts keyv git folder fresh-clone); }
 long_all-installs() { step 'every way to install' $hour npm run test:install; }
 
 # Other runtimes, Windows under Wine, and development servers.

@@ -30,7 +30,7 @@ export {
   type OverviewOptions,
 } from './overview/overview.ts'
 export type { PartitionMember, PartitionsState } from './overview/partitions.ts'
-export type { FailedPlan, SchedulesState } from './overview/schedules.ts'
+export { planKeysByNextTime, type FailedPlan, type SchedulesState } from './overview/schedules.ts'
 export type { Place } from './overview/places.ts'
 export { openerOf } from './app/session-source.ts'
 export { join, joinKeys, type AppOptions } from './app/join.ts'

@@ -10,7 +10,9 @@ import { Group, Lock } from 'conclave/recipes'
 import { sleep, until } from '../../support/processes/waiting.ts'
 import { openPage, startBrowser } from './browser.ts'
 import { checkEveryday } from './everyday.ts'
+import { checkFirstVisit } from './first-visit.ts'
 import { checkJobs } from './jobs.ts'
+import { checkKilledVoter } from './killed-voter.ts'
 import { startEnsemble, startShop } from './lively-ensemble.ts'
 
 const sessionCount = 1_000
@@ -155,6 +157,9 @@ try {
   say('a value is changed with the keyboard, and never over that of somebody else')
   await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await checkEveryday(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
+  await checkFirstVisit(browser, { peer: first, address }, say)
+  await checkKilledVoter(browser)
+  say('a killed voter is shown as gone')
   await fill(peers)
   say(`with ${znodeCount} znodes and ${sessionCount} sessions:`)
   if (process.argv.includes('--measure')) await measure(browser, address, session)

@@ -18,6 +18,7 @@ import { checkFreshClone } from './fresh-clone.ts'
 import { checkGuide } from './guide.ts'
 import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
+import { checkDashboardMounts } from './dashboard-mounts.ts'
 import { checkKeyvSuite } from './keyv-suite.ts'
 import { asCommonJs, Project, run } from './project.ts'
 import { checkRecording } from './recording.ts'
@@ -163,6 +164,11 @@ async function checkKeyv(tarball: string): Promise<void> {
   say(`tarball: passes the ${count} tests of Keyv's suite`)
 }
 
+async function checkMounts(tarball: string): Promise<void> {
+  await checkDashboardMounts(new Project(join(scratch, 'mounts')), tarball)
+  say('tarball: the dashboard works in Fastify, Koa and NestJS')
+}
+
 async function checkFreshPack(): Promise<void> {
   await checkFreshClone(new Project(join(scratch, 'fresh')))
   say('a fresh clone: packs the same build with the build tools alone')
@@ -186,7 +192,7 @@ const lanes: readonly Readonly<Record<string, Check>>[] = [
       checkGuide(join(scratch, 'guide'), tarball).then(() => say('tarball: the guide works')),
     'fresh-clone': checkFreshPack,
   },
-  { tools: checkWithTools },
+  { tools: checkWithTools, mounts: checkMounts },
   {
     git: (_, nodes) => checkInstalled('git', `git+file://${root}`, nodes),
     folder: (_, nodes) => checkInstalled('folder', root, nodes),

@@ -2,7 +2,7 @@
  * Summarizes stored schedules for the overview: how many exist, and which have failed or skipped a run.
  * jobs/stored-schedules defines their znodes.
  */
-import type { ReadResult } from '@conclave/core'
+import type { Call, ReadResult, ZnodeSource } from '@conclave/core'
 import { storedScheduleOf, type StoredPlan } from '../jobs/stored-schedules/schedule-list.ts'
 import { timesOf } from '../jobs/stored-schedules/schedule-times.ts'
 import {
@@ -72,6 +72,13 @@ export class FoundSchedules {
   /** Memoizes the next times of cron expressions. Each takes up to a millisecond, and many schedules share one. */
   readonly #nextTimes = new Map<string, number | undefined>()
 
+  readonly #onPlan: ((plan: StoredPlan) => void) | undefined
+
+  /** `onPlan` gets each schedule that can be read, without its data. */
+  constructor(onPlan?: (plan: StoredPlan) => void) {
+    this.#onPlan = onPlan
+  }
+
   /** Returns false if the znode is neither a schedule nor its record. */
   add(path: string, znode: ReadResult): boolean {
     const [, schedule, root, child] = (path.includes('/plans/') && schedulePath.exec(path)) || []
@@ -98,7 +105,7 @@ export class FoundSchedules {
       schedule: { ...read.schedule, data: undefined, exactData: undefined },
     }
     if (znode.stat.numChildren > 0) this.#waiting.set(path, { tally, reading })
-    else count(tally, storedScheduleOf(path, reading, idleRecord, this.#timesOf(reading)))
+    else this.#count(tally, storedScheduleOf(path, reading, idleRecord, this.#timesOf(reading)))
   }
 
   #addRecord(schedule: string, path: string, { data, stat }: ReadResult): void {
@@ -108,7 +115,12 @@ export class FoundSchedules {
     const stored: ScheduleRecord = parseRun(data, path)
     const isInterrupted = stored.state === 'running' && stat.numChildren === 0
     const record: ScheduleRecord = isInterrupted ? { ...stored, state: 'interrupted' } : stored
-    count(tally, storedScheduleOf(schedule, reading, record, this.#timesOf(reading)))
+    this.#count(tally, storedScheduleOf(schedule, reading, record, this.#timesOf(reading)))
+  }
+
+  #count(tally: Tally, plan: StoredPlan): void {
+    count(tally, plan)
+    this.#onPlan?.(plan)
   }
 
   #timesOf(reading: ScheduleReading): ScheduledTimes {
@@ -132,6 +144,21 @@ export class FoundSchedules {
     }
     return tally
   }
+}
+
+/** Reads all schedules at `path`, and returns their keys by their next time. Those without one come last. */
+export async function planKeysByNextTime(
+  source: ZnodeSource,
+  path: string,
+  call: Call,
+): Promise<string[]> {
+  const times: (readonly [key: string, nextMs: number])[] = []
+  const found = new FoundSchedules(({ key, nextAt }) =>
+    times.push([key, nextAt?.getTime() ?? Number.MAX_VALUE]),
+  )
+  for await (const znode of source.scan(path, { ...call, depth: 'subtree' }))
+    found.add(znode.path, znode)
+  return times.sort((a, b) => a[1] - b[1] || (a[0] < b[0] ? -1 : 1)).map(([key]) => key)
 }
 
 function count(tally: Tally, { key, lastRun, skippedAt, isPaused, nextAt }: StoredPlan): void {

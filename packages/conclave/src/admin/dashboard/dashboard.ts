@@ -13,7 +13,7 @@ import {
   type Clock,
 } from '@conclave/runtime'
 import { foreignChange } from '../http/foreign-change.ts'
-import { inspected } from '../../peer/monitoring/inspection.ts'
+import { inspected, type InspectedPeer } from '../../peer/monitoring/inspection.ts'
 import { currentOutageOf, waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
 import type { Peer, Status } from '../../peer/api/peer.ts'
 import type { SharedPeer } from '../../peer/api/shared-peer.ts'
@@ -139,6 +139,7 @@ class Pages {
   readonly #clock: Clock
   readonly #tree: TreeReader
   readonly #events: RecentEvents
+  #hosts: ReadonlyMap<string, number> = new Map()
   #isClosed = false
 
   constructor(peer: Peer | SharedPeer, isWritable: boolean, proofs: Proofs, clock: Clock) {
@@ -234,7 +235,7 @@ class Pages {
       if (key !== null) {
         return await schedulePage(await this.#tree.session(), key, this.#jobQuery(schedules, query))
       }
-      return await this.#schedules(schedules, query.get('after') ?? undefined)
+      return await this.#schedules(schedules, query)
     } catch (error) {
       return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
     }
@@ -244,20 +245,31 @@ class Pages {
     return { path, query, isWritable: this.#isWritable, nowMs: this.#clock.wallMs() }
   }
 
-  async #schedules(path: string, after: string | undefined): Promise<Markup> {
+  async #schedules(path: string, query: URLSearchParams): Promise<Markup> {
     const found = (await this.#tree.overview()).schedules.find((one) => one.path === path)
     if (found === undefined) throw new Error(`there are no stored schedules at ${path}`)
-    return schedulesPage(await this.#tree.session(), found, after, this.#clock.wallMs())
+    return schedulesPage(await this.#tree.session(), found, query, this.#clock.wallMs())
   }
 
   /** Renders the overview. Unless `waits` is set, does not wait for a slow tree: the page's script polls for that. */
   async #overview(before: Status, query: URLSearchParams, waits: boolean): Promise<Markup> {
-    const lists = waitsForStorage(before)
-      ? await this.#lastLists(before)
-      : await this.#lists(before, query.get('find') ?? '', waits)
+    const [lists] = await Promise.all([
+      waitsForStorage(before)
+        ? this.#lastLists(before)
+        : this.#lists(before, query.get('find') ?? '', waits),
+      Promise.race([this.#refreshHosts(), this.#after(firstScreenMs)]),
+    ])
     const status = await this.#status()
     const events = this.#events.with(status)
-    return overviewPage({ ...lists, status, events, nowMs: this.#clock.wallMs(), query })
+    const [hosts, nowMs] = [this.#hosts, this.#clock.wallMs()]
+    return overviewPage({ ...lists, status, hosts, events, nowMs, query })
+  }
+
+  /** Learns which peer each session uses. Never rejects: the page then shows the last answer. */
+  async #refreshHosts(): Promise<void> {
+    const asked = (this.#peer as Partial<InspectedPeer>).inspect?.({ about: 'sessions' })
+    const sessions = await asked?.catch(() => undefined)
+    if (sessions !== undefined) this.#hosts = new Map(sessions.map(({ id, host }) => [id, host]))
   }
 
   async #lists(status: Status, filter: string, waits: boolean): Promise<Lists> {

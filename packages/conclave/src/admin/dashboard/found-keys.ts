@@ -2,8 +2,9 @@
 import type { Session } from '@conclave/core'
 import { findPlanKeys, readMapEntry, type Overview } from '@conclave/recipes'
 import { znodeHref } from './links.ts'
-import { html, type Markup } from './markup.ts'
+import { html, named, type Markup } from './markup.ts'
 import { scheduleLink } from './schedules-page.ts'
+import { keysMeantBy, searchedIn } from './search-text.ts'
 
 const call = { timeoutMs: 5_000 }
 /** For each function with stored schedules. */
@@ -17,7 +18,7 @@ export async function findKeys(
   nowMs: number,
 ): Promise<Markup[]> {
   const ofSchedules = schedules.map(async ({ path, name, group }) => {
-    const keys = await findPlanKeys(session, path, text, maxKeys + 1, call)
+    const keys = await findPlanKeys(session, path, searchedIn(text), maxKeys + 1, call)
     const place = html`<small>${group} · stored schedules ${name}</small>`
     return keys.map((key, at) =>
       at < maxKeys
@@ -26,10 +27,12 @@ export async function findKeys(
     )
   })
   const maps = stores.filter(({ kind }) => kind === 'map' || kind === 'direct-map')
-  const ofMaps = maps.map(async ({ path, name, group }) => {
-    const { expiresMs = 0 } = (await readMapEntry(session, path, text, call)) ?? {}
-    const link = html`<a href="${znodeHref(path, { key: text })}">${text}</a>`
-    return expiresMs > nowMs ? [html`${link} <small>${group} · map ${name}</small>`] : []
-  })
+  const ofMaps = maps.flatMap(({ path, name, group }) =>
+    keysMeantBy(text).map(async (key) => {
+      const { expiresMs = 0 } = (await readMapEntry(session, path, key, call)) ?? {}
+      const link = html`<a href="${znodeHref(path, { key })}">${named(key)}</a>`
+      return expiresMs > nowMs ? [html`${link} <small>${group} · map ${named(name)}</small>`] : []
+    }),
+  )
   return (await Promise.all([...ofSchedules, ...ofMaps])).flat()
 }

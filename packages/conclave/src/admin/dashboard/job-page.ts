@@ -2,7 +2,7 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { JobControl, overview, type JobRecord, type JobState } from '@conclave/recipes'
 import { znodeLink } from './links.ts'
-import { cell, hidden, html, moment, type Content, type Markup } from './markup.ts'
+import { cell, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
 import { nextTime, resultBadge, tones } from './overview-rows.ts'
 import { paged } from './paging.ts'
 import { duration, errorText } from './words.ts'
@@ -39,7 +39,7 @@ export async function jobPage(
   const history = await new JobControl(session, path).history({ read: 'local', timeoutMs })
   return html`
     <section>
-      <h2 class="title">${job.name} <span class="count">${job.group}</span></h2>
+      <h2 class="title">${named(job.name)} <span class="count">${job.group}</span></h2>
       <p class="facts">
         <span>${resultBadge(job)}</span>
         <span>next: ${nextTime(job, nowMs)}</span>

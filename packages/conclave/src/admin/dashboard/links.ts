@@ -3,7 +3,7 @@
  * framework mounts the dashboard, with or without a trailing slash.
  */
 import { decodeName, encodeName } from '@conclave/recipes'
-import { html, type Markup } from './markup.ts'
+import { html, named, type Markup } from './markup.ts'
 
 /** Returns the address of a znode's page. */
 export function znodeHref(path: string, more: Readonly<Record<string, string>> = {}): string {
@@ -12,7 +12,7 @@ export function znodeHref(path: string, more: Readonly<Record<string, string>> =
 
 /** Returns a link to a znode's page. */
 export function znodeLink(path: string, name: string): Markup {
-  return html`<a href="${znodeHref(path)}">${name}</a>`
+  return html`<a href="${znodeHref(path)}">${named(name)}</a>`
 }
 
 /** Returns the address of a job's page. */

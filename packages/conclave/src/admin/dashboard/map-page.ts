@@ -1,12 +1,13 @@
 /**
- * The dashboard page of a map: its keys and their expiry. It replaces the pages of the map's znodes, because their names
+ * The dashboard page of a map or a limiter: its keys and their expiry. It replaces the pages of its znodes, because their names
  * and data can be credentials. So it shows no value, only the start of a key, and nothing of a web session's.
  */
 import type { Session } from '@conclave/core'
 import { readMapEntry, readMapPage, type MapPage } from '@conclave/recipes'
 import { isRecord } from '@conclave/runtime'
 import { znodeHref } from './links.ts'
-import { hidden, html, moment, type Content, type Markup } from './markup.ts'
+import { hidden, html, moment, named, type Content, type Markup } from './markup.ts'
+import { keysMeantBy } from './search-text.ts'
 import { breadcrumbs } from './znode-page.ts'
 
 const pageSize = 100
@@ -20,7 +21,9 @@ export async function mapPage(
   query: URLSearchParams,
   nowMs: number,
 ): Promise<Markup | undefined> {
-  const mapPath = /^(.*\/(?:direct-)?maps\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(path)?.[1]
+  const mapPath = /^(.*\/(?:maps|direct-maps|limiters)\/[^/]+)(?:\/keys(?:\/[^/]+){0,2})?$/.exec(
+    path,
+  )?.[1]
   if (mapPath === undefined) return undefined
   const [, bucket = 0, offset = 0] =
     /^(\d+)-(\d+)$/.exec(query.get('from') ?? '')?.map(Number) ?? []
@@ -28,9 +31,10 @@ export async function mapPage(
   if (page === undefined) return undefined
   const { entries, next } = page
   const isFirst = bucket + offset === 0
-  const emptiness = isFirst ? 'This map has no keys.' : 'There are no further keys.'
+  const kind = /\/limiters\/[^/]+$/.test(mapPath) ? 'limiter' : 'map'
+  const emptiness = isFirst ? `This ${kind} has no keys.` : 'There are no further keys.'
   const key = query.get('key') ?? ''
-  const found = key === '' ? undefined : await readMapEntry(session, mapPath, key, { timeoutMs })
+  const lookup = key !== '' && (await lookupText(session, mapPath, key, kind, nowMs))
   return html`${breadcrumbs(mapPath)}
     <section>
       <h2>Keys</h2>
@@ -44,7 +48,7 @@ export async function mapPage(
           placeholder="Look up a whole key"
         />
       </form>
-      ${key !== '' && html`<p role="status">${lookupText(key, found?.expiresMs, nowMs)}</p>`}
+      ${lookup && html`<p role="status">${lookup}</p>`}
       ${entries.length === 0 ? html`<p class="empty">${emptiness}</p>` : keyTable(entries, nowMs)}
       <nav class="pages" aria-label="Pages of keys">
         ${!isFirst && html`<a href="${znodeHref(mapPath)}">← First</a>`}
@@ -93,14 +97,24 @@ function expiry(expiresMs: number, nowMs: number): Content {
   return [expiresMs <= nowMs && 'expired at ', moment(expiresMs, 'seconds')]
 }
 
-function lookupText(key: string, expiresMs: number | undefined, nowMs: number): Markup {
-  if (expiresMs === undefined || expiresMs <= nowMs)
-    return html`The map has no key <code>${key}</code>.`
-  return html`The map has the key <code>${key}</code>. Expires: ${expiry(expiresMs, nowMs)}.`
+async function lookupText(
+  session: Session,
+  path: string,
+  text: string,
+  kind: string,
+  nowMs: number,
+): Promise<Markup> {
+  for (const key of keysMeantBy(text)) {
+    const { expiresMs = 0 } = (await readMapEntry(session, path, key, { timeoutMs })) ?? {}
+    if (expiresMs <= nowMs) continue
+    const [name, time] = [named(key), expiry(expiresMs, nowMs)]
+    return html`The ${kind} has the key <code>${name}</code>. Expires: ${time}.`
+  }
+  return html`The ${kind} has no key <code>${named(text)}</code>.`
 }
 
 /** A key can be a token, or a short code. So at least half of it stays hidden. */
 function shortened(key: string): string {
   const start = key.slice(0, Math.min(maxShownLength, Math.floor(key.length / 2)))
-  return `${start.replace(/[\ud800-\udbff]$/, '')}…`
+  return named(`${start.replace(/[\ud800-\udbff]$/, '')}…`)
 }

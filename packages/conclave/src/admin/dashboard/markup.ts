@@ -38,8 +38,23 @@ export function visible(text: string): string {
     if (character === '\u200d' && emojiJoiner.test(text)) return character
     const code = character.charCodeAt(0)
     if (code < 0x20) return String.fromCharCode(0x2400 + code)
-    return `⟨U+${code.toString(16).toUpperCase().padStart(4, '0')}⟩`
+    return codeOf(character)
   })
+}
+
+/** Matches what a browser hides or merges in a name: spaces at its ends or in a row, other blanks, controls, and the signs for those. */
+const ambiguous = /^ +| +$| {2,}|[^\S ]|[\u0000-\u001f\u2400-\u2423\u2800\u3164]/g
+
+/** Returns a name so that it is visible, and looks like no other: `␣` for such a space, and `⟨U+0000⟩` for the rest. */
+export function named(name: string): string {
+  if (name === '') return '⟨empty⟩'
+  return name.replace(ambiguous, (found) =>
+    found.startsWith(' ') ? '␣'.repeat(found.length) : codeOf(found),
+  )
+}
+
+function codeOf(character: string): string {
+  return `⟨U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}⟩`
 }
 
 /** Returns HTML for a template. Quote all attributes. */

@@ -11,11 +11,12 @@ import {
 import type { OtherEnsemble, Status } from '../../peer/api/peer.ts'
 import { voterFindingsOf } from '../../peer/monitoring/voter-findings.ts'
 import { explainedReason } from '../../peer/monitoring/explained-reason.ts'
+import { searchedIn } from './search-text.ts'
 import { jobHref, schedulesHref } from './links.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
-import { peerCards } from './peer-cards.ts'
-import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
+import { peerCards, type Processes } from './peer-cards.ts'
+import { cell, exact, html, moment, named, visible, type Content, type Markup } from './markup.ts'
 import { schedulesRows } from './schedules-page.ts'
 import type { RecentEvent } from './recent-events.ts'
 import { waitsForStorage } from '../../peer/monitoring/storage-wait.ts'
@@ -33,6 +34,8 @@ export interface OverviewFacts {
   readonly problem: string | undefined
   /** The keys of stored schedules and maps that match the filter. */
   readonly keys?: readonly Markup[]
+  /** The peer that each session uses, by the session's id. */
+  readonly hosts?: ReadonlyMap<string, number>
   readonly events: readonly RecentEvent[]
   readonly nowMs: number
   /** The URL's query: the page number of each list, and the name filter `find`. */
@@ -61,7 +64,7 @@ export function overviewPage(facts: OverviewFacts): Markup {
   const filter = facts.query.get('find') ?? ''
   return html`
     ${overview && jobsNotice(overview, facts.readMs ?? facts.nowMs)} ${restartNotice(facts)}
-    ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
+    ${peerCards(facts.status, processesOf(facts))} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
     ${overview && ageNotice(facts)} ${overview && treeSections(overview, facts)}
     ${
@@ -76,6 +79,15 @@ export function overviewPage(facts: OverviewFacts): Markup {
     }
     ${filter === '' && eventSection(events)}
   `
+}
+
+function processesOf({ overview, hosts }: OverviewFacts): Processes {
+  const processes = new Map<number | undefined, Set<string>>()
+  for (const { name, session } of overview?.groups.flatMap(({ members }) => members) ?? []) {
+    const host = hosts?.get(session)
+    if (name !== undefined) processes.set(host, (processes.get(host) ?? new Set()).add(name))
+  }
+  return new Map(Array.from(processes, ([host, names]) => [host, [...names]]))
 }
 
 /** Returns the list of what has happened. */
@@ -95,7 +107,8 @@ function jobsNotice({ jobs, schedules }: Overview, nowMs: number): Content {
   if (troubled.length === 0) return undefined
   const links = troubled.slice(0, maxTroubledJobs).map((one, at) => {
     const href = 'planCount' in one ? schedulesHref(one.path) : jobHref(one.path)
-    return html`${at > 0 && ', '}<a href="${href}">${one.name}</a> (${jobCondition(one, nowMs)})`
+    const [name, condition] = [named(one.name), jobCondition(one, nowMs)]
+    return html`${at > 0 && ', '}<a href="${href}">${name}</a> (${condition})`
   })
   const restCount = troubled.length - links.length
   return html`<p class="notice bad">
@@ -132,12 +145,12 @@ function changeSection({ changes }: Status): Content {
 
 function treeSections(
   overview: Overview,
-  { status, query, keys = [], readMs, ...facts }: OverviewFacts,
+  { status, query, keys = [], readMs, hosts, ...facts }: OverviewFacts,
 ): Markup {
   // A job is not overdue because the overview is old.
   const nowMs = readMs ?? facts.nowMs
   const filter = query.get('find') ?? ''
-  const wanted = filter.toLowerCase()
+  const wanted = searchedIn(filter).toLowerCase()
   const isShown = (...texts: readonly (string | undefined)[]): boolean =>
     wanted === '' || texts.some((text) => text?.toLowerCase().includes(wanted))
   const locks = overview.locks.filter(({ path, name, owners, waiters }) =>
@@ -170,7 +183,7 @@ function treeSections(
     const { shown, links } = paged(items, maxRows, query, key)
     const nothing = isPartial(overview) ? 'None in the znodes that could be read.' : none
     const empty = html`<p class="empty">
-      ${filter === '' ? nothing : `Nothing here matches “${filter}”.`}
+      ${filter === '' ? nothing : `Nothing here matches “${named(filter)}”.`}
     </p>`
     return section(title, items.length, items.length === 0 ? empty : [table(shown), links], key)
   }
@@ -182,7 +195,7 @@ function treeSections(
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
     ${stores.length > 0 && list(lists.stores, stores, storeRows)}
-    ${list(lists.members, members, groupTables)}
+    ${list(lists.members, members, (shown) => groupTables(shown, hosts))}
   `
 }
 
@@ -230,7 +243,7 @@ function searchForm(
     <input
       type="search"
       name="find"
-      value="${filter}"
+      value="${exact(filter)}"
       aria-label="Search by name"
       placeholder="Search locks, jobs, keys, members"
     />
@@ -255,11 +268,11 @@ function unservedFirst(all: readonly PartitionsState[]): readonly PartitionsStat
 function partitionRow({ name, group, members, free }: PartitionsState): Markup {
   const count = members.reduce((sum, { partitions }) => sum + partitions.length, free.length)
   return html`<div class="partitions">
-    <h3>${name} <span class="dim">${group} · ${counted(count, 'partition')}</span></h3>
+    <h3>${named(name)} <span class="dim">${group} · ${counted(count, 'partition')}</span></h3>
     <dl>
       ${members.map(
         (member) =>
-          html`<dt>${member.name}</dt>
+          html`<dt>${named(member.name)}</dt>
             <dd>${shownPartitions(member.partitions)}</dd>`,
       )}
       ${
@@ -278,7 +291,10 @@ function shownPartitions(partitions: readonly string[]): string {
   return rest === 0 ? shown.join(', ') : `${shown.join(', ')} and ${rest} more`
 }
 
-function groupTables(members: readonly { readonly path: string; readonly one: Member }[]): Content {
+function groupTables(
+  members: readonly { readonly path: string; readonly one: Member }[],
+  hosts: OverviewFacts['hosts'],
+): Content {
   return [...new Set(members.map(({ path }) => path))].map((path) => {
     const shown = members.filter((member) => member.path === path).map(({ one }) => one)
     return html`<table>
@@ -288,6 +304,7 @@ function groupTables(members: readonly { readonly path: string; readonly one: Me
       <thead>
         <tr>
           <th>Member</th>
+          <th>Peer</th>
           <th>Address</th>
           <th>Version</th>
           <th>Since</th>
@@ -295,18 +312,24 @@ function groupTables(members: readonly { readonly path: string; readonly one: Me
       </thead>
       <tbody>
         ${shown.map(
-          ({ name, id, address, version, data, joinedMs }) =>
+          ({ name, id, session, address, version, data, joinedMs }) =>
             html`<tr>
               <td>
-                ${name ?? id}${data !== undefined && html` <small>${shortJson(data)}</small>`}
+                ${named(name ?? id)}${data !== undefined && html` <small>${shortJson(data)}</small>`}
               </td>
-              ${cell('Address', address)} ${cell('Version', version)}
+              ${cell('Peer', peerLink(hosts?.get(session)))} ${cell('Address', address)}
+              ${cell('Version', version)}
               <td data-label="Since">${moment(joinedMs)}</td>
             </tr>`,
         )}
       </tbody>
     </table>`
   })
+}
+
+/** A session without a peer has the host 0. */
+function peerLink(id: number | undefined): Content {
+  return id !== undefined && id > 0 && html`<a href="#peer-${id}">peer ${id}</a>`
 }
 
 function shortJson(data: unknown): string {

@@ -1,7 +1,7 @@
 /** Renders the tables of locks and jobs on the dashboard's start page. */
 import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
 import { jobHref, znodeLink } from './links.ts'
-import { cell, html, moment, type Content, type Markup } from './markup.ts'
+import { cell, html, moment, named, type Content, type Markup } from './markup.ts'
 import { duration, errorText } from './words.ts'
 
 const kinds: Readonly<Record<LockState['kind'], string>> = {
@@ -55,13 +55,15 @@ function lockRow(lock: LockState, nowMs: number): Markup {
   const [next] = waiters
   return html`<tr>
     <td>${znodeLink(path, name)} <small>${group !== undefined && `${group} · `}${what}</small></td>
-    <td data-label="Held by"><strong>${names(owners, path)}</strong>${published(lock)}</td>
+    <td data-label="Held by">
+      <strong>${names(owners, path, 'owners')}</strong>${published(lock)}
+    </td>
     <td data-label="Since">${first && moment(first.sinceMs)}</td>
     <td data-label="Token" class="number">${first?.token}</td>
     ${cell(
       'Waiting',
       next && [
-        names(waiters, path),
+        names(waiters, path, 'waiters'),
         html` <small>the first for ${duration(nowMs - next.sinceMs)}</small>`,
       ],
     )}
@@ -77,14 +79,14 @@ function published({ kind, owners }: LockState): Content {
   return html` <small>${data.slice(0, 120)}</small>`
 }
 
-function names(users: readonly { readonly name: string }[], path: string): Content {
-  const all = users.map(({ name }) => name)
+function names(users: readonly { readonly name: string }[], path: string, role: string): Content {
+  const all = users.map(({ name }) => named(name))
   const [first, rest] = [all.slice(0, maxNames.shown), all.slice(maxNames.shown)]
   if (rest.length === 0) return first.join(', ')
   const unfolded =
     rest.length > maxNames.folded ? znodeLink(path, 'See the whole queue') : rest.join(', ')
   return html`${first.join(', ')}
-    <details>
+    <details data-fold="${role} ${encodeURIComponent(path)}">
       <summary>and ${rest.length} more</summary>
       ${unfolded}
     </details>`
@@ -111,7 +113,7 @@ export function jobRows(jobs: readonly JobState[], nowMs: number): Markup {
 function jobRow(job: JobState, nowMs: number): Markup {
   const { name, group, path, kind, by, startedMs, error } = job
   const link =
-    kind === 'once' ? znodeLink(path, name) : html`<a href="${jobHref(path)}">${name}</a>`
+    kind === 'once' ? znodeLink(path, name) : html`<a href="${jobHref(path)}">${named(name)}</a>`
   const message = error && errorText(error, 200)
   return html`<tr>
     <td>${link} <small>${group !== undefined && `${group} · `}${kind}</small></td>
@@ -119,8 +121,8 @@ function jobRow(job: JobState, nowMs: number): Markup {
       ${resultBadge(job)} ${lasted(job, nowMs)}
       ${message !== undefined && html`<small class="bad">${message}</small>`}
     </td>
-    ${cell('Began', startedMs !== undefined && moment(startedMs, 'seconds'))} ${cell('Where', by)}
-    ${cell('Next', nextTime(job, nowMs))}
+    ${cell('Began', startedMs !== undefined && moment(startedMs, 'seconds'))}
+    ${cell('Where', by && named(by))} ${cell('Next', nextTime(job, nowMs))}
   </tr>`
 }
 

@@ -76,6 +76,14 @@ const patch = (parent, before, after, end) => {
   }
 }
 
+// A list that the user has unfolded stays with its lock, although the rows are patched by their position.
+const keepingFolds = (change) => {
+  const folds = () => [...main.querySelectorAll('details[data-fold]')]
+  const unfolded = new Set(folds().filter(({ open }) => open).map(({ dataset }) => dataset.fold))
+  change()
+  for (const fold of folds()) fold.open = unfolded.has(fold.dataset.fold)
+}
+
 const showTitle = () => (document.title = main.dataset.title + ' · Conclave')
 
 // The errors of changes during an outage no longer apply after it.
@@ -95,7 +103,7 @@ const poll = async () => {
     if (next === null) throw new Error('this is another page now, perhaps a login')
     showTimes(next)
     if (main.hasAttribute('data-outage') && !next.hasAttribute('data-outage')) clearErrors()
-    update(main, next)
+    keepingFolds(() => update(main, next))
     showTitle()
     lostAt = undefined
     lost.hidden = true

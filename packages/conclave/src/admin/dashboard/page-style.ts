@@ -3,7 +3,7 @@ export const pageStyle = `
 :root {
   color-scheme: light dark;
   --back: #f6f7f9; --card: #fff; --text: #1d2129; --dim: #626a78; --line: #e3e6eb; --link: #2a5bc0;
-  --good: #1c8a52; --warning: #9a6200; --bad: #c2342c; --busy: #2a5bc0;
+  --good: #16733f; --warning: #9a6200; --bad: #c2342c; --busy: #2a5bc0;
   --soft-warning: #fdf3dc; --soft-bad: #fdeceb; --soft-good: #e6f4ec; --soft-busy: #e8eefb;
 }
 @media (prefers-color-scheme: dark) {
@@ -31,7 +31,7 @@ h2 { margin-bottom: .6rem; font-size: 1rem; }
 h3 { font-size: .95rem; }
 section { margin-top: 1.75rem; }
 small { display: block; color: var(--dim); font-size: .8rem; overflow-wrap: anywhere; }
-.dim, .empty { color: var(--dim); }
+.dim, .empty, ::placeholder { color: var(--dim); }
 .count { margin-left: .25rem; color: var(--dim); font-weight: 400; }
 .good { --tone: var(--good); --soft: var(--soft-good); }
 .warning { --tone: var(--warning); --soft: var(--soft-warning); }

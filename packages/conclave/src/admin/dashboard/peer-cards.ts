@@ -1,10 +1,11 @@
 /** Renders the dashboard's card for each peer: its role, its host, its lag behind the leader, and its event loop delay. */
 import type { BackupStatus, PeerMember, PeerReport, Status } from '../../peer/api/peer.ts'
-import { html, type Markup } from './markup.ts'
+import { html, named, type Content, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
 
 /** A process that is blocked for this long can lose sessions. */
 const longDelayMs = 1_000
+const maxProcesses = 3
 
 const doing = {
   leader: 'leads',
@@ -13,33 +14,50 @@ const doing = {
   looking: 'looks for a leader',
 } as const
 
+/** The names of the processes whose sessions use each peer. */
+export type Processes = ReadonlyMap<number | undefined, readonly string[]>
+
 /** Returns a card for each member. */
-export function peerCards(status: Status): Markup {
+export function peerCards(status: Status, processes?: Processes): Markup {
   return html`<section class="peers" aria-label="Peers">
-    ${status.members.map((member) => peerCard(member, status))}
+    ${status.members.map((member) => peerCard(member, status, processes?.get(member.id) ?? []))}
   </section>`
 }
 
-function peerCard(member: PeerMember, { id: ownId, peers, leader, backup }: Status): Markup {
+function peerCard(member: PeerMember, status: Status, processes: readonly string[]): Markup {
+  const { id: ownId, peers, leader, backup, missingVoters = [] } = status
   const { id, host, port, hasLeft } = member
   const report = peers.find((one) => one.id === id)
   const isLeader = id === leader
   // If this replica is not a member yet, it has no links, and cannot tell whether other peers answer.
   const silence = hasLeft === true ? 'has left' : ownId === 0 ? 'is not linked' : 'does not answer'
   const state = report?.linked === true ? stateOf(report, isLeader) : silence
-  return html`<article class="card ${isLeader && 'leader'}">
+  // A voter that falls silent loses its vote, so its role would not show that it is gone.
+  const isGone = member.role !== 'voter' && report?.linked !== true && ownId !== 0
+  const role =
+    missingVoters.includes(id) && isGone ? 'a voter that is gone' : isGone ? 'gone' : member.role
+  return html`<article id="peer-${id}" class="card ${isLeader && 'leader'}">
     <h3><span class="dot ${toneOf(report)}"></span> Peer ${id} <em>${state}</em></h3>
     <p class="dim">
-      ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member)}
+      ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member, role)}
     </p>
     ${report?.hostname !== undefined && html`<p class="dim">on ${report.hostname}</p>`}
+    ${processes.length > 0 && html`<p class="dim">serves ${processLinks(processes)}</p>`}
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
     ${isLeader && backup !== undefined && html`<p class="dim">${describeBackup(backup, id === ownId)}</p>`}
   </article>`
 }
 
-/** Returns a member's configured role and zone. Shown only with discovery, where votes move between replicas. */
-function placeOf({ directoryId, role, zone }: PeerMember): string {
+function processLinks(names: readonly string[]): Content {
+  const links = names.slice(0, maxProcesses).map((name, at) => {
+    const href = `?${new URLSearchParams({ find: name }).toString()}#members`
+    return html`${at > 0 && ', '}<a href="${href}">${named(name)}</a>`
+  })
+  return [links, names.length > links.length && ` and ${names.length - links.length} more`]
+}
+
+/** Returns a member's role and zone. Shown only with discovery, where votes move between replicas. */
+function placeOf({ directoryId, zone }: PeerMember, role: string): string {
   if (directoryId === undefined) return ''
   return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
 }

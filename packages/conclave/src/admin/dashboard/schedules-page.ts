@@ -3,15 +3,26 @@
  * of one callback's schedules, and the page of a single schedule.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
+import {
+  findPlanKeys,
+  listPlans,
+  PlanControl,
+  planKeysByNextTime,
+  type SchedulesState,
+  type StoredPlan,
+} from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'
 import { schedulesHref, shownName } from './links.ts'
-import { cell, html, moment, type Content, type Markup } from './markup.ts'
+import { cell, exact, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
 import { tones } from './overview-rows.ts'
+import { paged } from './paging.ts'
+import { searchedIn } from './search-text.ts'
 import { counted, errorText, interval } from './words.ts'
 
 const timeoutMs = 5_000
 const pageSize = 25
+/** A search lists at most this many keys, and only this many schedules are ordered: that reads them all, at each refresh. */
+const maxChosen = 5_000
 /** A scheduled time that has not begun after this time is overdue. */
 const overdueMs = 60_000
 const scheduleHeadings = ['Key', 'Last result', 'Began', 'Where', 'Next']
@@ -23,7 +34,7 @@ export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Ma
   const rows = all.map(
     ({ name, group, path, planCount, failedCount, skippedCount, pausedCount, nextMs }) =>
       html`<tr>
-        <td><a href="${schedulesHref(path)}">${name}</a> <small>${group}</small></td>
+        <td><a href="${schedulesHref(path)}">${named(name)}</a> <small>${group}</small></td>
         ${cell('Plans', [counted(planCount, 'plan'), ' ', badge(pausedCount, 'paused', 'warning')])}
         ${cell('Last runs', failedCount + skippedCount > 0 && [badge(failedCount, 'failed', 'bad'), badge(skippedCount, 'skipped', 'bad')])}
         ${cell('Next', dueTime(nextMs, nowMs))}
@@ -48,7 +59,7 @@ export async function schedulePage(
   return html`
     <section>
       <h2 class="title">
-        ${key} <a class="count" href="${schedulesHref(path)}">${shownName(path)}</a>
+        ${named(key)} <a class="count" href="${schedulesHref(path)}">${named(shownName(path))}</a>
       </h2>
       ${table(scheduleHeadings, scheduleRow(path, schedule, nowMs))}
       ${isWritable && buttons({ znode: path, key }, schedule.isPaused)}
@@ -61,15 +72,17 @@ export async function schedulePage(
 export async function schedulesPage(
   session: Session,
   { name, group, path, planCount, failedCount, failed, skippedCount, skipped }: SchedulesState,
-  after: string | undefined,
+  query: URLSearchParams,
   nowMs: number,
 ): Promise<Markup> {
-  const { plans: schedules, next } = await listPlans(session, path, {
-    after,
-    limit: pageSize,
-    read: 'local',
-    timeoutMs,
-  })
+  const [after, find] = [query.get('after') ?? undefined, query.get('find') ?? '']
+  const canOrder = planCount <= maxChosen
+  const isOrdered = canOrder && query.get('order') === 'next'
+  const { schedules, links } = await (find !== '' || isOrdered
+    ? chosenPage(session, path, query, isOrdered)
+    : storedPage(session, path, after))
+  const rows = schedules.map((schedule) => scheduleRow(path, schedule, nowMs))
+  const none = html`<p class="empty">No key contains “${named(find)}”.</p>`
   const lost = [
     ...failed.map(
       ({ key, error }) => [key, error === undefined ? 'interrupted' : errorText(error)] as const,
@@ -86,10 +99,11 @@ export async function schedulesPage(
   )
   return html`
     <section>
-      <h2 class="title">${name} <span class="count">${group}</span></h2>
+      <h2 class="title">${named(name)} <span class="count">${group}</span></h2>
     </section>
     ${
       after === undefined &&
+      find === '' &&
       lostCount > 0 &&
       html`<section>
         <h2>
@@ -99,22 +113,74 @@ export async function schedulesPage(
         ${table(['Key', 'Error'], failures)}
       </section>`
     }
-    <section>
+    <section id="page">
       <h2>Plans <span class="count">${planCount}</span></h2>
-      ${table(
-        scheduleHeadings,
-        schedules.map((schedule) => scheduleRow(path, schedule, nowMs)),
-      )}
-      <nav class="pages" aria-label="Pages of plans">
-        ${after !== undefined && html`<a href="${schedulesHref(path)}">← First</a>`}
-        ${next !== undefined && html`<a href="${schedulesHref(path, { after: next })}">Next →</a>`}
-      </nav>
+      ${finder(path, find, isOrdered, canOrder)}
+      ${find !== '' && rows.length === 0 ? none : table(scheduleHeadings, rows)} ${links}
     </section>
   `
 }
 
+interface Page {
+  readonly schedules: readonly StoredPlan[]
+  readonly links: Content
+}
+
+/** Reads a page in the order of the znodes, which works for any number of schedules. */
+async function storedPage(
+  session: Session,
+  path: string,
+  after: string | undefined,
+): Promise<Page> {
+  const options = { after, limit: pageSize, read: 'local', timeoutMs } as const
+  const { plans: schedules, next } = await listPlans(session, path, options)
+  const links = html`<nav class="pages" aria-label="Pages of plans">
+    ${after !== undefined && html`<a href="${schedulesHref(path)}">← First</a>`}
+    ${next !== undefined && html`<a href="${schedulesHref(path, { after: next })}">Next →</a>`}
+  </nav>`
+  return { schedules, links }
+}
+
+/** Reads a page of the schedules that match the search, or of all by their next time. */
+async function chosenPage(
+  session: Session,
+  path: string,
+  query: URLSearchParams,
+  isOrdered: boolean,
+): Promise<Page> {
+  const wanted = searchedIn(query.get('find') ?? '').toLowerCase()
+  const keys = isOrdered
+    ? (await planKeysByNextTime(session, path, { timeoutMs })).filter((key) =>
+        key.toLowerCase().includes(wanted),
+      )
+    : await findPlanKeys(session, path, wanted, maxChosen, { timeoutMs })
+  const { shown, links } = paged(keys, pageSize, query, 'page', 'plans')
+  const found = await Promise.all(
+    shown.map((key) => new PlanControl(session, path, key).get({ read: 'local', timeoutMs })),
+  )
+  return { schedules: found.filter((one) => one !== undefined), links }
+}
+
+function finder(path: string, find: string, isOrdered: boolean, canOrder: boolean): Markup {
+  const ordered = schedulesHref(path, { ...(find !== '' && { find }), order: 'next' })
+  const order = isOrdered
+    ? html`<span class="dim">ordered by next time</span>`
+    : canOrder && html`<a href="${ordered}">Order by next time</a>`
+  return html`<form class="finder" method="get" role="search" data-own="plans ${path}">
+    ${hidden({ plans: path, ...(isOrdered && { order: 'next' }) })}
+    <input
+      type="search"
+      name="find"
+      value="${exact(find)}"
+      aria-label="Search by key"
+      placeholder="Search by key"
+    />
+    ${order}
+  </form>`
+}
+
 export function scheduleLink(path: string, key: string): Markup {
-  return html`<a href="${schedulesHref(path, { key })}">${key}</a>`
+  return html`<a href="${schedulesHref(path, { key })}">${named(key)}</a>`
 }
 
 function dueTime(ms: number | undefined, nowMs: number): Content {

@@ -3,7 +3,7 @@ import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
 import { shownName, znodeHref, znodeLink } from './links.ts'
-import { cell, exact, hidden, html, moment, type Content, type Markup } from './markup.ts'
+import { cell, exact, hidden, html, moment, named, type Content, type Markup } from './markup.ts'
 import { paged } from './paging.ts'
 import { capitalized, counted } from './words.ts'
 import { hexOf, isTypable, textOf, type ValueFormat } from './znode-value.ts'
@@ -67,7 +67,7 @@ export function breadcrumbs(path: string): Markup {
   const links = names.map((_, at) => {
     const to = `/${names.slice(0, at + 1).join('/')}`
     return html`<li>
-      ${at === names.length - 1 ? html`<strong>${shownName(to)}</strong>` : znodeLink(to, shownName(to))}
+      ${at === names.length - 1 ? html`<strong>${named(shownName(to))}</strong>` : znodeLink(to, shownName(to))}
     </li>`
   })
   return html`<nav aria-label="Path">
