@@ -242,7 +242,9 @@ describe('the dashboard', () => {
     expect(await (await fetch(`${address}/admin`, { method: 'POST', headers })).text()).toBe(
       '?znode=%2Fb',
     )
-    const found = await overview(await app.session())
+    const session = await app.session()
+    await expect.poll(async () => (await overview(session)).partitions).not.toEqual([])
+    const found = await overview(session)
     const page = await read(pages, '')
     expect(
       [found.partitions.length, page.includes('class="partitions"')],

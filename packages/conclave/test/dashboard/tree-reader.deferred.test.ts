@@ -36,6 +36,7 @@ async function slowPeer(clock: OwnClock, takesMs: number) {
       },
     },
     alive: { get: () => session.alive },
+    locks: { get: () => session.locks },
   }) as Session
   const reader = new TreeReader(
     Object.create(peer, {

@@ -167,7 +167,7 @@ export async function rollOutWithStarvedReplicas(
 ): Promise<void> {
   const file = await written(project, ['express', 'express-session', 'pg'], program)
   const postgres = await startPostgres()
-  const service = new Service(file, postgres.address)
+  const service = new Service(file, postgres.address, false)
   try {
     say(await rollOutStarved(service))
   } catch (error) {
