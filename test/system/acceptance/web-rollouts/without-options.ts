@@ -213,5 +213,5 @@ export async function rollOutWithoutOptions(
   const errors = results.flatMap((one): unknown[] =>
     one.status === 'rejected' ? [one.reason] : [],
   )
-  if (errors.length > 0) throw new AggregateError(errors, 'a rollout without options has failed')
+  if (errors.length > 0) throw new AggregateError(errors, errors.map(String).join('\n'))
 }
