@@ -1,5 +1,6 @@
 /** An acquired lock: its signal, its fencing token and its release. contend.ts acquires it. */
 import { CoordinationError, type Session } from '@conclave/core'
+import { withCaller } from '@conclave/runtime'
 import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf, isRevoked } from '../support/error-codes.ts'
@@ -177,7 +178,7 @@ export class Holding implements HeldLock {
     const { session, clock } = this.#node.queue
     const { what, timeoutMs } = this.#acquisition
     const left = timeoutMs === undefined ? this.#node.leaveWhileCertain?.() : undefined
-    if (left !== undefined) return left
+    if (left !== undefined) return withCaller(left)
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
     return deadline.awaitAtMost(this.#node.leave())
   }
