@@ -135,10 +135,11 @@ export class Broadcast {
 
   /**
    * Delays COMMIT by one step. A client often writes again as soon as its write is committed; then
-   * COMMIT and the new PROPOSAL travel together, and each follower wakes up once instead of twice.
+   * COMMIT and the new PROPOSAL travel together, and each follower wakes up once instead of twice. With shared storage,
+   * a commit takes so long that the step costs more than it saves.
    */
   endStep(): void {
-    if (this.#pendingCommit === 'due') this.announce()
+    if (this.#pendingCommit === 'due' || this.unsaved !== null) this.announce()
     if (this.#pendingCommit === 'no') return
     this.#pendingCommit = 'due'
     this.#state.outbox.stepAgain()

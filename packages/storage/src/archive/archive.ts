@@ -31,6 +31,7 @@ import {
 } from './chain-objects.ts'
 import { decodeHead, encodeHead, headKey } from './head-file.ts'
 import type { ObjectStore, StoredObject } from './object-store.ts'
+import { gzipLevel, gzipRun } from './run-gzip.ts'
 import { encodeRun, pagesInRun } from './runs.ts'
 
 /** gzip for snapshots and restores. Tests in virtual time pass one that does not wait for a thread. */
@@ -49,14 +50,11 @@ interface PackedRun {
 const pooledBytes = 32 * 1024
 const pooledPackedBytes = 1024
 
-/** The fastest, because the service shares its CPU with the uploads. */
-const level = 1
-
 const pooledGzip: Compression = {
   pack: (bytes) =>
     bytes.length < pooledBytes
-      ? gzipSync(bytes, { level })
-      : promisify(gzip)(bytes, { level, chunkSize: 256 * 1024 }),
+      ? gzipSync(bytes, { level: gzipLevel })
+      : promisify(gzip)(bytes, { level: gzipLevel, chunkSize: 256 * 1024 }),
   unpack: (bytes) =>
     bytes.length < pooledPackedBytes
       ? gunzipSync(bytes)
@@ -399,7 +397,7 @@ function packRun(chain: Chain, pages: readonly Page[], atMs: number): PackedRun 
   const logBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, chain.logBytes)
   return {
     key: runKey(chain.id, chain.end.last, last, atMs),
-    bytes: gzipSync(encodeRun(pages), { level }),
+    bytes: gzipRun(encodeRun(pages)),
     chain: { ...chain, end: { last, crc }, runCount: chain.runCount + 1, logBytes },
   }
 }
