@@ -42,13 +42,18 @@ export class SessionUnorderedReads implements UnorderedReads {
     return this.#source.known(path)
   }
 
-  async find(path: string, read: Consistency): Promise<ReadResult | undefined | 'unavailable'> {
+  async find(
+    path: string,
+    read: Consistency,
+    onWait?: () => void,
+  ): Promise<ReadResult | undefined | 'unavailable'> {
     if (this.#openCount >= maxOpenReads) return 'unavailable'
     this.#openCount += 1
     try {
       const first = await this.#source.read(path)
       if (first === undefined) return 'unavailable'
       if (first.isCurrent || read === 'local') return first.znode
+      onWait?.()
       const zxid = await this.#sync()
       if (zxid === undefined) return 'unavailable'
       // The session may have moved to another replica since the sync.

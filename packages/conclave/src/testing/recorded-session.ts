@@ -44,7 +44,7 @@ export class RecordedSession implements SessionBackend {
     this.life = local.life
     this.unordered = {
       known: (path) => local.unordered.known(path),
-      find: (path, read) => time.whileAwaited(null, local.unordered.find(path, read)),
+      find: (...read) => time.whileAwaited(null, local.unordered.find(...read)),
     }
     this.locks = new TimedLockLine(local.locks, time, local.id)
     this.local = local

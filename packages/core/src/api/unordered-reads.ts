@@ -7,7 +7,11 @@ export interface UnorderedReads {
   known(path: string): { readonly value: ReadResult | undefined } | undefined
   /**
    * Like `Session.find`, but it cannot be cancelled, and never rejects. After `unavailable`, use that method, which waits or
-   * says what is wrong. Apache ZooKeeper answers no such reads.
+   * says what is wrong. Apache ZooKeeper answers no such reads. `onWait` is called if the read has to ask the leader.
    */
-  find(path: string, read: Consistency): Promise<ReadResult | undefined | 'unavailable'>
+  find(
+    path: string,
+    read: Consistency,
+    onWait?: () => void,
+  ): Promise<ReadResult | undefined | 'unavailable'>
 }

@@ -92,7 +92,7 @@ async function copyEntry(
     if (Buffer.compare(current.payload, earlier.payload) === 0) return 'unchanged'
     return overwrite ? 'replaced' : 'kept'
   }
-  if (dryRun) return outcomeFor(await table.reads.find(what, key, call))
+  if (dryRun) return table.reads.find(what, key, call, outcomeFor)
   const apply: Mutation<Outcome>['apply'] = (entry, time) => {
     const result = outcomeFor(unexpired(entry, time))
     return { entry: result === 'added' || result === 'replaced' ? earlier : entry, result }

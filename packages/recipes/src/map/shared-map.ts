@@ -40,6 +40,7 @@ import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { maxChunkSize } from '../table/cursor.ts'
 import { checkKey, keyOf, keyToStore, plainKeyOf } from '../table/layout.ts'
+import type { ResultOf } from '../table/key-reads.ts'
 import { MapView } from './map-view.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
@@ -120,33 +121,31 @@ export class SharedMap<T = unknown> {
    * answered, and waits for this app's earlier writes of the key. With `read: 'local'`, it waits for at most a second, and
    * then returns what its replica has.
    */
-  async get(key: string, options?: ReadOptions): Promise<T | undefined> {
-    return this.#valueOf(await this.#find(key, options))
+  get(key: string, options?: ReadOptions): Promise<T | undefined> {
+    return this.#find(key, options, valueOf) as Promise<T | undefined>
   }
 
   /** Returns true if `get` would return a value. */
-  async has(key: string, options?: ReadOptions): Promise<boolean> {
-    return (await this.#find(key, options)) !== undefined
+  has(key: string, options?: ReadOptions): Promise<boolean> {
+    return this.#find(key, options, Boolean)
   }
 
   /** Returns the time until the key expires, in ms: `Infinity` if it never does, `undefined` if `get` finds no value. */
-  async ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
-    const { clock } = this.#table.reader
-    const expiresMs = (await this.#find(key, options))?.expiresMs
-    if (expiresMs === undefined || expiresMs === Infinity) return expiresMs
-    return Math.max(1, Math.floor(expiresMs - clock.latestMs))
+  ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
+    return this.#find(key, options, (entry) => {
+      if (entry === undefined || entry.expiresMs === Infinity) return entry?.expiresMs
+      return Math.max(1, Math.floor(entry.expiresMs - this.nowMs))
+    })
   }
 
   /** Stores a value, and replaces the earlier one and its expiry. */
-  async set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
-    this.#table.checkMemory(`set of ${this.#name}`)
-    const entry = this.#entryOf(value, writeTtlOf(options))
-    await this.#table.write(
-      `set of ${this.#name}`,
-      key,
-      new Put(this.#adds(key, entry), entry),
-      options,
-    )
+  set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
+    return rejecting(() => {
+      const [table, what] = [this.#table, `set of ${this.#name}`]
+      table.checkMemory(what)
+      const entry = this.#entryOf(value, writeTtlOf(options))
+      return table.write(what, key, new Put(this.#adds(key, entry), entry), options)
+    })
   }
 
   /**
@@ -301,17 +300,15 @@ export class SharedMap<T = unknown> {
   }
 
   /** @internal `get`, with the expiry. */
-  async getExpiring(key: string, options: ReadOptions): Promise<Expiring<T> | undefined> {
-    const entry = await this.#find(key, options)
-    return entry && { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
+  getExpiring(key: string, options: ReadOptions): Promise<Expiring<T> | undefined> {
+    return this.#find(key, options, expiringOf<T>)
   }
 
   /** @internal `getExpiring`, if that needs no wait. So `undefined` does not mean that the key is absent. */
   knownExpiring(key: string): Expiring<T> | undefined {
     checkKey(key, this.#name)
     const entry = this.#table.reads.known(key)
-    if (entry === undefined || entry === 'unknown') return undefined
-    return { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
+    return entry === 'unknown' ? undefined : expiringOf<T>(entry)
   }
 
   /**
@@ -364,9 +361,15 @@ export class SharedMap<T = unknown> {
     return this.#tables.use(this.#name, this.#path)
   }
 
-  #find(key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    checkRead(key, options, this.#name)
-    return this.#table.reads.find(`a read of ${this.#name}`, key, options)
+  #find<Result>(
+    key: string,
+    options: ReadOptions | undefined,
+    resultOf: ResultOf<Result>,
+  ): Promise<Result> {
+    return rejecting(() => {
+      checkRead(key, options, this.#name)
+      return this.#table.reads.find(`a read of ${this.#name}`, key, options, resultOf)
+    })
   }
 
   /** Checks the key, and describes its new entry, if that is known. */
@@ -377,7 +380,7 @@ export class SharedMap<T = unknown> {
   }
 
   #valueOf(entry: Entry | undefined): T | undefined {
-    return entry && (unpackValue(entry.payload) as T)
+    return valueOf(entry) as T | undefined
   }
 
   #entryOf(value: unknown, ttlMs = this.#ttlMs): Entry {
@@ -401,6 +404,25 @@ export class SharedMap<T = unknown> {
     const message = `the function of an update of ${this.#name} has returned a promise: make it synchronous, or use app.lock around get and set`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
+}
+
+/** Turns a throw into a rejection. An `async` function would keep another promise for each pending call. */
+function rejecting<Result>(begin: () => Promise<Result>): Promise<Result> {
+  try {
+    return begin()
+  } catch (error) {
+    // Pass on what was thrown, even if it is not an Error.
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
+    return Promise.reject(error)
+  }
+}
+
+function valueOf(entry: Entry | undefined): unknown {
+  return entry && unpackValue(entry.payload)
+}
+
+function expiringOf<T>(entry: Entry | undefined): Expiring<T> | undefined {
+  return entry && { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
 }
 
 function incrementError(what: string, cause: Entry | number): CoordinationError {

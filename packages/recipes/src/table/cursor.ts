@@ -10,7 +10,9 @@ import { isDigest, keyOf, plainKeyOf, type Layout } from './layout.ts'
 export const maxChunkSize = 256
 export const minChunkSize = 8
 export const chunkBytes = 1024 * 1024
-/** A search by prefix lists several buckets at once: as many as have about `nameCount` names. */
+/** A chunk can have this many entries that are not read. */
+const maxListedCount = 4_096
+/** A pass through the whole table lists several buckets at once: as many as have about `nameCount` names. */
 const listing = { nameCount: 16_384, firstBuckets: 4, maxBuckets: 64 }
 
 /** Returns how many entries of a table of this size are read at once. 256 large values can be all of a container's memory. */
@@ -38,6 +40,8 @@ export interface CursorOptions {
   readonly order?: (paths: string[]) => string[]
   /** Skips the keys that do not begin with it. */
   readonly prefix?: string
+  /** True if the caller will go through the whole table. */
+  readonly isWhole?: boolean
 }
 
 export class Cursor {
@@ -45,13 +49,16 @@ export class Cursor {
   readonly #start: number
   readonly #order: (paths: string[]) => string[]
   readonly #prefix: string
+  readonly #isWhole: boolean
   #listedAtOnce = listing.firstBuckets
   /** The buckets that are not listed yet. */
   #buckets: string[] | undefined
   /** The entries that are listed, and not read yet. */
   #paths: string[] = []
 
-  constructor(layout: Layout, { start = 0, order = (paths) => paths, prefix = '' }: CursorOptions) {
+  constructor(layout: Layout, options: CursorOptions) {
+    const { start = 0, order = (paths: string[]) => paths, prefix = '', isWhole = false } = options
+    this.#isWhole = isWhole
     this.#layout = layout
     this.#start = start
     this.#order = order
@@ -86,10 +93,12 @@ export class Cursor {
     }
     const isUnsure = (path: string): boolean => prefix !== '' && plainKeyOf(path) === undefined
     const [paths, unread]: [string[], string[]] = [[], []]
-    for (const path of this.#paths.slice(0, chunkSize))
-      (isUnsure(path) || mustRead(path) ? paths : unread).push(path)
+    for (const path of this.#paths) {
+      if (paths.length === chunkSize || unread.length === maxListedCount) break
+      ;(isUnsure(path) || mustRead(path) ? paths : unread).push(path)
+    }
     const znodes = await Promise.all(paths.map((path) => session.find(path)))
-    this.#paths = this.#paths.slice(chunkSize)
+    this.#paths = this.#paths.slice(paths.length + unread.length)
     const found = paths.flatMap((path, at) => {
       const znode = znodes[at]
       const entry = decodeEntry(znode)
@@ -109,7 +118,7 @@ export class Cursor {
       const candidates = names.filter((name) => name.startsWith(prefix) || isDigest(name))
       return this.#order(candidates.map((name) => `${bucket}/${name}`))
     }
-    const count = prefix === '' ? 1 : this.#listedAtOnce
+    const count = this.#isWhole ? this.#listedAtOnce : 1
     const listed = await Promise.all(buckets.slice(0, count).map(pathsIn))
     this.#paths = this.#paths.concat(...listed)
     buckets.splice(0, count)

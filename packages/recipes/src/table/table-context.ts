@@ -2,10 +2,11 @@
  * The state that all tables (maps and limiters) of one app share: sessions, the write queue, and limits that keep table
  * traffic from delaying locks.
  */
-import type { Session } from '@conclave/core'
+import { CoordinationError, type Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { Gate } from '../support/gate.ts'
+import { BacklogRoom } from '../support/calls/backlog-room.ts'
 import type { CallTimeouts } from '../support/calls/call-timeouts.ts'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue } from '../support/writes/write-queue.ts'
@@ -19,6 +20,9 @@ import { Writer, type QueuedMutation } from './writer.ts'
  * much.
  */
 const maxCommits = 4
+
+/** Twice the keys that a map has by default. A read that waits takes about 1 KB. */
+const maxPendingReads = 200_000
 
 /** What tables need of their app. */
 export interface TableSessions extends Sessions {
@@ -39,6 +43,9 @@ export class TableContext {
   readonly lastSample: LastSample
   readonly commits = new Gate(maxCommits)
   readonly evictable = new EvictableSizes()
+  /** The reads of keys that have not settled. */
+  pendingReadCount = 0
+  readonly #readRoom = new BacklogRoom()
 
   constructor(sessions: TableSessions) {
     this.sessions = sessions
@@ -47,6 +54,7 @@ export class TableContext {
     this.queue = new WriteQueue(sessions, {
       name: 'changes of maps and limiters',
       writerOf: () => new Writer(sessions.clock),
+      onSettled: ({ unsettled }) => unsettled?.onSettled(),
       isCertain: () => sessions.currentSession?.state === 'connected',
       maxCount: 100_000,
       maxBytes: 64 * 1024 * 1024,
@@ -54,5 +62,15 @@ export class TableContext {
     this.timeouts = this.queue.timeouts
     this.contact = new Contact(sessions)
     this.lastSample = new LastSample(sessions.clock)
+  }
+
+  /** Throws `BUSY` if there is no room for another pending read. */
+  checkReadRoom(what: string): void {
+    const count = this.pendingReadCount
+    if (count < maxPendingReads && this.#readRoom.hasRoomAfter(count)) return
+    const limit =
+      count < maxPendingReads ? "that many, because the container's memory is low" : count
+    const message = `${what} was refused: ${count} reads of maps wait in this process, and the limit is ${limit}; await some of them`
+    throw new CoordinationError('BUSY', message, { outcome: 'not-applied' })
   }
 }

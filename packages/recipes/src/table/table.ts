@@ -75,9 +75,13 @@ export class Table {
   write<T>(what: string, key: string, change: Mutation<T>, options?: Call): Promise<T> {
     const path = this.reader.layout.pathOf(key)
     this.reads.beforeWrite(path)
-    const written = submit(this.reader, what, path, change, options)
-    this.#unsettled.add(path, written)
-    return withCaller(written)
+    const unsettled = this.#unsettled.add(path)
+    try {
+      return withCaller(submit(this.reader, what, path, change, options, unsettled))
+    } catch (error) {
+      unsettled.onSettled()
+      throw error
+    }
   }
 
   /**
@@ -114,7 +118,7 @@ export class Table {
     const { context, layout } = this.reader
     // A search by prefix reads values that nobody has asked for, so it takes large ones a few at a time.
     const size = prefix === '' ? undefined : this.reader.chunkSize
-    for (const cursor = new Cursor(layout, { prefix }); ;) {
+    for (const cursor = new Cursor(layout, { prefix, isWhole: true }); ;) {
       yield await this.#timedRead(what, options, (session) =>
         cursor.nextChunk(session, mustRead, size),
       )

@@ -1,28 +1,50 @@
 /** The queued writes of a map, by key. A session orders reads only after the writes that it has been given. */
-import { TransientMap } from '@conclave/core/internal'
+import { KeyLists, type Listed } from './key-lists.ts'
+
+export class UnsettledWrite implements Listed<UnsettledWrite> {
+  readonly path: string
+  earlier: UnsettledWrite | undefined
+  later: UnsettledWrite | undefined
+  readonly #lists: KeyLists<UnsettledWrite>
+  #waiters: { readonly promise: Promise<unknown>; resolve(after: unknown): void } | undefined
+
+  constructor(lists: KeyLists<UnsettledWrite>, path: string) {
+    this.#lists = lists
+    this.path = path
+    lists.add(this)
+  }
+
+  /** Resolves when this write and all earlier ones of its key have settled. */
+  get settled(): Promise<unknown> {
+    if (this.#waiters !== undefined) return this.#waiters.promise
+    let resolve: (after: unknown) => void = () => undefined
+    const promise = new Promise((own) => (resolve = own))
+    this.#waiters = { promise, resolve }
+    return promise
+  }
+
+  onSettled(): void {
+    // A write that is cancelled settles before earlier ones.
+    this.#waiters?.resolve(this.earlier?.settled)
+    this.#lists.remove(this)
+  }
+}
 
 export class UnsettledWrites {
-  /** Resolves when all writes of that entry so far have settled. The write queue bounds the size of this map. */
-  readonly #byPath = new TransientMap<string, Promise<void>>()
+  readonly #lists = new KeyLists<UnsettledWrite>()
 
-  add(path: string, write: Promise<unknown>): void {
-    const earlier = this.#byPath.get(path)
-    const forget = (): void => {
-      if (this.#byPath.get(path) === settled) this.#byPath.delete(path)
-    }
-    // A write that is cancelled settles before earlier ones.
-    const onSettled = earlier === undefined ? forget : () => earlier.then(forget)
-    const settled: Promise<void> = write.then(onSettled, onSettled)
-    this.#byPath.set(path, settled)
+  add(path: string): UnsettledWrite {
+    return new UnsettledWrite(this.#lists, path)
   }
 
-  /** Resolves when the current writes of an entry have settled; `undefined` if there are none. */
-  of(path: string): Promise<unknown> | undefined {
-    return this.#byPath.get(path)
+  /** Returns the last unsettled write of an entry. */
+  of(path: string): UnsettledWrite | undefined {
+    return this.#lists.lastOf(path)
   }
 
-  /** The same for all entries. */
+  /** Resolves when the current writes of all entries have settled; `undefined` if there are none. */
   ofAll(): Promise<unknown> | undefined {
-    return this.#byPath.size === 0 ? undefined : Promise.all(this.#byPath.values())
+    const all = Array.from(this.#lists.lastOnes, ({ settled }) => settled)
+    return all.length === 0 ? undefined : Promise.all(all)
   }
 }

@@ -12,6 +12,7 @@ import { minChunkSize } from './cursor.ts'
 import { DelegatedBatches } from './delegated-batches.ts'
 import { nextBatchOf, oldSizesOf } from './next-batch.ts'
 import type { TableReader } from './table-reader.ts'
+import type { UnsettledWrite } from './unsettled-writes.ts'
 
 /**
  * Yield to the event loop after this many calls without I/O. Otherwise a caller that keeps retrying a refused
@@ -24,6 +25,8 @@ export interface QueuedMutation {
   readonly reader: TableReader
   readonly path: string
   readonly change: Mutation<unknown>
+  /** Set if later reads of the key wait for it. */
+  readonly unsettled: UnsettledWrite | undefined
 }
 
 /**
@@ -36,12 +39,13 @@ export function submit<T>(
   path: string,
   change: Mutation<T>,
   options?: Call,
+  unsettled?: UnsettledWrite,
 ): Promise<T> {
   const { adds } = change
   const bytes = change.isRead
     ? 'free'
     : path.length + (adds ? adds.bytes + adds.storedKey.length : 0)
-  const queued = { reader, path, change }
+  const queued = { reader, path, change, unsettled }
   return reader.context.queue.submit(reader.layout.root, what, queued, bytes, options) as Promise<T>
 }
 

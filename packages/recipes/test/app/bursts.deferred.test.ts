@@ -152,7 +152,7 @@ test('readers that try a lock do not each list the readers that have it', async 
   expect(listings.mock.calls.length).toBeLessThan(10)
 })
 
-test('reads of a map that the session cannot take at once are repeated 256 at a time', async () => {
+test('reads of a map that must take the ordered way are made 256 at a time', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const [map, session] = [app.map('prices'), await app.session()]
@@ -184,4 +184,19 @@ test('a call of once that times out in the line names the member that runs it no
   await first.close()
 
   expect(await last).toMatchObject({ code: 'TIMEOUT', holder: 'second' })
+})
+
+test('beyond 200,000 pending reads, a read is refused at once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const map = app.map('prices')
+  const written = map.set('a', 1)
+  const burst = times(200_000, () => map.get('a'))
+
+  await expect(map.has('a')).rejects.toMatchObject({
+    ...busy,
+    message: expect.stringContaining('the limit is 200000') as string,
+  })
+  await written
+  expect([new Set(await burst), await map.has('a')]).toEqual([new Set([1]), true])
 })

@@ -68,7 +68,7 @@ export const channelAndKeyMutants: readonly Mutant[] = [
   mutant(
     'X1308',
     'a read waits only for the last write of its key',
-    ['table/unsettled-writes.ts', 'earlier.then(forget)', 'forget()'],
+    ['table/unsettled-writes.ts', 'resolve(this.earlier?.settled)', 'resolve(undefined)'],
     ofKeys('a linearizable read follows'),
   ),
   mutant(

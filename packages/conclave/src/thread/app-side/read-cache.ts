@@ -8,6 +8,8 @@ import type { ReadType, StateAnswers, StateRead } from '../../session/local/appl
 /** Limits of the whole cache. */
 const maxEntries = 4_096
 const maxBytes = 4 * 1_024 * 1_024
+/** After making room, this many results are turned away, so that reads across a large map neither copy nor evict much. */
+const skippedCount = 2_048
 /** Approximate memory for the name of a child, without its text. */
 const nameBytes = 32
 
@@ -29,6 +31,7 @@ export class ReadCache {
   readonly #versions: PathVersions
   readonly #entries = new Map<string, Entry>()
   #bytes = 0
+  #skipCount = 0
 
   constructor(versions: PathVersions) {
     this.#versions = versions
@@ -49,6 +52,11 @@ export class ReadCache {
     if (entry === undefined) return undefined
     const value = valueOf(entry, type)
     return value === undefined ? undefined : { value: (value ?? undefined) as StateAnswers[Type] }
+  }
+
+  /** Returns false for most results while the cache is too small for what is read. A path that is read often gets in anyway. */
+  admitsNext(): boolean {
+    return (this.#skipCount = Math.max(-1, this.#skipCount - 1)) < 0
   }
 
   /** Caches a result, if its type is cacheable. `version` is the path's counter from before the read was sent. */
@@ -79,6 +87,7 @@ export class ReadCache {
 
   /** Evicts many entries at once, because each iterator of a `Map` first passes the gaps of all earlier evictions. */
   #makeRoom(): void {
+    if (this.#entries.size > maxEntries) this.#skipCount = skippedCount
     for (const oldest of this.#entries.keys()) {
       if (!this.#isAbove(0.95)) return
       this.#evict(oldest)

@@ -163,11 +163,12 @@ export class ThreadState implements AppliedState {
 
   async #fetchAndCache<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
     const request = { type: 'read', read, identities: [] } as const
-    const version = this.#source.sharedState.versionOf(read.path)
+    const isKept = this.#cache.admitsNext()
+    const version = isKept ? this.#source.sharedState.versionOf(read.path) : 0
     this.#unansweredCount += 1
     try {
       const value = (await this.#source.ask(request)) as StateAnswers[Type]
-      this.#cache.keep(read, version, value)
+      if (isKept) this.#cache.keep(read, version, value)
       return value
     } finally {
       this.#unansweredCount -= 1

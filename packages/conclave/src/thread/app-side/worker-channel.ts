@@ -66,7 +66,7 @@ export class WorkerChannel {
   readonly #thread: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
-  readonly #pending = new Map<number, OpenRequest>()
+  readonly #pending = new TransientMap<number, OpenRequest>()
   /** The receivers that wait for a part, by the number of their series. */
   readonly #partReceivers = new TransientMap<number, Reading>()
   #onMessage: (message: PeerMessage) => void = () => undefined

@@ -22,7 +22,7 @@ import { PacketReader, PacketWriter, type Packet } from './packet.ts'
  */
 const tags = { cloned: 0, deliver: 1, noBeginning: 2, noValue: 3, znode: 4 } as const
 /** The type tag that starts the result of a write. */
-const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
+const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4, batch: 5 } as const
 const noChanges = [] as const
 
 const writer = new PacketWriter()
@@ -51,7 +51,7 @@ function write(message: ToApplication): void {
     writer.number(tags.znode)
     writer.number(message.number)
     writer.data(message.znode.data)
-    writeStat({ ...message.znode.stat, ephemeralOwner: noSession })
+    writeStat(message.znode.stat, noSession)
   } else if (message.type === 'part' && message.isLast && message.changes?.length === 0) {
     writer.number(tags.noBeginning)
     writer.number(message.series)
@@ -112,10 +112,14 @@ function writeResult(result: WriteResult): void {
     case 'create':
       writer.number(kinds.create)
       writer.text(result.path)
-      return writeStat(result.stat)
+      return writeStat(result.stat, result.stat.ephemeralOwner)
     case 'set':
       writer.number(kinds.set)
-      return writeStat(result.stat)
+      return writeStat(result.stat, result.stat.ephemeralOwner)
+    case 'batch':
+      writer.number(kinds.batch)
+      writer.data(result.data)
+      return writeStat(result.stat, result.stat.ephemeralOwner)
     case 'delete':
       return writer.number(kinds.delete)
     case 'transaction':
@@ -135,6 +139,8 @@ function readResult(reader: PacketReader): WriteResult {
       return { type: 'create', path: reader.text(), stat: readStat(reader) }
     case kinds.set:
       return { type: 'set', stat: readStat(reader) }
+    case kinds.batch:
+      return { type: 'batch', data: reader.data() as Uint8Array, stat: readStat(reader) }
     case kinds.delete:
       return { type: 'delete' }
     case kinds.transaction: {
@@ -149,7 +155,7 @@ function readResult(reader: PacketReader): WriteResult {
   }
 }
 
-function writeStat(stat: Stat): void {
+function writeStat(stat: Omit<Stat, 'ephemeralOwner'>, owner: SessionId): void {
   writer.number(stat.czxid)
   writer.number(stat.mzxid)
   writer.number(stat.pzxid)
@@ -158,7 +164,7 @@ function writeStat(stat: Stat): void {
   writer.number(stat.version)
   writer.number(stat.cversion)
   writer.number(stat.aversion)
-  writer.number(stat.ephemeralOwner)
+  writer.number(owner)
   writer.number(stat.dataLength)
   writer.number(stat.numChildren)
 }

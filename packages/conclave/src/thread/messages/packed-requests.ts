@@ -18,7 +18,7 @@ import { PacketReader, PacketWriter, type Packet } from './packet.ts'
 /** The first number of a message. `beginning` asks for the initial changes of a watch. */
 const tags = { cloned: 0, write: 1, watchAdded: 2, watchRemoved: 3, beginning: 4, read: 5 } as const
 /** The first number of a write request. */
-const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
+const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4, batch: 5 } as const
 const depths: readonly Depth[] = ['node', 'children', 'subtree']
 const reads: readonly ReadType[] = ['get', 'find', 'exists', 'children']
 /** A create mode is encoded as its index in this list, and a TTL as `-ttlMs`. */
@@ -135,6 +135,10 @@ function writeRequest(request: WriteRequest | Operation): void {
     writer.text(request.path)
     writer.number(request.version)
     if ('recursive' in request) writer.number(Number(request.recursive))
+  } else if (request.type === 'batch' && request.acl === null) {
+    writer.number(kinds.batch)
+    writer.text(request.path)
+    writer.data(request.data)
   } else if (request.type === 'transaction') {
     writer.number(kinds.transaction)
     writer.number(request.operations.length)
@@ -166,6 +170,8 @@ function readRequest(reader: PacketReader, isOperation: boolean): WriteRequest |
       if (isOperation) return { type: 'delete', path, version }
       return { type: 'delete', path, version, recursive: reader.number() === 1 }
     }
+    case kinds.batch:
+      return { type: 'batch', path: reader.text(), data: reader.data() as Uint8Array, acl: null }
     case kinds.transaction: {
       const operations: Operation[] = []
       for (let left = reader.number(); left > 0; left -= 1) {

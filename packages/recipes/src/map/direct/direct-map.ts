@@ -110,12 +110,14 @@ export class DirectMap<T = unknown> {
     }
     values.beginWrite(key, held)
     try {
-      await this.#index.set(key, held.id, options).finally(release)
+      await this.#index.set(key, held.id, options)
     } catch (error) {
+      release()
       const isOvertaken = values.isOvertaken(key, held)
       values.endWrite(key, held, false)
       return this.#fail(key, error, options, isOvertaken)
     }
+    release()
     values.endWrite(key, held, true)
     await this.#maps.reachable(options?.signal, deadlineMs)
   }

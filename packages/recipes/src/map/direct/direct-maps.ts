@@ -6,6 +6,7 @@ import type { DirectRouter } from '../../channels/direct-router.ts'
 import { after, listen } from '../../support/abort-signals.ts'
 import { unbound } from '../../support/calls/binding.ts'
 import { PendingCall } from '../../support/calls/call-timeouts.ts'
+import { Pacer } from '../../support/calls/pacer.ts'
 import { Fetcher } from './fetcher.ts'
 import { HeldValues } from './held-values.ts'
 import { Holders, type DirectMapsHost, type Wanted } from './holders.ts'
@@ -15,8 +16,25 @@ import { Invalidations } from './invalidations.ts'
 const maxMapCount = 1_000
 /** The limit of the values whose ids wait for the ensemble. */
 const maxWritingBytes = 64 * 1024 * 1024
-/** The longest wait for a value, also behind other transfers. */
+/** The longest wait for a value, also behind other transfers. In a burst, it begins once the fetch is no longer held back. */
 const maxFetchMs = 4_000
+const maxOpenFetches = 128
+
+class Fetch {
+  readonly wanted: Wanted
+  readonly call: PendingCall<Uint8Array | undefined>
+  readonly calledMs: number
+
+  constructor(wanted: Wanted, call: Fetch['call'], calledMs: number) {
+    this.wanted = wanted
+    this.call = call
+    this.calledMs = calledMs
+  }
+
+  get isSettled(): boolean {
+    return this.call.isSettled
+  }
+}
 
 export class DirectMaps {
   readonly invalidations: Invalidations
@@ -25,6 +43,9 @@ export class DirectMaps {
   readonly #byName = new LRUCache<string, HeldValues>({ max: maxMapCount })
   readonly #holders: Holders
   readonly #fetcher: Fetcher
+  readonly #fetches = new Pacer<Fetch>(maxOpenFetches, (fetch) => void this.#fetch(fetch))
+  /** When a fetch has last ended without a value. */
+  #missedMs = -Infinity
   #writingBytes = 0
 
   constructor(host: DirectMapsHost, router: DirectRouter) {
@@ -63,14 +84,16 @@ export class DirectMaps {
     signal: AbortSignal | undefined,
     deadlineMs: number,
   ): Promise<Uint8Array | undefined> {
-    const fetching = unbound(() => this.#fetcher.fetch(wanted))
-    return this.#wait(`a read of map ${wanted[0]}`, fetching, signal, deadlineMs)
+    const call = this.#begin<Uint8Array>(`a read of map ${wanted[0]}`, signal, deadlineMs)
+    this.#fetches.add(new Fetch(wanted, call, this.#host.clock.now()))
+    return call.promise
   }
 
   /** Waits until the others can fetch from this process, which they cannot right after its start. Never rejects. */
   async reachable(signal: AbortSignal | undefined, deadlineMs: number): Promise<void> {
     const { greeted } = this.#holders
-    if (greeted) await this.#wait('set', greeted, signal, deadlineMs).catch(() => undefined)
+    if (greeted === undefined) return
+    await this.#wait(this.#begin<unknown>('set', signal, deadlineMs), greeted).catch(ignore)
   }
 
   /** Counts a value until the returned function is called. Throws `BUSY`. */
@@ -83,23 +106,44 @@ export class DirectMaps {
     return () => void (this.#writingBytes -= bytes)
   }
 
-  /** Resolves like the promise, or with `undefined` at the deadline. */
-  #wait<T>(
+  async #fetch({ wanted, call, calledMs }: Fetch): Promise<void> {
+    // Fetches that are held back wait on only while those before them get their values.
+    if (calledMs < this.#missedMs - maxFetchMs) call.resolve(undefined)
+    else {
+      const fetching = unbound(() => this.#fetcher.fetch(wanted))
+      const bytes = await this.#wait(call, fetching).catch(() => null)
+      if (bytes === undefined) this.#missedMs = this.#host.clock.now()
+    }
+    this.#fetches.leave()
+  }
+
+  /** Returns a call that resolves with `undefined` at the deadline. */
+  #begin<T>(
     what: string,
-    promise: Promise<T>,
     signal: AbortSignal | undefined,
     deadlineMs: number,
-  ): Promise<T | undefined> {
+  ): PendingCall<T | undefined> {
     const { clock } = this.#host
-    const call = new PendingCall<T | undefined>(what, undefined, () => undefined)
-    const leftMs = Math.max(0, Math.min(deadlineMs - clock.now(), maxFetchMs))
-    after(clock, leftMs, call.over, () => call.resolve(undefined))
+    const call = new PendingCall<T | undefined>(what, undefined, ignore)
+    if (deadlineMs < Infinity)
+      after(clock, Math.max(0, deadlineMs - clock.now()), call.over, () => call.resolve(undefined))
     if (signal?.aborted === true) call.cancel(signal.reason)
     else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
+    return call
+  }
+
+  /** Settles the call like the promise, or with `undefined` after `maxFetchMs`. */
+  #wait<T>(call: PendingCall<T | undefined>, promise: Promise<T>): Promise<T | undefined> {
+    if (!call.isSettled)
+      after(this.#host.clock, maxFetchMs, call.over, () => call.resolve(undefined))
     promise.then(
       (result) => call.resolve(result),
       (error: unknown) => call.fail(error),
     )
     return this.#router.during(call.promise)
   }
+}
+
+function ignore(): void {
+  // Nobody needs to know.
 }

@@ -26,7 +26,12 @@ interface TimeoutHost extends StorageWitness {
   readonly closing: Abortable
 }
 
-type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp' | 'fail'>
+type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'behind' | 'giveUp' | 'fail'>
+
+/** When a group of reads last got an answer. */
+export interface Progress {
+  tick: number
+}
 
 /** A call that has not settled yet. */
 export class PendingCall<T> {
@@ -35,6 +40,8 @@ export class PendingCall<T> {
   readonly what: string
   /** The tick at which the call began. Only set if the default timeout applies. */
   sinceTick = 0
+  /** Set while a read waits behind others of its burst. Their answers restart its default timeout. */
+  behind: Progress | undefined
   /** True while the call is part of a write whose outcome is unknown. */
   isSent = false
   isSettled = false
@@ -212,6 +219,17 @@ export class CallTimeouts {
     this.#hasTimedOut = false
   }
 
+  /** Notes that a read was answered, which needs no quorum under a lease. So it is progress only for the reads behind it. */
+  onRead(progress: Progress): void {
+    progress.tick = this.#tick
+  }
+
+  /** Notes that a call is no longer held back. */
+  onStarted(call: WaitingCall): void {
+    call.sinceTick = Math.max(call.sinceTick, call.behind?.tick ?? 0)
+    call.behind = undefined
+  }
+
   /** Notes a call that was answered without waiting, so that it can end a known outage as `begin` would. */
   onImmediateAnswer(): void {
     this.#isKnownOutage()
@@ -251,7 +269,7 @@ export class CallTimeouts {
       // A call times out if both its start and the last reply were at or before this tick.
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
-        if (call.sinceTick > lastTick) continue
+        if (call.sinceTick > lastTick || (call.behind?.tick ?? -Infinity) > lastTick) continue
         this.#hasTimedOut = true
         this.#giveUp(call, this.#limitMs)
       }

@@ -48,11 +48,13 @@ export interface BatchWriter<Item, Result> {
 }
 
 /** Options of a `WriteQueue`. */
-export interface WriteQueueOptions<Writer> extends CallTimeoutOptions {
+export interface WriteQueueOptions<Item, Writer> extends CallTimeoutOptions {
   /** The plural name of the items, for errors, such as `messages`. */
   readonly name: string
   /** Makes the writer of a lane. */
   readonly writerOf: (path: string) => Writer
+  /** Called once for each item that `submit` has accepted. */
+  readonly onSettled?: (item: Item) => void
   /** Beyond these limits, calls are rejected with `BUSY`. */
   readonly maxCount?: number
   readonly maxBytes?: number
@@ -70,14 +72,14 @@ export class WriteQueue<
 > {
   readonly timeouts: CallTimeouts
   readonly #sessions: Sessions
-  readonly #options: WriteQueueOptions<Writer>
+  readonly #options: WriteQueueOptions<Item, Writer>
   readonly #lanes = new Map<string, Lane<Item, Result, Writer>>()
   readonly #room = new BacklogRoom()
   #pruneAt = maxIdleLanes
   #count = 0
   #bytes = 0
 
-  constructor(sessions: Sessions, options: WriteQueueOptions<Writer>) {
+  constructor(sessions: Sessions, options: WriteQueueOptions<Item, Writer>) {
     this.#sessions = sessions
     this.#options = options
     this.timeouts = new CallTimeouts(sessions, options)
@@ -116,6 +118,7 @@ export class WriteQueue<
     const call = this.timeouts.begin<Result>(what, 'commit', options, path, () => {
       this.#count -= count
       this.#bytes -= bytes
+      this.#options.onSettled?.(item)
       lane.onSettled()
     })
     this.#sessions.bindings?.current()?.cancelAtLoss(call.over, (error) => call.fail(error))
