@@ -21,7 +21,8 @@ import type { Turn } from '../load/requests.ts'
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
  * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
- * - `map-get-many`: reads a random one of 100,000 keys
+ * - `map-increment`: adds to one key that all callers use
+ * - `map-get-many`, `map-keys`: reads a random one of 100,000 keys; lists them
  * - `cache-get`: reads the caller's own cached page of 50 KB
  * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
  * - `limit-keys`: asks a limit in front of every request, with 10,000 keys in turn
@@ -57,6 +58,8 @@ export type Call =
   | 'map-get-many'
   | 'cache-get'
   | 'map-set'
+  | 'map-increment'
+  | 'map-keys'
   | 'keyv-set'
   | 'keyv-get'
   | 'keyv-get-local'

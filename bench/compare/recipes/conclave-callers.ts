@@ -125,6 +125,7 @@ async function realTimeCallsOf(app: App): Promise<Calls> {
     'publish-time': () => topic.publish(machineMs()),
     'map-get': (name) => map.get(name),
     'map-set': (name) => map.set(name, message),
+    'map-increment': (name) => app.map('counts').increment(name),
     'limit-allowed': (name) => generous.take(name),
     'limit-refused': (name) => strict.take(name),
   }

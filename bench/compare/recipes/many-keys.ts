@@ -1,4 +1,4 @@
-/** Reads of random keys in a large map, on whichever store. */
+/** Reads of random keys in a large map, and its listing, on whichever store. */
 import type { Calls } from './callers.ts'
 
 const keyCount = 100_000
@@ -8,6 +8,7 @@ const value = 'x'.repeat(100)
 interface Store {
   get(key: string): Promise<unknown>
   set(key: string, value: string): Promise<unknown>
+  keys(): Promise<readonly string[]>
 }
 
 /** The first call fills the store, so it must be part of a warm-up. */
@@ -24,6 +25,10 @@ export function manyKeysCallsOf(store: Store): Calls {
       await (filled ??= fill())
       const found = await store.get(`many-${Math.floor(Math.random() * keyCount)}`)
       if (found !== value) throw new Error('a key is missing')
+    },
+    async 'map-keys'() {
+      await (filled ??= fill())
+      if ((await store.keys()).length !== keyCount) throw new Error('a key is missing')
     },
   }
 }

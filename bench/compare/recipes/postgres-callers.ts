@@ -10,6 +10,8 @@ export type PostgresRequest =
 /** Three such pools fit into the default `max_connections` of 100. */
 const poolSize = 32
 const upsert = 'INSERT INTO map VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2'
+const add = `INSERT INTO counts VALUES ($1, 1)
+  ON CONFLICT (key) DO UPDATE SET count = counts.count + 1 RETURNING count`
 const message = 'x'.repeat(100)
 let calls: Calls = {}
 
@@ -30,6 +32,8 @@ answerRequests((request: PostgresRequest): unknown => {
       client.release()
     }
   const lock = locking('pg_advisory_lock')
+  const count = (key: string): Promise<unknown> =>
+    pool.query({ name: 'add', text: add, values: [key] })
   calls = {
     'lock-new': lock,
     'lock-work': locking('pg_advisory_lock', work),
@@ -38,6 +42,9 @@ answerRequests((request: PostgresRequest): unknown => {
     'lock-contended': lock,
     'try-lock': locking('pg_try_advisory_lock'),
     'map-set': (key) => pool.query({ name: 'upsert', text: upsert, values: [key, message] }),
+    'map-increment': count,
+    counter: count,
+    'limit-allowed': count,
   }
   return 'ready'
 })

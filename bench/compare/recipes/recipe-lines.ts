@@ -91,6 +91,9 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   ],
   [
     line('map-set', 'map, set 100 B', 'map-set', many),
+    line('map-set-128', 'map, set 100 B', 'map-set', [3, 128]),
+    line('map-set-1', 'map, set 100 B', 'map-set', one, [p50]),
+    line('map-increment', 'map, increment of one key', 'map-increment', many),
     line('map-get', 'map, get 100 B', 'map-get', many),
     line('keyv-set', 'Keyv, set 100 B', 'keyv-set', many),
     line('keyv-get', 'Keyv, get 100 B', 'keyv-get', many, [rate, p50]),
@@ -161,7 +164,10 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   ],
   [line('cache-get', 'cache, get 50 KB', 'cache-get', many)],
   // Last, because its keys stay in memory.
-  [line('map-get-many', 'map, get among 100,000 keys', 'map-get-many', many)],
+  [
+    line('map-get-many', 'map, get among 100,000 keys', 'map-get-many', many),
+    line('map-keys', 'map, list 100,000 keys', 'map-keys', one, [p50]),
+  ],
 ]
 
 /** The first locks of processes that have just started: one round, without a warm-up. */

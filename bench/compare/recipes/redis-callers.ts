@@ -56,7 +56,11 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
     ...limitCallsOf(async (key) => ((await take(key)) as [number])[0] <= rate.limit),
     ...webCallsOf(redis),
-    ...manyKeysCallsOf(redis),
+    ...manyKeysCallsOf({
+      get: (key) => redis.get(key),
+      set: (key, text) => redis.set(key, text),
+      keys: () => redis.keys('many-*'),
+    }),
     'lock-new': (name) => lock(name),
     'lock-paced': (name) => lock(name),
     'lock-early': (name) => lock(name),
@@ -89,6 +93,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     'publish-time': announce,
     'map-get': (name) => redis.get(`map/${name}`),
     'map-set': (name) => redis.set(`map/${name}`, message),
+    'map-increment': (name) => redis.incr(`counts/${name}`),
     'cache-get': async (name) =>
       (await redis.get(`pages/${name}`)) ?? redis.set(`pages/${name}`, page),
     'limit-allowed': take,

@@ -67,6 +67,8 @@ const realTime: readonly Call[] = [
   'map-get-many',
   'cache-get',
   'map-set',
+  'map-increment',
+  'map-keys',
   'keyv-set',
   'keyv-get',
   'keyv-get-local',
@@ -232,6 +234,7 @@ const startRedis: StartRivals = async (endings, { replicas }) => {
 const startPostgreSql: StartRivals = async (endings, { replicas }) => {
   const server = await startDurablePostgres(endings)
   await server.query('CREATE TABLE map (key text PRIMARY KEY, value text NOT NULL)')
+  await server.query('CREATE TABLE counts (key text PRIMARY KEY, count bigint NOT NULL)')
   const started: Callers[] = []
   while (started.length < replicas) {
     const callers = await startScript<PostgresRequest>('compare/recipes/postgres-callers.ts')
@@ -239,7 +242,8 @@ const startPostgreSql: StartRivals = async (endings, { replicas }) => {
     await callers.ask({ type: 'connect', address: server.address })
     started.push(callers)
   }
-  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), [...locks, 'map-set'])]
+  const writes: readonly Call[] = ['map-set', 'map-increment', 'counter', 'limit-allowed']
+  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), [...locks, ...writes])]
   return { about: `PostgreSQL ${readdirSync('/usr/lib/postgresql').at(-1) ?? ''}`, rivals }
 }
 

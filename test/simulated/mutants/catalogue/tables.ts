@@ -8,6 +8,7 @@ const inLimiters = failing(seeds, 'limiter keeps its invariant')
 const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map', name)
 const limiterTest = (name: string): InTests => failing('packages/recipes/test/table/limiter', name)
 const inAgreement = (name: string): InTests => failing('test/simulated/limiters/agreement', name)
+const atLeader = (name: string): InTests => failing('packages/core/test/leader/prepare-batch', name)
 const inBursts = inAgreement('never exceed a limit together')
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
@@ -85,6 +86,40 @@ export const tableMutants: readonly Mutant[] = [
     'a delete trusts a peer that lags',
     ['batch/write-set.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
     mapTest('a peer that lags'),
+  ),
+  mutant(
+    'X2450',
+    'the leader runs a batch whatever the version of its receipt',
+    ['leader/prepare-batch.ts', '?.stat.version !== receiptVersion', ' === undefined'],
+    atLeader('is refused once its receipt has another version'),
+  ),
+  mutant(
+    'X2451',
+    'the leader adds to a counter again',
+    ['leader/prepare-batch.ts', '?.number !== batch.after', ' === undefined'],
+    atLeader('counts once'),
+  ),
+  mutant(
+    'X2452',
+    'a batch ignores the writes that are not applied yet',
+    [
+      'leader/outstanding-changes.ts',
+      '    znode.written = { data, mzxid, mtime: this.timeMs }\n',
+      '',
+    ],
+    atLeader('not applied yet'),
+  ),
+  mutant(
+    'X2453',
+    'a batch reads an entry that its session may not read',
+    ['leader/prepare-batch.ts', "!this.#validator.may(znode, 'read')", 'false'],
+    atLeader('may not read an entry'),
+  ),
+  mutant(
+    'X2454',
+    'a leader of 0.11.0 gets a batch',
+    ['peer/request-router.ts', 'part.map(withoutBatch)', 'part'],
+    atLeader('a leader of 0.11.0'),
   ),
   mutant(
     'X390',
