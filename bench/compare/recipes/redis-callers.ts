@@ -56,11 +56,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
     ...limitCallsOf(async (key) => ((await take(key)) as [number])[0] <= rate.limit),
     ...webCallsOf(redis),
-    ...manyKeysCallsOf({
-      get: (key) => redis.get(key),
-      set: (key, text) => redis.set(key, text),
-      keys: () => redis.keys('many-*'),
-    }),
+    ...manyKeysCallsOf(largeMapOf(redis)),
     'lock-new': (name) => lock(name),
     'lock-paced': (name) => lock(name),
     'lock-early': (name) => lock(name),
@@ -101,6 +97,14 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   }
   return 'ready'
 })
+
+function largeMapOf(redis: Redis): Parameters<typeof manyKeysCallsOf>[0] {
+  return {
+    get: (key) => redis.get(key),
+    set: (key, text) => redis.set(key, text),
+    keys: () => redis.keys('many-*'),
+  }
+}
 
 function webCallsOf(redis: Redis): Calls {
   const sessions = redisSessionStore(redis)

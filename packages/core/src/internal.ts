@@ -156,6 +156,7 @@ export {
 } from './batch/entry.ts'
 export { earliestExpiryAfter, formatBounds, parseBounds } from './batch/expiry-bounds.ts'
 export { FieldWriter } from './batch/fields.ts'
+export { packLists, packNumber, unpackLists, unpackNumber } from './batch/numbers.ts'
 export { costAfter, readGrants, windowOf, withoutLatest, type Grants } from './batch/grants.ts'
 export {
   addSize,

@@ -1,9 +1,8 @@
 /** Limiters with `exact: false`, and what both kinds can do besides taking. Times are virtual. */
-import { Random } from '@conclave/sim'
 import { join, type App, type Limiter } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { entropyOf } from '../../../../test/simulated/recipes/recipe.ts'
+import { seededEntropy } from '../seeded-entropy.ts'
 
 function appOf(group: TestEnsemble, id = 1): Promise<App> {
   return join(group.peer(id), '/shop', { clock: group.clock })
@@ -344,7 +343,7 @@ describe('over the relay', () => {
   test('no process is starved by the one whose takes leave the window', async () => {
     await using group = await ensemble({ peers: 1 })
     const all: Limiter[] = []
-    const options = { clock: group.clock, entropy: entropyOf(new Random(group.seed, 'step', 0)) }
+    const options = { clock: group.clock, entropy: seededEntropy(1) }
     while (all.length < 3)
       all.push(await limiterOf(await join(group.peer(1), '/shop', options), 1, { perMs: 1_000 }))
     const endMs = group.nowMs + 30_000

@@ -1,19 +1,17 @@
 /** Batches that the leader runs, beside those that read first, as all do on Apache ZooKeeper. Times are virtual. */
 import { decodeEntry, parseSize, readGrants, sizeOf, sumOf } from '@conclave/core/internal'
-import { Random } from '@conclave/sim'
 import { CoordinationError, type Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { losingReplies, type Fate } from '../../../../test/simulated/recipes/lost-replies.ts'
-import { entropyOf } from '../../../../test/simulated/recipes/recipe.ts'
+import { seededEntropy } from '../seeded-entropy.ts'
 
 /** Returns an app whose batches all read first, unless `runsBatches`. */
 function appOf(group: TestEnsemble, runsBatches = true, root = '/shop', id = 1): Promise<App> {
   const open = async (): Promise<Session> =>
     Object.defineProperty(await group.peer(id).session(), 'runsBatches', { value: runsBatches })
-  const entropy = entropyOf(new Random(group.seed, 'step', root.length + id))
+  const entropy = seededEntropy(root.length + id)
   return join(open, root, { clock: group.clock, entropy })
 }
 
@@ -161,19 +159,25 @@ test('of many large values for a few keys, only the last ones are written', asyn
   expect([(await map.get('k0'))?.[0], (await map.get('k5'))?.[0]]).toEqual([114, 119])
 })
 
-test.each<Fate>(['reply-lost', 'request-lost'])(
-  'T1: after %s, each call counts once and gets its result',
-  async (fate) => {
+const lost = new CoordinationError('RESULT_LOST', 'the test has lost it', { outcome: 'unknown' })
+
+test.each(['reply', 'request'])(
+  'T1: after a lost %s, each call counts once and gets its result',
+  async (what) => {
     await using group = await ensemble({ peers: 1 })
-    const fates: Fate[] = []
-    const open = async () =>
-      losingReplies(await group.peer(1).session(), () => fates.pop() ?? 'answered')
-    const app = await join(open, '/shop', { clock: group.clock })
+    const app = await appOf(group)
+    const session = await app.session()
+    const send = session.batch!.bind(session)
+    const batch = vi.spyOn(session, 'batch')
     for (const add of [() => app.map('m').increment('k'), () => app.counter('c').add()]) {
       await add()
-      fates.push(fate)
-      expect([await Promise.all([add(), add()]), await add(), fates]).toEqual([[2, 3], 4, []])
+      batch.mockImplementationOnce(async (path, data) => {
+        if (what === 'reply') await send(path, data)
+        throw lost
+      })
+      expect([await Promise.all([add(), add()]), await add()]).toEqual([[2, 3], 4])
     }
+    expect(batch.mock.settledResults.filter(({ value }) => value === lost)).toHaveLength(2)
   },
 )
 
@@ -188,7 +192,7 @@ test('T1: a batch that arrives after its writer has given it up is refused', asy
     vi.spyOn(session, 'batch').mockImplementationOnce((path, data) => {
       const copy = data.slice()
       arrive = () => send(path, copy)
-      return Promise.reject(new CoordinationError('RESULT_LOST', 'lost', { outcome: 'unknown' }))
+      return Promise.reject(lost)
     })
     expect(await add()).toBe(2)
 

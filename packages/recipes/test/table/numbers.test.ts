@@ -1,12 +1,7 @@
 /** The core encodes the numbers of increments and limiters itself. They must be those of msgpackr, which reads all values. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import {
-  packLists,
-  packNumber,
-  unpackLists,
-  unpackNumber,
-} from '../../../core/src/batch/numbers.ts'
+import { packLists, packNumber, unpackLists, unpackNumber } from '@conclave/core/internal'
 import { packValue, unpackValue } from '../../src/support/encoding/message-pack.ts'
 
 const to = { what: 'a value', maxBytes: Infinity, remedy: '' }

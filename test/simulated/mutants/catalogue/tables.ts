@@ -113,7 +113,7 @@ export const tableMutants: readonly Mutant[] = [
     'X2453',
     'a batch reads an entry that its session may not read',
     ['leader/prepare-batch.ts', "!this.#validator.may(znode, 'read')", 'false'],
-    atLeader('may not read an entry'),
+    atLeader('T2: is refused if its session may not'),
   ),
   mutant(
     'X2454',

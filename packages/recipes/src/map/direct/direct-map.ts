@@ -87,9 +87,11 @@ export class DirectMap<T = unknown> {
   async ttl(key: string, options?: ReadOptions): Promise<number | undefined> {
     const [isHit, ttlMs] = await Promise.all([
       this.has(key, options),
-      this.#confirmed(key, () => this.#index.ttl(key, options)),
+      this.#awaitsDeletion(key)
+        ? undefined
+        : this.#index.ttl(key, options).catch((error: unknown) => this.#throwUnlessMiss(error)),
     ])
-    return isHit ? (ttlMs ?? undefined) : undefined
+    return isHit ? ttlMs : undefined
   }
 
   /**
@@ -189,10 +191,16 @@ export class DirectMap<T = unknown> {
     const values = this.#values
     const before = values.peek(key)
     const deadlineMs = this.#maps.deadlineOf(options)
-    const id = await this.#confirmed(key, () => this.#index.get(key, options))
-    if (id === null) {
-      // The index may not have seen the call.
+    if (this.#awaitsDeletion(key)) {
       checkRead(key, options, `map ${this.#name}`)
+      return undefined
+    }
+    let id: string | undefined
+    try {
+      // No promise in between: a later write of the same batch must not drop the value first.
+      id = await this.#index.get(key, options)
+    } catch (error) {
+      this.#throwUnlessMiss(error)
       return undefined
     }
     // A later write of this app may have replaced `before` already.
@@ -207,15 +215,15 @@ export class DirectMap<T = unknown> {
     return fetched && !isFreed(fetched) ? use(fetched) : undefined
   }
 
-  /** Reads a key of the index. Returns `null` if the key waits to be deleted, or if the shared storage keeps the read from an answer. */
-  #confirmed<Found>(key: string, read: () => Promise<Found>): Promise<Found | null> {
+  #awaitsDeletion(key: string): boolean {
     const { invalidations } = this.#maps
     const isBlocked = isInOutage(this.#witness) && invalidations.isDeleting(this.#name, key)
-    if (isBlocked || invalidations.isClearing(this.#name)) return Promise.resolve(null)
-    return read().catch((error: unknown) => {
-      if (codeOf(error) !== 'TIMEOUT' || this.#witness.storageTrouble === undefined) throw error
-      return null
-    })
+    return isBlocked || invalidations.isClearing(this.#name)
+  }
+
+  /** A read of the index that the shared storage keeps from an answer is a miss. */
+  #throwUnlessMiss(error: unknown): undefined {
+    if (codeOf(error) !== 'TIMEOUT' || this.#witness.storageTrouble === undefined) throw error
   }
 
   #encode(key: string, value: T): Uint8Array {
