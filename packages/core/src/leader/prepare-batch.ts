@@ -52,21 +52,26 @@ export function expandBatch(validator: Validator, request: BatchRequest): Operat
   const run = new BatchRun(validator, request)
   try {
     const kind = reader.byte()
-    if (kind === batchKinds.table) return run.table(readTableBatch(reader))
-    if (kind === batchKinds.counter) return run.counter(readCounterBatch(reader))
+    if (kind !== batchKinds.table && kind !== batchKinds.counter) throw new MalformedBatch()
+    const outcome =
+      kind === batchKinds.table
+        ? run.table(readTableBatch(reader))
+        : run.counter(readCounterBatch(reader))
+    // Any other refusal would tell something about the data.
+    return run.isForbidden ? 'NO_AUTH' : outcome
   } catch (error) {
-    if (!(error instanceof MalformedBatch)) throw error
+    if (error instanceof MalformedBatch) return batchRefusals.malformed
+    throw error
   }
-  return batchRefusals.malformed
 }
 
 class BatchRun implements Writes {
+  /** True once the batch has read a znode that its session may not read (T2). */
+  isForbidden = false
   readonly #validator: Validator
   readonly #path: string
   readonly #acl: readonly AclEntry[] | null
   readonly #operations: Operation[] = []
-  /** True once the batch has read a znode that its session may not read (T2). */
-  #isForbidden = false
 
   constructor(validator: Validator, { path, acl }: BatchRequest) {
     this.#validator = validator
@@ -106,14 +111,13 @@ class BatchRun implements Writes {
     writeSet.addTo(this)
     const receipt = receiptAfter(this.#read(this.#path) as PendingReading, writeSet, timeMs)
     this.set(this.#path, results.length > 0 ? `${receipt} ${results.join()}` : receipt)
-    return this.#isForbidden ? 'NO_AUTH' : this.#operations
+    return this.#operations
   }
 
   counter(batch: CounterBatch): Operation[] | ErrorCode {
     const path = childPath(this.#path, 'writers')
     const writers = parseWriters(this.#read(path)?.data)
     const data = this.#read(this.#path)?.data
-    if (this.#isForbidden) return 'NO_AUTH'
     if (writers.get(batch.writerId)?.number !== batch.after) return batchRefusals.outdated
     if (!batch.hasQueued && this.#validator.existing(path).childCount > 0)
       return batchRefusals.hasTickets
@@ -180,7 +184,7 @@ class BatchRun implements Writes {
   #read(path: string): PendingReading | undefined {
     const znode = this.#validator.changes.get(path)
     if (znode === undefined) return undefined
-    this.#isForbidden ||= !this.#validator.may(znode, 'read')
+    this.isForbidden ||= !this.#validator.may(znode, 'read')
     return this.#validator.changes.borrow(znode)
   }
 }

@@ -134,6 +134,15 @@ describe('a batch of a table', () => {
     expect(outcomes(table(1, [['a', increment]]))).toEqual(['NO_AUTH'])
   })
 
+  test('T2: its refusal tells nothing about an entry that its session may not read', () => {
+    const { leader, session, outcomes } = withTable()
+    const acl = [{ permissions: 30, scheme: 'world', id: 'anyone' }]
+    outcomes(table(0, [['a', take]]))
+    leader.write(session, { type: 'set-acl', path: entryPath('/t/keys', 'a'), acl, version: -1 })
+
+    expect(outcomes(table(1, [['a', increment]]))).toEqual(['NO_AUTH'])
+  })
+
   test('creates its entries and buckets with its ACL', () => {
     const { leader, session } = withTable()
     const acl = [{ permissions: 31, scheme: 'ip', id: '10.0.0.1' }]
