@@ -18,9 +18,16 @@ async function giveUpVote(world: World, replica: Replica): Promise<void> {
   expect([statusOf(replica).role, certain.aborted]).toEqual(['observer', false])
 }
 
+/** Each replica makes a call a second, of which the oracle sees two in three. */
 async function expectWritesSoon(world: World): Promise<void> {
-  const { writeCount } = world.oracle
-  await world.until('more writes', () => world.oracle.writeCount > writeCount + 1, 3_000)
+  const { oracle, nowMs } = world
+  const { onWritten } = oracle
+  let hasWritten = false
+  oracle.onWritten = (write) => {
+    onWritten(write)
+    hasWritten ||= write.sentMs > nowMs
+  }
+  await world.until('a later write is answered', () => hasWritten, 3_000)
 }
 
 describe.each([0, 1])('F22: replica %i of a pair on a database', (index) => {
