@@ -1,6 +1,6 @@
 /**
  * Implements the locks and semaphores of an `App`. Each call acquires its lock, retrying across sessions, runs the
- * callback once, and releases the lock. A handle from `acquire` is modelled as a callback that runs until `release()`.
+ * callback once, and releases the lock. handles.ts keeps the locks of `acquire`.
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -19,17 +19,12 @@ import { lockRequest } from '../lock/lock.ts'
 import { ContenderQueue, type Contender, type QueueOptions } from '../lock/queue.ts'
 import { readRequest } from '../lock/read-write-lock.ts'
 import { checkSize, permitRequest } from '../lock/semaphore.ts'
-import {
-  after,
-  link,
-  listen,
-  whenAborted,
-  type Abortable,
-  type LinkedSignal,
-} from '../support/abort-signals.ts'
-import { attempt, resultOf, type Ending } from '../support/ownership/attempt.ts'
+import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
+import { resultOf, type Ending } from '../support/ownership/attempt.ts'
 import { lostError } from '../support/ownership/lost-error.ts'
 import type { Limit, Ticket } from '../support/calls/admission.ts'
+import type { Binding } from '../support/calls/binding.ts'
+import { HandleScope } from '../support/calls/handle-scope.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import type { Holder } from '../support/calls/long-waits.ts'
@@ -38,6 +33,8 @@ import { checkFunction } from '../support/option-checks.ts'
 import { inSession } from '../support/calls/sessions.ts'
 import { heldError, isWaitTimeout } from '../support/calls/wait-timeout.ts'
 import { isInOutage } from '../support/calls/storage-outage.ts'
+import { attemptLocked } from './attempt-locked.ts'
+import { Handles, type HandleCall } from './handles.ts'
 import { OwnWaits, type LockFunction } from './own-waits.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import { Entry, Reentry, type Held } from './reentry.ts'
@@ -81,7 +78,8 @@ export interface LockTarget {
   /** For errors and reports: `lock invoice/7`. */
   readonly what: string
   readonly path: string
-  readonly isShared: boolean
+  /** Which other holders it admits. */
+  readonly side: 'exclusive' | 'reader' | 'permit'
   readonly requestIn: (session: Session) => LockRequest
 }
 
@@ -99,8 +97,6 @@ interface Wait {
   readonly ticket: Ticket
 }
 
-type CheckedAcquireCall = CheckedHoldCall & Pick<AcquireCall, 'ttlMs'>
-
 const acquireKeys = [...holdKeys, 'ttlMs']
 const runKeys = [...holdKeys, 'awaitRelease']
 const lockKeys = [...runKeys, 'reentrant']
@@ -113,6 +109,7 @@ export class AppLocks {
   readonly #options: QueueOptions
   readonly #ownWaits: OwnWaits
   readonly #reentry = new Reentry()
+  readonly #handles: Handles
 
   /** `path` is the one that the app has joined. */
   constructor(reconnecting: ReconnectingSession, path: string, options: QueueOptions) {
@@ -120,6 +117,7 @@ export class AppLocks {
     this.#path = path
     this.#options = options
     this.#ownWaits = new OwnWaits(reconnecting.clock, reconnecting.onError)
+    this.#handles = new Handles(reconnecting)
   }
 
   /** Returns the lock with this name, for one owner or for readers. Throws `BAD_ARGUMENT` for an invalid name. */
@@ -129,7 +127,7 @@ export class AppLocks {
     const requestOf = isShared ? readRequest : lockRequest
     const requestIn = (session: Session): LockRequest =>
       requestOf(new ContenderQueue(session, path, this.#options), what, true)
-    return { what, path, isShared, requestIn }
+    return { what, path, side: isShared ? 'reader' : 'exclusive', requestIn }
   }
 
   /** Returns a permit of the semaphore with this name. */
@@ -139,7 +137,7 @@ export class AppLocks {
     checkSize(size)
     const requestIn = (session: Session): LockRequest =>
       permitRequest(session, path, size, this.#options, what)
-    return { what, path, isShared: true, requestIn }
+    return { what, path, side: 'permit', requestIn }
   }
 
   /** Waits for the lock `names`, or for all of them, and runs `fn`. */
@@ -196,17 +194,19 @@ export class AppLocks {
       isHandle: true,
     })
     this.#reconnecting.admission.refuseIfFull(what, mode === 'try')
+    this.#reconnecting.refuseOwning(what)
+    const scope = new HandleScope<Binding>(target.path)
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#admit(target, call, mode, (wait) =>
-        this.#take({ ...target, requestIn }, wait),
-      )
-      if (held !== undefined)
-        this.#reconnecting.keepOwning(
-          what,
-          this.#superviseHandle(what, held, call),
-          call.ttlMs !== undefined,
+      let held: Holding | undefined
+      try {
+        held = await this.#admit(target, call, mode, (wait) =>
+          this.#take({ ...target, requestIn }, wait),
         )
-      return held
+        return held
+      } finally {
+        if (held === undefined) scope.end()
+        else this.#handles.keep(what, held, call, scope)
+      }
     })
   }
 
@@ -242,8 +242,10 @@ export class AppLocks {
     return this.#reconnecting.owning(what, async () => {
       const held = await this.#admit(target, call, mode, (wait) => this.#take(target, wait))
       if (held === undefined) return undefined
-      const ending = await this.#attempt(what, held.session, held.ending, call, () =>
-        this.#ownWaits.hold(target, fn, held),
+      const ending = await attemptLocked(
+        this.#reconnecting,
+        { name: what, session: held.session, signal: held.ending, limits: call },
+        () => this.#ownWaits.hold(target, fn, held),
       )
       return this.#finish(what, [held], ending, call)
     })
@@ -303,8 +305,10 @@ export class AppLocks {
       const signal = signalOfAll(locks)
       const all = [...locks.values()]
       // All have one session, because the acquisition starts over if a lock is lost.
-      const ending = await this.#attempt(what, all[0]?.session, signal, call, () =>
-        this.#callWith(locks, signal, fn, isReentrant),
+      const ending = await attemptLocked(
+        this.#reconnecting,
+        { name: what, session: all[0]?.session, signal, limits: call },
+        () => this.#callWith(locks, signal, fn, isReentrant),
       )
       signal.abort(new CoordinationError('ABORTED', 'the locks were released'))
       return this.#finish(what, all, ending, call)
@@ -379,16 +383,19 @@ export class AppLocks {
     }
     const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
     const binding = reconnecting.bindings.current()
+    let waiting: LinkedSignal | undefined
     const taking = deadline.during((signal) => {
+      waiting = signal
       binding?.cancelAtLoss(signal, (error) => binding.isRunning && signal.abort(error))
       if (lost?.aborted === true) signal.abort(lost.reason)
       else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
     })
+    const asker = { isQueued: () => endQueued !== undefined, waiting }
     const findHolder = (): Promise<Holder | undefined> => this.#holderOf(target)
     const endWait = turn.waits ? reconnecting.longWaits.begin(what, findHolder) : undefined
     try {
-      const held = await (turn.waits ? this.#ownWaits.watch(target, taking) : taking)
+      const held = await (turn.waits ? this.#ownWaits.watch(target, taking, asker) : taking)
       endWait?.(true)
       if (held === undefined) reconnecting.longWaits.onRefused(what, findHolder)
       return held
@@ -422,67 +429,11 @@ export class AppLocks {
     }
   }
 
-  /** Supervises a handle until it is released or expires, its session ends, or shutdown stops waiting for it. */
-  async #superviseHandle(what: string, held: Holding, call: CheckedAcquireCall): Promise<void> {
-    const { clock, closing, onError } = this.#reconnecting
-    const over = link(held.session.alive)
-    held.onRelease(() => over.abort(undefined))
-    // Once its znode is deleted, the handle blocks nobody.
-    over.onRelease(
-      held.ending.onAbort(() => {
-        if (codeOf(held.ending.reason) === 'NO_NODE') over.abort(undefined)
-      }),
-    )
-    const { ttlMs } = call
-    if (ttlMs !== undefined) {
-      over.onRelease(listen(this.#reconnecting.expiringEnd, () => over.abort(undefined)))
-      after(clock, ttlMs, over, () => {
-        const message = `${what} was released after ${String(ttlMs)} ms (ttlMs)`
-        held.ending.abort(new CoordinationError('TIMEOUT', message), 'asked')
-        over.abort(undefined)
-      })
-    }
-    const giveUp = (): void => {
-      const { handleMs } = this.#reconnecting
-      after(clock, handleMs, over, () => {
-        const message = `${what} was not released within ${String(handleMs)} ms after close() had aborted its signal, so close() has freed it; call release() when the signal aborts`
-        // Nobody has to release a lock that expires.
-        if (ttlMs === undefined) onError(new CoordinationError('TIMEOUT', message), what)
-        over.abort(undefined)
-      })
-    }
-    if (closing.aborted) giveUp()
-    else over.onRelease(closing.onAbort(giveUp))
-    await this.#attempt(what, undefined, held.ending, call, () => whenAborted(over))
-    over.abort(undefined)
-    await held.expire(held.ending.reason)
-  }
-
   async #holderOf({ requestIn }: LockTarget): Promise<Holder | undefined> {
     const session = this.#reconnecting.currentSession
     if (session?.state !== 'connected') return undefined
     const { queue, size } = requestIn(session)
     return queue.findHolder(size ?? 1)
-  }
-
-  /**
-   * Runs the callback. Its signal also aborts at shutdown, and, if the caller passed an `Owner` as the options, when
-   * that ownership ends. A handle has no session here: it may never be released, so it must not keep that open.
-   */
-  #attempt<T>(
-    name: string,
-    session: Session | undefined,
-    signal: LinkedSignal,
-    limits: CheckedHoldCall,
-    fn: () => T | PromiseLike<T>,
-  ): Promise<Ending<T>> {
-    const { calls, closing } = this.#reconnecting
-    const { ownerSignal } = limits
-    const either = ownerSignal && link(closing, ownerSignal)
-    const kind = session === undefined ? 'handle' : 'call'
-    const invocation = { name, kind, session, signal, stopping: either ?? closing, limits } as const
-    const ended = attempt(calls, invocation, fn)
-    return either === undefined ? ended : ended.finally(() => either.release())
   }
 
   #pathOf(kind: string, name: string): string {
@@ -498,7 +449,7 @@ function checkRunCall(given: LockRunCall | undefined, known = runKeys): CheckedR
 }
 
 /** Throws `BAD_OPTION`. */
-function checkAcquireCall(given: AcquireCall | undefined): CheckedAcquireCall {
+function checkAcquireCall(given: AcquireCall | undefined): HandleCall {
   const call = checkHoldCall(given, acquireKeys)
   const ttlMs = given?.ttlMs
   return ttlMs === undefined ? call : { ...call, ttlMs: durationOption(ttlMs, 'ttlMs', 1) }

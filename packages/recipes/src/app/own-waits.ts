@@ -1,31 +1,42 @@
 /**
- * Detects self-deadlock: reports a callback that holds a lock, and awaits another call for the same lock.
+ * Ends a self-deadlock: a callback that holds a lock, and awaits another call for the same lock.
  *
  * A *suspect* is a call that starts waiting for a lock while this app holds it. If the app still holds the lock a
- * moment later, the suspect's async stack trace is searched for the holder's callback. The result only triggers a
- * report, and never affects locking. Other calls cost one map entry.
+ * moment later, the suspect's async stack trace is searched for the holder's callback. If it is there, that is
+ * reported. If it is still there after `maxSelfWaitMs`, the call is rejected. Other calls cost one map entry.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import type { HeldLock } from '../lock/held-lock.ts'
+import type { LinkedSignal } from '../support/abort-signals.ts'
 import { isOnStack, nameFrame } from '../support/calls/call-stack.ts'
-import type { Clock } from '../support/clock.ts'
+import { startTimer, type Clock } from '../support/clock.ts'
 import type { LockTarget } from './app-locks.ts'
 
 /** The time between two inspections, and the number of calls in each: a stack trace takes some microseconds. */
 const inspectionMs = 250
 const maxInspected = 500
+/** Until then, the callback may stop waiting by itself, as in a `Promise.race`. */
+const maxSelfWaitMs = 10_000
 
 const noLongerNeeded = new Error('no call waits')
 
 /** The callback of a lock. */
 export type LockFunction<T> = (held: HeldLock) => T | PromiseLike<T>
 
+/** A call that waits for a lock. */
+export interface Asker {
+  /** True once it has had to queue. A reader beside a reader waits only then, behind a writer. */
+  readonly isQueued: () => boolean
+  /** Aborting it rejects the call. */
+  readonly waiting: LinkedSignal | undefined
+}
+
 /** A lock that this app holds, in one callback or in several readers. */
 interface Held {
   /** Wraps each callback, as a marker in stack traces. It gets a unique name before the first inspection. */
   readonly frame: <T>(fn: LockFunction<T>, held: HeldLock) => Promise<T>
-  readonly isShared: boolean
+  readonly side: LockTarget['side']
   latest: HeldLock
   count: number
   /** Wakes each call that was not inspected yet. */
@@ -48,8 +59,8 @@ export class OwnWaits {
   }
 
   /** Runs a lock's callback inside the marker frame, and tracks the lock as held meanwhile. */
-  hold<T>({ path, isShared }: LockTarget, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
-    const held = this.#held.get(path) ?? this.#begin(path, isShared, owner)
+  hold<T>({ path, side }: LockTarget, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
+    const held = this.#held.get(path) ?? this.#begin(path, side, owner)
     held.latest = owner
     return held.frame(fn, owner)
   }
@@ -68,14 +79,14 @@ export class OwnWaits {
   }
 
   /** Settles like `call`, a lock acquisition that has just started, and inspects it if it is a suspect. */
-  watch<T>({ what: name, path, isShared }: LockTarget, call: Promise<T>): Promise<T> {
-    const held = this.#held.get(path)
-    return held === undefined || (held.isShared && isShared)
+  watch<T>(target: LockTarget, call: Promise<T>, asker: Asker): Promise<T> {
+    const held = this.#held.get(target.path)
+    return held === undefined || held.side === 'permit'
       ? call
-      : this.#inspectSuspect(name, held, call)
+      : this.#inspectSuspect(target, held, call, asker)
   }
 
-  #begin(path: string, isShared: boolean, latest: HeldLock): Held {
+  #begin(path: string, side: Held['side'], latest: HeldLock): Held {
     const frame = async <T>(fn: LockFunction<T>, owner: HeldLock): Promise<T> => {
       held.count += 1
       try {
@@ -87,7 +98,7 @@ export class OwnWaits {
     }
     const held: Held = {
       frame,
-      isShared,
+      side,
       latest,
       count: 0,
       suspects: undefined,
@@ -108,7 +119,12 @@ export class OwnWaits {
    * Waits for the acquisition, and checks its own stack when the timer wakes it. The check must run here, because only
    * this function's async stack trace shows who awaits the acquisition.
    */
-  async #inspectSuspect<T>(name: string, held: Held, asked: Promise<T>): Promise<T> {
+  async #inspectSuspect<T>(
+    target: LockTarget,
+    held: Held,
+    asked: Promise<T>,
+    asker: Asker,
+  ): Promise<T> {
     const suspects = (held.suspects ??= new Set())
     let wake = (): void => undefined
     const woken = new Promise<void>((resolve) => (wake = resolve))
@@ -118,10 +134,26 @@ export class OwnWaits {
     if (this.#timer === undefined) void this.#wakeLoop((this.#timer = new AbortController()).signal)
     // Inspect a call that times out, too. Attach only one handler to each promise: a second one cuts off the async
     // stack trace.
-    const call = asked.finally(wake)
+    let isSettled = false
+    const call = asked.finally(() => {
+      isSettled = true
+      wake()
+    })
     await woken
     suspects.delete(wake)
-    if (held.count > 0 && !held.latest.signal.aborted && isAwaitedBy(held)) this.#report(name)
+    const isBlocked = held.side === 'exclusive' || target.side === 'exclusive' || asker.isQueued()
+    if (isBlocked && held.count > 0 && isAwaitedBy(held)) {
+      const error = selfWaitError(target, held)
+      if (!held.latest.signal.aborted) this.#onError(error, target.what)
+      let cancelTimer = (): void => undefined
+      await new Promise<void>((resolve) => {
+        wake = resolve
+        if (isSettled) resolve()
+        else cancelTimer = startTimer(this.#clock, maxSelfWaitMs - inspectionMs, resolve)
+      })
+      cancelTimer()
+      if (held.count > 0 && isAwaitedBy(held)) asker.waiting?.abort(error)
+    }
     try {
       return await call
     } finally {
@@ -160,12 +192,14 @@ export class OwnWaits {
     this.#timer?.abort(noLongerNeeded)
     this.#timer = undefined
   }
+}
 
-  #report(name: string): void {
-    const message = `a function that has ${name} waits for it again, and so for itself; pass { reentrant: true } to both calls of lock(), or ask for it only once`
-    const error = new CoordinationError('BAD_ARGUMENT', message)
-    this.#onError(error, name)
-  }
+function selfWaitError({ what, side }: LockTarget, held: Held): CoordinationError {
+  const message =
+    held.side === 'exclusive' && side === 'exclusive'
+      ? `a function that has ${what} waits for it again, and so for itself; pass { reentrant: true } to both calls of lock(), or ask for it only once`
+      : `a function asks for ${what} while it holds that lock as a ${held.side === 'reader' ? 'reader' : 'writer'}, and so waits for itself; ask for it only once, and as a writer if any part writes`
+  return new CoordinationError('BAD_ARGUMENT', message)
 }
 
 /** Returns true if a callback that holds the lock awaits the current async function, directly or indirectly. */

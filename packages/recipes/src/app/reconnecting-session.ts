@@ -293,9 +293,9 @@ export class ReconnectingSession {
       ),
     )
 
-  /** If an owner's callback is calling, returns a task whose signal also aborts when the owner's session ends. */
+  /** If an owner is calling, returns a task whose signal also aborts when the owner's session ends. */
   bound<T>(task: (signal: AbortSignal) => Promise<T>): (signal: AbortSignal) => Promise<T> {
-    const binding = this.bindings.current()
+    const binding = this.bindings.ofWrite()
     return binding === undefined ? task : (signal) => binding.during(signal, task)
   }
 

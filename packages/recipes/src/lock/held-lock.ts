@@ -30,6 +30,7 @@ export class Holding implements HeldLock {
   readonly #ownership: Owned
   #released: Promise<void> | undefined
   #onRelease: (() => void) | undefined
+  #onOwnRelease: (() => void) | undefined
   /** What spoke for a loss when the release began. */
   #doubt: Loss | undefined
   #expiry: Loss | undefined
@@ -89,9 +90,14 @@ export class Holding implements HeldLock {
     return this
   }
 
-  /** Calls back when `release` is called. */
+  /** Calls back when the release begins, also after `expire`. */
   onRelease(callback: () => void): void {
     this.#onRelease = callback
+  }
+
+  /** Calls back when the owner itself calls `release`. */
+  onOwnRelease(callback: () => void): void {
+    this.#onOwnRelease = callback
   }
 
   /**
@@ -120,8 +126,8 @@ export class Holding implements HeldLock {
 
   /** An arrow function, so that callers can destructure it: `({ release }) => …`. */
   readonly release = (): Promise<void> => {
-    this.#released ??= this.#release()
-    return this.#released
+    this.#onOwnRelease?.()
+    return (this.#released ??= this.#release())
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -134,7 +140,7 @@ export class Holding implements HeldLock {
   /** Releases the lock in place of its owner, who may still work. */
   expire(cause: unknown): Promise<void> {
     if (!this.#isReleased()) this.#expiry = { cause }
-    return this.release()
+    return (this.#released ??= this.#release())
   }
 
   #isReleased(): boolean {

@@ -29,7 +29,10 @@ const maxTimerMs = 2 ** 31 - 1
 
 /** A timer that is this late shows a blocked event loop. */
 const minBlockMs = 1_000
-/** The last such block. It explains the timeouts that follow it within its own length, or within 5 s. */
+/** A timeout that is this late is extended by twice that, and by at most `maxExtraMs`. */
+const minLateMs = 50
+const maxExtraMs = 1_000
+/** The last block. It explains the timeouts that follow it within its own length, or within 5 s. */
 let block = { ms: 0, explainsUntilMs: -Infinity }
 
 /** The clock of the machine. */
@@ -63,6 +66,21 @@ export function startTimer(clock: Clock, ms: number, callback: () => void): () =
     () => undefined,
   )
   return () => stopping.abort(noLongerNeeded)
+}
+
+/**
+ * Like `startTimer`, for the timeout of a call. If the event loop was blocked when the time ran out, the answer may be
+ * unread, or the request unsent. The call then gets a moment more.
+ */
+export function startTimeout(clock: Clock, ms: number, callback: () => void): () => void {
+  if (clock !== systemClock) return startTimer(clock, ms, callback)
+  const dueMs = performance.now() + ms
+  let cancel = startTimer(clock, ms, () => {
+    const lateMs = performance.now() - dueMs
+    if (lateMs < minLateMs || ms === 0) callback()
+    else cancel = startSystemTimer(Math.min(2 * lateMs, maxExtraMs), callback)
+  })
+  return () => cancel()
 }
 
 function startSystemTimer(ms: number, callback: () => void): () => void {

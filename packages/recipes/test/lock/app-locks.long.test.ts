@@ -127,6 +127,7 @@ describe('a function that waits for its own lock', () => {
     'through another lock': (app) =>
       app.lock('x', () => app.lock('y', async () => await app.acquire('x', call))),
     'as a reader': (app) => app.readLock('x', () => app.lock(['w', 'x'], one, call)),
+    'as a writer': (app) => app.lock('x', () => app.readLock('x', one, call)),
   }
 
   test.each(Object.entries(cases))('is reported: %s', async (_, wait) => {
@@ -134,7 +135,44 @@ describe('a function that waits for its own lock', () => {
     const { app, errors } = await memberOf(group)
 
     await expect(wait(app)).rejects.toMatchObject({ code: 'TIMEOUT' })
-    expect(errors.map(String)).toEqual([expect.stringContaining('has lock x waits for it again')])
+    expect(errors.map(String)).toEqual([expect.stringMatching(/lock x .* for itself/)])
+  })
+
+  test('is rejected after 10 s, and frees the name', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const sinceMs = group.clock.now()
+
+    await expect(app.lock('x', async () => await app.lock('x', one))).rejects.toThrow(/reentrant/)
+    expect(Math.round((group.clock.now() - sinceMs) / 1_000)).toBe(10)
+    expect(await app.tryLock('x', one)).toEqual({ result: 1 })
+  })
+
+  test('is rejected as a reader behind a writer, and not without one', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    const nested = async (): Promise<number> => {
+      await group.clock.sleep(1_000)
+      return await app.readLock('x', one)
+    }
+    expect(await app.readLock('x', nested)).toBe(1)
+
+    const reading = app.readLock('x', nested).catch(String)
+    await group.advance(100)
+    expect(await other.app.lock('x', one)).toBe(1)
+    expect(await reading).toContain('holds that lock as a reader')
+  })
+
+  test('keeps waiting if it has stopped awaiting the call', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    let inner: Promise<number> | undefined
+    await app.lock('x', async () => {
+      await Promise.race([(inner = app.lock('x', one)), group.clock.sleep(2_000)])
+      await group.clock.sleep(20_000)
+    })
+
+    expect(await inner).toBe(1)
   })
 
   test('is reported while it waits, and other waiters are not', async () => {

@@ -10,6 +10,7 @@ import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { link, listen, type LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
+import { HandleScope } from './handle-scope.ts'
 import { codeOf, isRevoked } from '../error-codes.ts'
 
 /** The bindings of the calling callback and of those around it, the outermost first. */
@@ -22,6 +23,8 @@ export interface Tenure {
   readonly session: Session
   /** The signal of the callback. */
   readonly signal: LinkedSignal
+  /** True for a handle of `acquire`, which binds the code after that call (handle-scope.ts). */
+  readonly isHandle?: boolean
 }
 
 /** One callback, from its call until `end`. */
@@ -111,7 +114,11 @@ export class Binding {
 
   #refuse(cause: unknown): CoordinationError {
     this.hasRefused = true
-    const message = `the function of ${this.#name} can no longer write, because another owner may have taken over: ${messageOf(cause)}; let the function end`
+    const [who, remedy] =
+      this.#tenure.isHandle === true
+        ? ['code that has acquired', 'call release()']
+        : ['function of', 'let the function end']
+    const message = `the ${who} ${this.#name} can no longer write, because another owner may have taken over: ${messageOf(cause)}; ${remedy}`
     const code = this.session.alive.aborted ? (codeOf(cause) ?? 'SESSION_EXPIRED') : 'ABORTED'
     return new CoordinationError(code, message, { cause })
   }
@@ -130,11 +137,23 @@ export class Bindings {
   /** Returns the binding of the calling code. Of nested callbacks, one that is lost counts, or else the outermost, which has the oldest session. */
   current(): Binding | undefined {
     const own = callers.get()?.filter((one) => one.isRunning && this.#sessions.has(one.session))
-    return own?.find(({ loss }) => loss !== undefined) ?? own?.[0]
+    return own?.find(isLost) ?? own?.[0]
+  }
+
+  /** Like `current`, but the handles that the calling code has acquired count too. */
+  ofWrite(): Binding | undefined {
+    const callback = this.current()
+    const handles = HandleScope.values<Binding>().filter((one) => this.#sessions.has(one.session))
+    if (callback !== undefined && isLost(callback)) return callback
+    return handles.find(isLost) ?? callback ?? handles[0]
   }
 }
 
 /** Calls `fn` outside every binding. For loops, listeners and shared writes, which a callback only happens to start. */
 export function unbound<T>(fn: () => T): T {
-  return callers.without(fn)
+  return callers.without(() => HandleScope.outside(fn))
+}
+
+function isLost({ loss }: Binding): boolean {
+  return loss !== undefined
 }

@@ -21,17 +21,35 @@ export class CallerValue<T> {
     return storage.run(new Map(storage.getStore()).set(this, value), fn)
   }
 
+  /** Like `begin`, for the rest of the calling code, and all that it starts. */
+  enter(value: T): void {
+    userCount += 1
+    storage.enterWith(new Map(storage.getStore()).set(this, value))
+  }
+
   /** Calls `fn` without the value. */
   without<Result>(fn: () => Result): Result {
-    const values = storage.getStore()
-    if (values?.has(this) !== true) return fn()
-    const others = new Map(values)
-    others.delete(this)
-    return storage.run(others, fn)
+    const others = this.#others()
+    return others === undefined ? fn() : storage.run(others, fn)
+  }
+
+  /** Removes the value for the rest of the calling code. */
+  leave(): void {
+    const others = this.#others()
+    if (others !== undefined) storage.enterWith(others)
   }
 
   end(): void {
     userCount -= 1
     if (userCount === 0) storage.disable()
+  }
+
+  /** Returns the context without this value; `undefined` if it has none. */
+  #others(): ReadonlyMap<object, unknown> | undefined {
+    const values = storage.getStore()
+    if (values?.has(this) !== true) return undefined
+    const others = new Map(values)
+    others.delete(this)
+    return others
   }
 }

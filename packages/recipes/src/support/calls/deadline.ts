@@ -2,15 +2,8 @@
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { beginCall } from '@conclave/runtime'
-import {
-  after,
-  link,
-  listen,
-  orAborted,
-  type Abortable,
-  type LinkedSignal,
-} from '../abort-signals.ts'
-import { withNote, type Clock } from '../clock.ts'
+import { link, listen, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
+import { startTimeout, withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { chargeOutages, maxOutageMs, type StorageWitness } from './storage-outage.ts'
 
@@ -56,7 +49,8 @@ export class Deadline {
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
     const isLimited = this.#leftMs !== Infinity
     const beganMs = isLimited ? this.#clock.now() : 0
-    if (isLimited) after(this.#clock, this.#leftMs, limits, () => this.#timeOut(limits))
+    if (isLimited)
+      limits.onRelease(startTimeout(this.#clock, this.#leftMs, () => this.#timeOut(limits)))
     const budget = { leftMs: this.#outageLeftMs, giveUp: () => this.#timeOut(limits) }
     if (this.#witness !== undefined && budget.leftMs !== Infinity)
       limits.onRelease(chargeOutages(this.#witness, this.#clock, budget))
