@@ -252,7 +252,7 @@ const ofLocks = checksOf('locks.pml', {
   },
   admitted: {},
   rules: {
-    QUORUM_FIRST: ['locks', 'L1'],
+    QUORUM_HAS_IT: ['locks', 'L1'],
     NO_CASTING_VOTE: ['locks-of-a-pair', 'L1'],
     STORAGE_LEASE: ['locks-and-a-takeover', 'L2'],
     NEWEST_TABLE: ['locks', 'L1'],

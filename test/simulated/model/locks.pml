@@ -49,7 +49,7 @@
 
 /* The rules. Each is explained where KEEPS asks for it. */
 mtype = {
-  QUORUM_FIRST, NO_CASTING_VOTE, STORAGE_LEASE, NEWEST_TABLE, BLANK_QUORUM, OWN_ENSEMBLE, TABLE_BEFORE_PAGES, DOUBT, DOUBT_WAITS,
+  QUORUM_HAS_IT, NO_CASTING_VOTE, STORAGE_LEASE, NEWEST_TABLE, BLANK_QUORUM, OWN_ENSEMBLE, TABLE_BEFORE_PAGES, DOUBT, DOUBT_WAITS,
   TABLE_LEASE, LEASE_FROM_SEND, GENERATIONS, RECORDS_BLOCK, NOTE_REVOCATION, RELEASE_WAITS, MISSED_WRITES_WAIT, MISSED_CLAIMS_FAIL,
   SEALED_FOLDER, ZNODES_FIRST, TOKENS_ABOVE_ZXIDS
 }
@@ -101,7 +101,7 @@ byte electionsLeft = ELECTIONS, restartsLeft = RESTARTS;
 bool holdsVote = false, hasStorageLease = true, mayRevoke = REVOKES, mayWrite = WRITES, isSwitched = !HAS_OLD_CLIENT;
 byte oldClient = WANTS;
 bool L1 = true, L2 = true, L3 = true, L8 = true, L9 = true;
-hidden byte at, best, blank;
+byte at, best, blank;  /* 0 between the steps. */
 
 #define ME peers[p]
 #define IT sessions[s]
@@ -111,7 +111,7 @@ hidden byte at, best, blank;
 #define HAS_COPY(q, p) (peers[q].hasTable && peers[q].epoch == peers[p].epoch && peers[q].seq == peers[p].seq && peers[q].promised == peers[p].promised)
 #define COPIES(p) (HAS_COPY(0, p) + 2 * HAS_COPY(1, p) + 4 * HAS_COPY(2, p))
 /* A session hears only what a quorum has, and the casting vote makes none. The voters of a replaced ensemble stay as they were. */
-#define IS_DECIDED(p) (!KEEPS(QUORUM_FIRST) || (peers[p].ensemble == ensemble -> IS_QUORUM(COPIES(p)) : 2 * COUNT(COPIES(p) & FIRST_VOTERS) > COUNT(FIRST_VOTERS)) || (!KEEPS(NO_CASTING_VOTE) && holdsVote && p == 0))
+#define IS_DECIDED(p) (!KEEPS(QUORUM_HAS_IT) || (peers[p].ensemble == ensemble -> IS_QUORUM(COPIES(p)) : 2 * COUNT(COPIES(p) & FIRST_VOTERS) > COUNT(FIRST_VOTERS)) || (!KEEPS(NO_CASTING_VOTE) && holdsVote && p == 0))
 #define IS_LIVE(s) (sessions[s].phase == OWNS && sessions[s].isLive && !sessions[s].wasRevoked)
 
 inline begin(newToken) {
@@ -181,6 +181,9 @@ inline elect(p, set) {
   ME.seq = 0;
   ME.leads = true;
   ME.awaited = (ME.isInDoubt -> 6 : 0);
+  at = 0;
+  best = 0;
+  blank = 0;
   printf("peer %d leads epoch %d with the peers %d: holder %d, in doubt %d\n", p, epoch, set, ME.holder, ME.isInDoubt)
 }
 
@@ -374,6 +377,7 @@ inline serve(p, q, r) {
 init {
   d_step {
     for (at : 0 .. 2) { peers[at].promised = 1 }
+    at = 0;
     peers[0].leads = true;
     peers[0].hasTable = true;
     peers[0].epoch = 1
@@ -392,7 +396,7 @@ init {
       sessions[at].isLive = sessions[at].isLive && (sessions[at].isLogged || !KEEPS(TABLE_LEASE))
     }
     for (at : 0 .. 2) { peers[at].hasWaited = peers[at].leads && peers[at].isInDoubt };
-    skip
+    at = 0
   }
   :: d_step { HAS_VOTE && !holdsVote && voters == FIRST_VOTERS -> holdsVote = true; printf("peer 0 gets the casting vote\n") }
   :: d_step { HAS_TAKEOVER && hasStorageLease -> hasStorageLease = false; printf("the lease on the storage ends\n") }
