@@ -45,12 +45,13 @@ export class Process {
   }
 
   /** Its session lives and writes, but it neither hears nor answers the lock table, as when `onAppStall: 'keep'` applies. */
-  deafen(): (() => void) | undefined {
+  deafen({ forgets = false } = {}): (() => void) | undefined {
     if (this.#held !== undefined) return undefined
     const held: (() => void)[] = (this.#held = [])
     return () => {
       this.#held = undefined
-      for (const act of held) act()
+      // The last event is the beginning of a connection or a generation, which makes up for the others.
+      for (const act of forgets ? held.slice(-1) : held) act()
     }
   }
 

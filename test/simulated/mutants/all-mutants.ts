@@ -22,6 +22,7 @@ import { freeLockMutants } from './catalogue/free-locks.ts'
 import { healingMutants } from './catalogue/healing.ts'
 import { interruptionMutants } from './catalogue/interruptions.ts'
 import { jobMutants } from './catalogue/jobs.ts'
+import { lockTableMutants } from './catalogue/lock-table.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { memoryMutants } from './catalogue/memory.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
@@ -88,6 +89,7 @@ export const allMutants: readonly Mutant[] = [
   ...channelAndKeyMutants,
   ...directChannelMutants,
   ...readLeaseMutants,
+  ...lockTableMutants,
 ]
 
 function byId(a: Mutant, b: Mutant): number {
