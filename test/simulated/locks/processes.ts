@@ -50,8 +50,7 @@ export class Process {
     const held: (() => void)[] = (this.#held = [])
     return () => {
       this.#held = undefined
-      // The last event is the beginning of a connection or a generation, which makes up for the others.
-      for (const act of forgets ? held.slice(-1) : held) act()
+      for (const act of forgets ? [] : held) act()
     }
   }
 

@@ -72,9 +72,10 @@ describe('L2: answers', () => {
     expect(wish.held).toBeUndefined()
   })
 
-  test('an owner on a follower sees what its predecessor has written on the leader', async () => {
-    const scene = await Scene.start({ ...pair, latencyMs: 15 })
-    const members = [await scene.join(1, 'embedded'), await scene.join(2, 'embedded')]
+  test('an owner sees what its predecessor has written on another peer', async () => {
+    const scene = await Scene.start({ peerCount: 3, latencyMs: 15 })
+    const machines = [scene.leader!, scene.followers[0]!]
+    const members = await Promise.all(machines.map((id) => scene.join(id, 'embedded')))
     const sessions = await Promise.all(members.map(({ app }) => app.session()))
     await sessions[0]!.create('/count', '')
     const versions: number[] = []
@@ -268,7 +269,7 @@ describe('L8, L9: writes and revocations', () => {
     hear()
     await scene.clock.sleep(3_000)
 
-    expect(held.signal.aborted).toBe(true)
+    expect(held.signal.reason).toMatchObject({ code: 'NO_NODE' })
     await expect(session.txn().guard(held).create('/late').commit()).rejects.toThrow()
   })
 })

@@ -43,8 +43,8 @@ import { heldLocksOf, releaseAll, signalOfAll, takeAll, type HeldLocks } from '.
 /** Options of the calls that run a function with a lock, as a reader, or with a permit. */
 export interface LockRunCall extends HoldCall {
   /**
-   * If false, the call settles as soon as the function has, and the release continues in the background. That saves the latency of
-   * a write, but `tryLock` and `holder` in another process can still find the lock taken. Default: true.
+   * If false, the call settles as soon as the function has, and the release continues in the background. That saves a round trip
+   * to the leader, or a write for a znode. But `tryLock` and `holder` in another process can still find the lock taken. Default: true.
    */
   readonly awaitRelease?: boolean | undefined
 }

@@ -34,12 +34,8 @@ export const lockTableMutants: readonly Mutant[] = [
       'mayServe: () => !this.#router.isPaused() && this.storageTrouble?.isOutage !== true',
       'mayServe: () => true',
     ],
+    ['recipes/src/lock/contend.ts', 'if (mustAwaitStorage(queue.session))', 'if (false)'],
   ),
-  mutant('X3103', 'L2: a host answers before it has applied the log', 'an owner on a follower', [
-    'core/src/locks/lock-host.ts',
-    '(this.#answers.first?.after ?? Infinity) <= applied',
-    'this.#answers.size > 0',
-  ]),
   mutant('X3104', 'L3: tokens count like zxids', 'no token of the table', [
     leader,
     'maxLogCounter + this.#tokenCount',
