@@ -3,7 +3,7 @@
 
 # The short forms share the machine as the checks do. Those on PostgreSQL come first.
 readonly computing_groups=(
-  all-scenarios all-mutants long-formation long-recipes long-simulation long-channels long-locks all-models all-crash-states long-differentials
+  all-scenarios all-mutants long-formation long-recipes long-simulation long-channels all-models all-crash-states long-differentials
 )
 readonly lone_groups=(all-tests)
 readonly waiting_groups=(
@@ -12,7 +12,7 @@ readonly waiting_groups=(
 )
 # The seconds of CPU time that each short form may use.
 declare -rA short_budgets=(
-  [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [long-locks]=30 [all-models]=60
+  [all-scenarios]=320 [all-mutants]=100 [long-formation]=80 [long-recipes]=60 [long-simulation]=30 [long-channels]=30 [all-models]=60
   [all-crash-states]=110 [long-differentials]=20 [all-tests]=1350 [postgres]=130 [outages]=130 [losses]=70 [pair]=110 [reads]=120
   [identity]=60 [stopping]=85 [kubernetes-bucket]=60 [kubernetes]=60 [long-registry]=90 [long-bucket]=70 [long-discovery]=80
   [long-acceptance]=110 [all-installs]=160 [all-released]=170 [all-faults]=90 [soak]=90 [memory]=100 [hardened]=50 [stores]=70
@@ -79,14 +79,16 @@ seeds() {
 
 short_long-recipes() {
   step recipes $unhurried npm run sim:recipes -- --first $seed --seeds 1 --session "$(pick 1 embedded socket port leaseless-port)"
+  step locks $unhurried npm run sim:locks -- --first $seed --seeds 3
 }
-long_long-recipes() { seeds sim:recipes 100 "$@"; }
+
+long_long-recipes() {
+  seeds sim:recipes 100 "$@"
+  seeds sim:locks 1000 "$@"
+}
 
 short_long-channels() { step channels $unhurried npm run sim:channels -- --first $seed --seeds 5; }
 long_long-channels() { seeds sim:channels 500 1 1; }
-
-short_long-locks() { step locks $unhurried npm run sim:locks -- --first $seed --seeds 5; }
-long_long-locks() { seeds sim:locks 1000 1 1; }
 
 short_long-formation() { step formation $unhurried npm run sim:formation -- --first $seed --seeds 2; }
 

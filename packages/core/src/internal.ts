@@ -367,6 +367,6 @@ export {
 } from './api/lock-line.ts'
 export { maxTableBytes } from './locks/lock-batches.ts'
 export { offNotice } from './locks/lock-leader.ts'
-export { recordPath, tokenOfRecord } from './locks/lock-paths.ts'
+export { recordPath, switchedData, tokenOfRecord } from './locks/lock-paths.ts'
 export { leaseFraction } from './host/local-deadlines.ts'
 export { isLockMessage, type LockMessage } from './step/lock-messages.ts'

@@ -7,6 +7,7 @@ import type { AclLine, Call, ZnodeSource } from '@conclave/core'
 import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { resolveCall } from '../../options/options.ts'
 import { quotaReading } from '../../session/session-quotas.ts'
+import { SwitchedFolders } from './switched-folders.ts'
 import { DumpedParents, type Unreadable } from './dumped-parents.ts'
 import { znodesBelow, type FoundZnode } from './dumped-tree.ts'
 import { dumpedData, type DumpedZnode } from './dumped-znode.ts'
@@ -62,11 +63,12 @@ export async function* dump(
   refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'onChanged', 'signal', 'timeoutMs'])
   resolveCall(call)
   const parents = new DumpedParents()
+  const switched = new SwitchedFolders()
   let batch: FoundZnode[] = []
   let batchBytes = 0
   let progress: Progress = { znodes: 0, bytes: 0 }
   const take = async (): Promise<Uint8Array> => {
-    const lines = await Promise.all(batch.map((znode) => lineOf(session, znode, call)))
+    const lines = await Promise.all(batch.map((znode) => lineOf(session, znode, switched, call)))
     const found = lines.filter((line) => line !== undefined)
     progress = { znodes: progress.znodes + found.length, bytes: progress.bytes + batchBytes }
     batch = []
@@ -82,7 +84,7 @@ export async function* dump(
   }
   for await (const znode of znodesBelow(session, path, call, findings)) {
     if (isSystem(znode.path)) continue
-    batch.push(znode)
+    batch.push({ ...znode, data: switched.dataOf(znode.path, znode.data) })
     batchBytes += znode.data.length
     if (batch.length >= maxBatchCount || batchBytes >= maxBatchBytes) yield await take()
   }
@@ -119,11 +121,12 @@ export function isSystem(path: string): boolean {
 async function lineOf(
   session: ZnodeSource,
   { path, data, stat }: FoundZnode,
+  switched: SwitchedFolders,
   call: Call,
 ): Promise<string | undefined> {
   let acl: readonly AclLine[]
   try {
-    acl = (await session.getAcl(path, call)).acl
+    acl = switched.aclOf(path, (await session.getAcl(path, call)).acl)
   } catch (error) {
     if (error instanceof CoordinationError && error.code === 'NO_NODE') return undefined
     throw error
