@@ -11,7 +11,7 @@ import type { Turn } from '../load/requests.ts'
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
  * - `lock-work`, `lock-work-signal`: the same two with a function that takes 5 ms
  * - `lock-mixed`: as `lock-new`, but each tenth call takes one of 16 names that all callers use
- * - `lock-early`, `lock-mixed-early`, `lock-few-early`: with `awaitRelease: false`. The last always takes one of those 16 names
+ * - `lock-scattered`: as `lock-contended`, but the function takes a turn of the event loop, and the caller then pauses for up to 4 ms
  * - `try-lock`, `once`: with a new name each time
  * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
@@ -33,15 +33,13 @@ import type { Turn } from '../load/requests.ts'
 export type Call =
   | 'lock-new'
   | 'lock-paced'
-  | 'lock-early'
-  | 'lock-mixed-early'
-  | 'lock-few-early'
   | 'lock-signal'
   | 'lock-work'
   | 'lock-work-signal'
   | 'lock-mixed'
   | 'lock-reused'
   | 'lock-contended'
+  | 'lock-scattered'
   | 'try-lock'
   | 'once'
   | 'counter'
@@ -92,7 +90,6 @@ export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promis
 const withNewNames: readonly Call[] = [
   'lock-new',
   'lock-paced',
-  'lock-early',
   'lock-signal',
   'lock-work',
   'lock-work-signal',
@@ -124,6 +121,11 @@ export function work(): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, 5))
 }
 
+/** The pause of `lock-scattered`. */
+export function pause(): Promise<void> {
+  return new Promise((resolve) => void setTimeout(resolve, Math.random() * 4))
+}
+
 /** Returns the time in ms, on a clock that all processes of the machine share. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
@@ -148,9 +150,7 @@ function namesOf(operation: Call, caller: number): () => string {
   const newName = (): string => `invoice-${process.pid}-${(nameCount += 1)}`
   if (withNewNames.includes(operation)) return newName
   const oneOfFew = (): string => `room-${Math.floor(Math.random() * 16)}`
-  if (operation === 'lock-few-early') return oneOfFew
-  if (operation.startsWith('lock-mixed'))
-    return () => (Math.random() < 0.1 ? oneOfFew() : newName())
+  if (operation === 'lock-mixed') return () => (Math.random() < 0.1 ? oneOfFew() : newName())
   return () => 'shared'
 }
 

@@ -8,7 +8,7 @@ import { coldLine, recipeGroups, type RecipeLine } from './recipe-lines.ts'
 import { allRivals, type Rival } from './rivals.ts'
 
 /** The columns that `--two` leaves out. */
-const alwaysThree = ['open()', 'zk://', 'model', 'etcd', 'ZooKeeper']
+const alwaysThree = ['open()', 'zk://', 'etcd', 'ZooKeeper']
 
 /** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
 export async function compareRecipes(

@@ -1,4 +1,5 @@
 /** A service that calls the recipes of Conclave: as a replica, with `share()`, with `open()`, or over `zk://`. */
+import { setImmediate } from 'node:timers/promises'
 import { connect, open, share, type OpenOptions, type ReplicaOptions } from 'conclave'
 import { KeyvConclave } from 'conclave/keyv'
 import { join, type App, type SessionSource } from 'conclave/recipes'
@@ -9,6 +10,7 @@ import {
   machineMs,
   onSeen,
   page,
+  pause,
   work,
   type CallersRequest,
   type Calls,
@@ -63,8 +65,6 @@ async function callsOf(app: App, path: string): Promise<Calls> {
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   const lockWithSignal = (name: string): Promise<unknown> =>
     app.lock(name, ({ signal }) => signal.aborted)
-  const lockEarly = (name: string): Promise<unknown> =>
-    app.lock(name, () => 1, { awaitRelease: false })
   return {
     ...keyvCallsOf(
       new KeyvConclave(app, 'cache'),
@@ -74,15 +74,13 @@ async function callsOf(app: App, path: string): Promise<Calls> {
     ...(await realTimeCallsOf(app)),
     'lock-new': lock,
     'lock-paced': lock,
-    'lock-early': lockEarly,
-    'lock-mixed-early': lockEarly,
-    'lock-few-early': lockEarly,
     'lock-work': (name) => app.lock(name, work),
     'lock-work-signal': (name) =>
       app.lock(name, ({ signal }) => (signal.aborted ? undefined : work())),
     'lock-mixed': lock,
     'lock-reused': lock,
     'lock-contended': lockWithSignal,
+    'lock-scattered': (name) => app.lock(name, () => setImmediate()).then(pause),
     'lock-signal': lockWithSignal,
     'try-lock': (name) => app.tryLock(name, () => 1),
     once: (name) => app.once(name, () => 1, { keepMs: 5_000 }),

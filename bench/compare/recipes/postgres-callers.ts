@@ -1,7 +1,8 @@
 /** A service that takes advisory locks of PostgreSQL, and writes a table. Each lock keeps a connection of the pool until its release. */
+import { setImmediate } from 'node:timers/promises'
 import { Pool } from 'pg'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
-import { answerCallers, work, type CallersRequest, type Calls } from './callers.ts'
+import { answerCallers, pause, work, type CallersRequest, type Calls } from './callers.ts'
 
 export type PostgresRequest =
   | CallersRequest
@@ -40,6 +41,7 @@ answerRequests((request: PostgresRequest): unknown => {
     'lock-mixed': lock,
     'lock-reused': lock,
     'lock-contended': lock,
+    'lock-scattered': (name) => locking('pg_advisory_lock', setImmediate)(name).then(pause),
     'try-lock': locking('pg_try_advisory_lock'),
     'map-set': (key) => pool.query({ name: 'upsert', text: upsert, values: [key, message] }),
     'map-increment': count,

@@ -59,9 +59,6 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     ...manyKeysCallsOf(largeMapOf(redis)),
     'lock-new': (name) => lock(name),
     'lock-paced': (name) => lock(name),
-    'lock-early': (name) => lock(name),
-    'lock-mixed-early': contend,
-    'lock-few-early': contend,
     async 'lock-work'(name) {
       const held = await redlock.acquire([`locks/${name}`], lockMs)
       await work()

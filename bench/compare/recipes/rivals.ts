@@ -19,7 +19,6 @@ import { requireProgram, type System } from '../systems/system.ts'
 import { findZooKeeper } from '../systems/zookeeper.ts'
 import type { Call } from './callers.ts'
 import type { ConclaveRequest } from './conclave-callers.ts'
-import type { ModelRequest } from './model-callers.ts'
 import type { PostgresRequest } from './postgres-callers.ts'
 import type { RedisRequest } from './redis-callers.ts'
 
@@ -168,20 +167,6 @@ const startConclave: StartRivals = async (endings, { released, without, replicas
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
 }
 
-const startModel: StartRivals = async (endings) => {
-  const started: Callers[] = []
-  let leaderPort: number | undefined
-  while (started.length < 3) {
-    const callers = await startScript<ModelRequest>('compare/recipes/model-callers.ts')
-    endings.push(() => callers.kill())
-    const logFile = `${benchDirectory()}/model-${started.length}.log`
-    leaderPort = await callers.ask<number>({ type: 'start', logFile, leaderPort })
-    started.push(callers)
-  }
-  const rivals = [nodeRival('model', () => Promise.resolve(started), ['lock-new', 'lock-paced'])]
-  return { about: 'a bare model of a lock', rivals }
-}
-
 const startRedis: StartRivals = async (endings, { replicas }) => {
   requireProgram('redis-server', "install Debian's package redis-server")
   const start = async (count: number, flags: readonly string[]): Promise<readonly Callers[]> => {
@@ -213,9 +198,6 @@ const startRedis: StartRivals = async (endings, { replicas }) => {
   const redlock: readonly Call[] = [
     ...locks,
     'lock-paced',
-    'lock-early',
-    'lock-mixed-early',
-    'lock-few-early',
     'lock-signal',
     'lock-work-signal',
     'try-refused',
@@ -243,7 +225,13 @@ const startPostgreSql: StartRivals = async (endings, { replicas }) => {
     started.push(callers)
   }
   const writes: readonly Call[] = ['map-set', 'map-increment', 'counter', 'limit-allowed']
-  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), [...locks, ...writes])]
+  const rivals = [
+    nodeRival('PostgreSQL', () => Promise.resolve(started), [
+      ...locks,
+      'lock-scattered',
+      ...writes,
+    ]),
+  ]
   return { about: `PostgreSQL ${readdirSync('/usr/lib/postgresql').at(-1) ?? ''}`, rivals }
 }
 
@@ -285,7 +273,6 @@ const startCurator: StartRivals = async (endings) => {
 /** By the name with which `--without` leaves out all their columns. */
 export const allRivals: Readonly<Record<string, StartRivals>> = {
   Conclave: startConclave,
-  model: startModel,
   Redlock: startRedis,
   PostgreSQL: startPostgreSql,
   etcd: startEtcd,
