@@ -210,6 +210,7 @@ short_pair() {
 
 long_pair() {
   for_fleets
+  suite 1500 CLOUD=postgres locks
   suite $((hour * 3 / 4)) pair --repeat 3
   suite $((hour / 4)) CLOUD=postgres pair rollouts-kill-{old,new}{,-of-3}
 }

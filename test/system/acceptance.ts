@@ -11,6 +11,7 @@ await runNamed('acceptance', {
     'previews, copies and other secrets beside a service',
   ],
   losses: ['test/system/acceptance/losses/run.ts', 'the loss of all replicas of a service'],
+  locks: ['test/system/acceptance/locks/run.ts', 'the lock table under faults, and its switch'],
   pair: ['test/system/acceptance/pair/run.ts', 'two replicas under faults and in upgrades'],
   reads: ['test/system/acceptance/reads/run.ts', 'default reads of a map under faults'],
   cache: ['test/system/acceptance/direct-maps/run.ts', 'a direct map under faults and rollouts'],

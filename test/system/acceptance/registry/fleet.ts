@@ -60,7 +60,7 @@ export class Fleet {
   readonly relay: Relay
   readonly subnet: Subnet
   /** The variables of the next replicas, beside the secret and the credentials. */
-  variables: { readonly ENSEMBLE: string; readonly BACKUP?: string } = { ENSEMBLE: '' }
+  variables: { readonly ENSEMBLE: string; readonly [name: string]: string } = { ENSEMBLE: '' }
   secret = 'a'.repeat(64)
   program = currentReplica
   /** Whether they also do the work of invoices.ts, and how. */
