@@ -9,7 +9,7 @@ readonly waiting_checks=(faults replicas released durability shutdown leases pac
 # The seconds of CPU time that each may use. The log shows an excess, which is no failure: machines differ by 40 %.
 # To make room, move a check into the short form of a long group, and keep a sample of its kind.
 declare -rA check_budgets=(
-  [setup]=80 [static]=110 [model]=30 [mutants]=40 [simulated]=140 [tests]=560 [package]=110 [released]=60 [faults]=180
+  [setup]=80 [static]=110 [model]=30 [mutants]=40 [simulated]=140 [tests]=560 [package]=110 [released]=80 [faults]=180
   [replicas]=70 [durability]=120 [leases]=150 [shutdown]=130 [limits]=100 [clients]=40 [browser]=60
 )
 
@@ -53,10 +53,11 @@ check_package() {
   step 'install as a user' 900 npm run test:install -- tarball
 }
 
-# A pair's rollout from the last release and back, with a kill. Needs root.
+# A pair's rollout from the last release and back, with a kill. Then its locks under faults. Needs root.
 check_released() {
   tools "$postgres" "${namespaces[@]}"
   suite 600 CLOUD=postgres pair rollouts-kill-old
+  suite 600 CLOUD=postgres locks --short faults-2
 }
 
 # Faults of disks and networks, which need root, and the tests with a real PostgreSQL.

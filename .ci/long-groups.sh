@@ -206,6 +206,7 @@ long_losses() {
 short_pair() {
   for_fleets
   suite 900 CLOUD="$(pick 1 postgres s3)" pair --short histories $(pick 1 rollouts-kill-{new,old-of-3,new-of-3})
+  suite 600 CLOUD=postgres locks --short $(pick 1 faults-1 faults-3)
 }
 
 long_pair() {

@@ -176,11 +176,11 @@ describe('L5, L6, L7: a lost table', () => {
     const { scene, a, b, hear } = await lose()
     const session = await a.app.session()
     await b.app.lock('x', () => undefined)
-    const written = session.create('/late').catch((error: { code: string }) => error.code)
+    const written = session.create('/late').catch((error: unknown) => error)
     await scene.clock.sleep(1_000)
     hear()
 
-    expect(await written).toMatch(/^SESSION_/)
+    expect(await written).toMatchObject({ code: 'SESSION_EXPIRED' })
     expect(await (await b.app.session()).exists('/late')).toBeUndefined()
   })
 

@@ -14,7 +14,7 @@ const write = (app: App): Promise<unknown> =>
     .set('last', 1)
     .then(
       () => 'written',
-      (error: { code: string }) => error.code,
+      (error: unknown) => (error as { code: string }).code,
     )
 
 async function expire(group: TestEnsemble, app: App): Promise<void> {
@@ -29,11 +29,11 @@ async function serve(answer: (url: string) => Promise<unknown>) {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   const { port } = server.address() as AddressInfo
   return async (path: string): Promise<string> => {
-    const [response] = await once(get({ host: '127.0.0.1', port, path, agent }), 'response')
-    return text(response as IncomingMessage)
+    const answers = await once(get({ host: '127.0.0.1', port, path, agent }), 'response')
+    return text(answers[0] as IncomingMessage)
   }
 }
 
@@ -73,8 +73,9 @@ test('the binding ends with ttlMs, and with another acquire of the lock', async 
 
   await app.acquire('b')
   await expire(group, app)
-  await using _again = await app.acquire('b')
+  const again = await app.acquire('b')
   expect(await write(app)).toBe('written')
+  await again.release()
 })
 
 test('a server that starts under a lock accepts requests outside it', async () => {

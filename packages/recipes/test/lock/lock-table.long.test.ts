@@ -73,10 +73,11 @@ test('apps at different paths have different locks', async () => {
 test('in a dump, the folder of the locks takes znodes again', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
-  await using _held = await app.acquire('a')
+  const held = await app.acquire('a')
   await group.advance(1_200)
   const chunks: Uint8Array[] = []
   for await (const chunk of dump(await app.session(), '/shop/locks')) chunks.push(chunk)
+  await held.release()
   const [folder, queue] = Buffer.concat(chunks).toString().split('\n')
 
   expect([folder, queue]).toEqual([

@@ -1,5 +1,4 @@
 /** A timeout that passes while the event loop is blocked lets the call read its answer first. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { orAborted } from '../../src/support/abort-signals.ts'
 import { Deadline } from '../../src/support/calls/deadline.ts'
@@ -13,7 +12,7 @@ function callDuringBlock(answer: () => Promise<string>): Promise<string> {
 }
 
 test('an answer that was due after the timeout, but within the block, counts', async () => {
-  expect(await callDuringBlock(() => sleep(20, 'answer'))).toBe('answer')
+  expect(await callDuringBlock(() => systemClock.sleep(20).then(() => 'answer'))).toBe('answer')
 })
 
 test('a call without an answer still times out', async () => {
