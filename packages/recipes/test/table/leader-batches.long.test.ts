@@ -1,5 +1,12 @@
 /** Batches that the leader runs, beside those that read first, as all do on Apache ZooKeeper. Times are virtual. */
-import { decodeEntry, parseSize, readGrants, sizeOf, sumOf } from '@conclave/core/internal'
+import {
+  decodeEntry,
+  entryPath,
+  parseSize,
+  readGrants,
+  sizeOf,
+  sumOf,
+} from '@conclave/core/internal'
 import { CoordinationError, type Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
@@ -120,6 +127,17 @@ test('a batch of each kind is one request, without a read', async () => {
     await work()
     expect(await callsOf(group, work)).toEqual(['transaction'])
   }
+})
+
+test('the leader gives the ACL of an app to the entries that it creates', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const acl = [{ permissions: 'rwcd', scheme: 'world', id: 'anyone' }]
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, acl })
+  await app.map('m').set('first', 1)
+  const calls = await callsOf(group, () => app.map('m').set('k', 1))
+  const found = await (await app.session()).getAcl(entryPath('/shop/maps/m/keys', 'k'))
+
+  expect([calls, found.acl]).toEqual([['get', 'transaction'], acl])
 })
 
 test('refused takes and deletions of absent keys stop costing commits', async () => {

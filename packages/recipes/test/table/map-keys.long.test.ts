@@ -83,6 +83,12 @@ test('a linearizable read follows earlier writes, even if the last one is cancel
   expect(await map.get('state', linearizable)).toBe(1)
   void map.take('state')
   expect(await map.has('state', linearizable)).toBe(false)
+  const stopping = new AbortController()
+  void map.set('state', 3)
+  map.set('state', 4, { signal: stopping.signal }).catch(() => undefined)
+  const reading = map.get('state', linearizable)
+  stopping.abort()
+  expect(await reading).toBe(3)
 
   void app.map('listed').set('a', 1)
   expect(await app.map('listed').keys()).toEqual(['a'])

@@ -192,20 +192,27 @@ test('an update sees that its key was deleted and added again meanwhile', async 
   expect(await map.update('k', (old = '') => `${old}!`)).toBe('second!')
 })
 
-test('a delete at a peer that lags removes what another process has just set', async () => {
-  await using group = await ensemble()
-  const maps = (await appsOf(group)).map((app) => app.map('m'))
-  const at = group.peers.findIndex(({ role }) => role === 'follower')
-  const [lagging, other] = [maps[at]!, maps[(at + 1) % 3]!]
-  await lagging.set('warm', 1)
-  group.partition([group.peers[at]!.id])
-  await other.set('k', 1)
-  const deleted = lagging.delete('k', { timeoutMs: 30_000 })
-  await group.advance(10)
-  group.heal()
+// The leader runs a delete, and a take reads first.
+test.each([
+  ['delete', true],
+  ['take', 1],
+] as const)(
+  '%s at a peer that lags removes what another process has just set',
+  async (verb, result) => {
+    await using group = await ensemble()
+    const maps = (await appsOf(group)).map((app) => app.map('m'))
+    const at = group.peers.findIndex(({ role }) => role === 'follower')
+    const [lagging, other] = [maps[at]!, maps[(at + 1) % 3]!]
+    await lagging.set('warm', 1)
+    group.partition([group.peers[at]!.id])
+    await other.set('k', 1)
+    const deleted = lagging[verb]('k', { timeoutMs: 30_000 })
+    await group.advance(10)
+    group.heal()
 
-  expect(await deleted).toBe(true)
-})
+    expect(await deleted).toBe(result)
+  },
+)
 
 test('bad input is refused at the call, and harms no other call', async () => {
   await using group = await ensemble()
