@@ -22,8 +22,11 @@ const pathCache = { maxCount: 10_000, maxKeyLength: 256, pauseCount: 50_000 }
 
 /** How many reads of each kind a table has in flight. The others of a burst are held back. */
 const maxInFlight = 256
-/** This many more may wait for the leader, as reads of a key that is being written do. They must not hold back other keys. */
-const maxWaiting = 8_192
+/**
+ * This many more may wait for the leader, so that the reads of a key that is being written hold back no other key. Without a lease
+ * every read waits, so those of different keys get fewer places.
+ */
+const maxWaiting = { ofOneKey: 8_192, ofAnyKeys: 512 }
 
 /** A read as a member of a batch. An entry that the same batch writes has no expiry yet, so it gets the earliest one. */
 const peek: Mutation<Entry | undefined> = {
@@ -291,7 +294,8 @@ export class KeyReads {
   }
 
   #onWait(read: KeyRead): void {
-    if (!read.hasPlace || read.isWaiting || this.#waitingCount >= maxWaiting) return
+    const maxCount = read.earlier?.isWaiting === true ? maxWaiting.ofOneKey : maxWaiting.ofAnyKeys
+    if (!read.hasPlace || read.isWaiting || this.#waitingCount >= maxCount) return
     read.isWaiting = true
     this.#waitingCount += 1
     this.#leave(read)
