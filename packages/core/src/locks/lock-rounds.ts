@@ -72,6 +72,8 @@ export class LockRounds {
       const notices = JSON.stringify(user.notices)
       user.notices = null
       user.answered = 0
+      // Between two generations there is nothing to say, and the session would take it for `off`.
+      if (generation === 0) continue
       const answer = { type: 'lock-answer', session, after, generation, answered, notices } as const
       if (this.#decides(host, learners)) this.pass(host, answer, learners)
       else {

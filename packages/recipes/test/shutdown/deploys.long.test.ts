@@ -245,7 +245,7 @@ describe('the grace', () => {
     },
   )
 
-  test('ends at once after a crash of the peer, and aborts a waiting call', async () => {
+  test('ends at once after a crash of the peer, and fails a waiting call', async () => {
     await using group = await ensemble()
     const [{ app }, other] = [await memberOf(group), await memberOf(group)]
     await other.app.acquire('a')
@@ -254,7 +254,7 @@ describe('the grace', () => {
     group.crash(1)
     await app.close({ graceMs: 20_000 })
 
-    expect(await failed).toMatchObject({ code: 'ABORTED' })
+    expect(await failed).toMatchObject({ code: 'PEER_FAILED' })
   })
 
   test('covers calls for a free lock, and those behind a function of this process', async () => {
@@ -312,6 +312,6 @@ test.each([
   group.partition([1])
   const error = await failed
 
-  expect(isWaitTimeout(error) && [error.waitedFor, error.outcome]).toEqual([waitedFor, 'unknown'])
+  expect(isWaitTimeout(error) && [error.waitedFor, error.outcome]).toEqual([waitedFor, 'not-applied'])
   expect(group.clock.now() - beganMs).toBeLessThan(250)
 })
