@@ -159,12 +159,15 @@ const calls: Record<string, WritingCall> = {
   once: running((app, ...rest) => app.once(...rest)),
 }
 
-/** Joins at the third peer, and makes the call once. `fates` decides about the next writes. */
-async function setUp(group: TestEnsemble, { prepare }: WritingCall) {
+/** Joins at the third peer, and makes the call once. `fates` decides about the next writes, of which the lock table has none. */
+async function setUp(group: TestEnsemble, { prepare }: WritingCall, { hasTable = true } = {}) {
   const options = { clock: group.clock, onError: () => undefined, sessionTimeoutMs: 60_000 }
   const fates: Fate[] = []
-  const open = async (given: object) =>
-    losingReplies(await group.peer(3).session(given), () => fates.shift() ?? 'answered')
+  const open = async (given: object) => {
+    const session = await group.peer(3).session(given)
+    if (!hasTable) Object.defineProperty(session, 'locks', { value: undefined })
+    return losingReplies(session, () => fates.shift() ?? 'answered')
+  }
   const app = await join(open, '/shop', options)
   const write = await prepare(app)
   await write('warm')
@@ -214,7 +217,7 @@ describe.each(Object.entries(calls))('%s', (_, call) => {
 
   test.each<Fate>(['reply-lost', 'request-lost'])('takes effect once after %s', async (fate) => {
     await using group = await ensemble()
-    const { write, fates, other } = await setUp(group, call)
+    const { write, fates, other } = await setUp(group, call, { hasTable: false })
     fates.push(fate)
     await write('x')
 

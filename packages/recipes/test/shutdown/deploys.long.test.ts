@@ -300,9 +300,9 @@ describe('the signal of a lock', () => {
 })
 
 test.each([
-  ['a free lock', 'quorum'],
-  ['a lock that it waits for already', 'holder'],
-])('without a quorum, a call for %s ends about at its timeoutMs', async (_, waitedFor) => {
+  ['a free lock', 'quorum', 'not-applied'],
+  ['a lock that it waits for already', 'holder', 'unknown'],
+])('without a quorum, a call for %s ends about at its timeoutMs', async (_, waitedFor, outcome) => {
   await using group = await ensemble()
   const { app } = await memberOf(group)
   if (waitedFor === 'holder') await app.acquire('a')
@@ -312,6 +312,6 @@ test.each([
   group.partition([1])
   const error = await failed
 
-  expect(isWaitTimeout(error) && [error.waitedFor, error.outcome]).toEqual([waitedFor, 'not-applied'])
+  expect(isWaitTimeout(error) && [error.waitedFor, error.outcome]).toEqual([waitedFor, outcome])
   expect(group.clock.now() - beganMs).toBeLessThan(250)
 })
