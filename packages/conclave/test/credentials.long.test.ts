@@ -202,7 +202,10 @@ describe('join', () => {
     await app.counter('orders').add(1)
     await app.members()
 
-    await app.lock('invoice', async ({ proof }) => {
+    await app.lock('invoice', async (held) => {
+      const { proof } = held
+      // A guarded write logs the lock.
+      await (await app.session()).txn().guard(held).create('/shop/paid').commit()
       await expect(other.delete(proof.path)).rejects.toMatchObject({ code: 'NO_AUTH' })
       const paths = []
       for await (const { path } of root.scan('/shop', { depth: 'subtree' })) paths.push(path)

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { join, type App, type JoinOptions } from 'conclave/recipes'
+import { join, Lock, type App, type JoinOptions } from 'conclave/recipes'
 import type { TestEnsemble } from 'conclave/testing'
 
 /** A process of a service, with what its `onError` has received. */
@@ -16,6 +16,12 @@ export async function memberOf(group: TestEnsemble, options?: JoinOptions): Prom
     app: await join(group.peer(1), '/shop', { clock: group.clock, onError, ...options }),
     errors,
   }
+}
+
+/** Gives `/shop` a past, so that its locks are znodes for the next hour. */
+export async function keepZnodes(group: TestEnsemble): Promise<void> {
+  await using session = await group.peer(1).session()
+  await new Lock(session, '/shop/locks/earlier', { clock: group.clock }).run(() => undefined)
 }
 
 /** Works until the signal of the owner aborts. */

@@ -2,6 +2,7 @@
 import { join, Lock, ReadWriteLock, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
+import { keepZnodes } from '../members-of.ts'
 
 const writeTypes = ['create', 'set', 'delete', 'transaction']
 
@@ -82,20 +83,24 @@ test('a once that is cancelled without a quorum leaves the key to the next call'
   expect(await app.once('key', () => 'next', { interrupted: 'skip' })).toBe('next')
 })
 
-test('callers of one process get a lock in their order, whoever has it', async () => {
-  await using group = await ensemble()
-  const [app, other] = [await appOf(group), await appOf(group, 2)]
-  for (const isHeld of [false, true]) {
-    const held = isHeld ? await other.acquire('held') : undefined
-    const order: number[] = []
-    const all = times(5, (index) => app.lock(isHeld ? 'held' : 'free', () => order.push(index)))
-    await group.advance(50)
-    await held?.release()
-    await all
+test.each(['entries', 'znodes'])(
+  'callers of one process get a lock in their order, whoever has it: %s',
+  async (kind) => {
+    await using group = await ensemble()
+    if (kind === 'znodes') await keepZnodes(group)
+    const [app, other] = [await appOf(group), await appOf(group, 2)]
+    for (const isHeld of [false, true]) {
+      const held = isHeld ? await other.acquire('held') : undefined
+      const order: number[] = []
+      const all = times(5, (index) => app.lock(isHeld ? 'held' : 'free', () => order.push(index)))
+      await group.advance(50)
+      await held?.release()
+      await all
 
-    expect(order).toEqual([0, 1, 2, 3, 4])
-  }
-})
+      expect(order).toEqual([0, 1, 2, 3, 4])
+    }
+  },
+)
 
 describe('eight times the waiters are at most twelve times the work', () => {
   test.each<[string, (apps: App[], name: string, count: number) => Promise<unknown>]>([

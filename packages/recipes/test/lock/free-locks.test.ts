@@ -1,7 +1,7 @@
 /** Locks that nobody else wants: their tokens, and how their owners learn of a forced release. */
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
-import { memberOf, type Member } from '../members-of.ts'
+import { keepZnodes, memberOf, type Member } from '../members-of.ts'
 
 /** Returns a member whose folder of locks exists. */
 async function lockerOf(group: TestEnsemble): Promise<Member> {
@@ -81,17 +81,21 @@ describe('the znode of a free lock is deleted', () => {
     await expect(seen).rejects.toMatchObject({ result: { isAborted: true, isEarly: true } })
   })
 
-  test('a function that reads its signal late finds it aborted', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
-    const isAborted = app.lock('a', async (held) => {
-      await other.app.forceRelease('a')
-      await group.advance(1)
-      return held.signal.aborted
-    })
+  test.each(['entry', 'znode'])(
+    'a function that reads its signal late finds it aborted: %s',
+    async (kind) => {
+      await using group = await ensemble({ peers: 1 })
+      if (kind === 'znode') await keepZnodes(group)
+      const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
+      const isAborted = app.lock('a', async (held) => {
+        await other.app.forceRelease('a')
+        await group.advance(1)
+        return held.signal.aborted
+      })
 
-    await expect(isAborted).rejects.toMatchObject({ result: true })
-  })
+      await expect(isAborted).rejects.toMatchObject({ result: true })
+    },
+  )
 
   test('a function that ends before the event arrives fails its call', async () => {
     await using group = await ensemble({ peers: 1 })

@@ -117,7 +117,7 @@ export const endingMutants: readonly Mutant[] = [
   mutant(
     'X306',
     'close() frees a handle at once',
-    { file: 'app/app-locks.ts', from: 'after(clock, handleMs,', to: 'after(clock, 0,' },
+    { file: 'app/handles.ts', from: 'after(clock, handleMs,', to: 'after(clock, 0,' },
     row('returns during close(), and has never read its signal'),
   ),
   mutant(

@@ -144,7 +144,7 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X200',
     'every waiter of a process is reported to wait for itself',
-    { file: 'app/own-waits.ts', from: ' && isAwaitedBy(held)', to: '' },
+    { file: 'app/own-waits.ts', from: ' && isAwaitedBy(held)) {', to: ') {' },
     workload('several-locks'),
   ),
 ]
