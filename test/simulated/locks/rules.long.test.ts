@@ -1,4 +1,5 @@
 /** For each rule of the lock table, the shortest story that needs it. Each planted bug of the table fails one of these tests. */
+import type { Session } from 'conclave'
 import { Lock } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 import { Scene } from './scene.ts'
@@ -274,6 +275,69 @@ describe('L8, L9: writes and revocations', () => {
   })
 })
 
+describe('L9, L10: operators', () => {
+  const everybody = [{ scheme: 'world', id: 'anyone', permissions: 'all' }]
+
+  test('a revocation during a doubt is not undone by a claim', async () => {
+    const scene = await Scene.start({})
+    const [a, b] = [await scene.join(1), await scene.join(1)]
+    const held = await scene.take(a, 'x')
+    const forget = a.process.deafen({ forgets: true })!
+    await scene.clock.sleep(1_500)
+    forget()
+    const hear = a.process.deafen()!
+    await scene.reboot(1)
+    expect(await b.app.forceRelease('x')).toHaveLength(1)
+    hear()
+    await scene.clock.sleep(3_000)
+
+    expect([held.signal.aborted, await b.app.holder('x')]).toEqual([true, undefined])
+  })
+
+  test.each<[string, (session: Session) => Promise<unknown>]>([
+    ['nothing', () => Promise.resolve()],
+    ['an open ACL', (session) => session.setAcl('/shop/locks', everybody)],
+    ['other data', (session) => session.set('/shop/locks', 'x'.repeat(44))],
+  ])('a superuser gets no znode beside the table, after %s', async (_, change) => {
+    const scene = await Scene.start({})
+    const held = await scene.take(await scene.join(1), 'x')
+    const session = await scene.machine(1).peer.session({ superuser: true })
+    const lock = new Lock(session, '/shop/locks/x', { clock: scene.clock })
+    await change(session)
+    expect(await lock.tryAcquire()).toBeUndefined()
+
+    await held.release()
+    expect(await lock.run(({ token }) => token)).toBeGreaterThan(held.token)
+  })
+
+  test('locks work after a change of the data of their folder, and a restart', async () => {
+    const scene = await Scene.start({ switchesLate: true })
+    const { app } = await scene.join(1)
+    await (await app.session()).set('/shop/locks', '')
+    await scene.reboot(1)
+
+    expect(await app.lock('x', () => 1)).toBe(1)
+  })
+
+  test('the deletion of the folder revokes its holders, and keeps waiters and tokens', async () => {
+    const scene = await Scene.start({ switchesLate: true })
+    const [a, b] = [await scene.join(1), await scene.join(1)]
+    const held = await scene.take(a, 'x')
+    const next = scene.wish(b, 'x')
+    await scene.clock.sleep(2_000)
+    const session = await a.process.connect()
+    await session.delete('/shop/locks', { recursive: true })
+    await scene.clock.sleep(2_000)
+    expect([held.signal.aborted, next.held!.signal.aborted]).toEqual([true, false])
+    expect(await a.app.holder('x')).toMatchObject({ token: next.held!.token })
+
+    await next.held!.release()
+    await session.delete('/shop/locks')
+    const lock = new Lock(await a.process.connect(), '/shop/locks/x', { clock: scene.clock })
+    expect(await lock.run(({ token }) => token)).toBeGreaterThan(next.held!.token)
+  })
+})
+
 describe('L10: the switch', () => {
   test('the znode of an older client goes first, and its next one is refused', async () => {
     const scene = await Scene.start({})
@@ -288,6 +352,9 @@ describe('L10: the switch', () => {
     expect(wish.held!.token).toBeGreaterThan(held.token)
     for (const name of ['x', 'y'])
       await expect(old.app.tryLock(name, () => 1)).rejects.toMatchObject({ code: 'NO_AUTH' })
+    // That is what stops it under a leader of 0.11.0.
+    const { acl } = await (await old.app.session()).getAcl('/shop/locks')
+    expect(acl).toMatchObject([{ permissions: 'rwda' }])
   })
 
   test('a folder that had znodes switches only after an hour', async () => {

@@ -13,6 +13,7 @@ export type GuardVerdict = 'ready' | 'wait' | OwnWrite
 /** The lock table, as the request processor knows it. */
 export interface Guards {
   inspect(operations: readonly Operation[]): GuardVerdict
+  isInTableFolder(path: string): boolean
   hasMissedDoubt(session: SessionId): boolean
   onApplied(txns: readonly Txn[]): void
 }

@@ -53,7 +53,7 @@ export class CreatePreparation {
     if (acl === undefined) return this.#validator.refusal('INVALID_ACL', operation.path)
     const parent = this.#validator.changes.parentOf(operation.path)
     if (parent === undefined) return this.#validator.refusal('NO_NODE', operation.path)
-    if (!this.#validator.may(parent, 'create'))
+    if (!this.#validator.may(parent, 'create') || this.#validator.isClosed(operation.path))
       return this.#validator.refusal('NO_AUTH', operation.path)
     const path = operation.sequential
       ? sequentialName(operation.path, parent.createCount)
@@ -106,7 +106,7 @@ export class CreatePreparation {
       (sum, above) => sum + stepBytes(above, null, acl),
       txnOverheadBytes + stepBytes(path, operation.data, acl),
     )
-    if (!this.#validator.may(ancestor, 'create')) {
+    if (!this.#validator.may(ancestor, 'create') || this.#validator.isClosed(path)) {
       return this.#validator.answer(session, this.#validator.refusal('NO_AUTH', path))
     }
     const refusal = this.#refuseOwner(session, operation, path, ancestor)

@@ -71,6 +71,10 @@ export class Preparation {
     this.#validator.memory = budget
   }
 
+  set isClosed(isClosed: Validator['isClosed']) {
+    this.#validator.isClosed = isClosed
+  }
+
   /** Returns the txn for a request at `zxid`, and adds its changes to the outstanding ones. */
   prepare(
     session: PendingSession,

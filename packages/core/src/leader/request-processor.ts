@@ -189,6 +189,7 @@ export class RequestProcessor {
 
   set guards(guards: Guards) {
     this.#guarded.guards = guards
+    this.#preparation.isClosed = (path) => guards.isInTableFolder(path)
   }
 
   /** Queues a write of the lock table. */

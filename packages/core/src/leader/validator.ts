@@ -32,6 +32,8 @@ export class Validator {
   requestId: RequestId = 0
   identities: readonly Identity[] = noIdentities
   memory = unlimitedMemory
+  /** Returns true for a path at which nobody may create a znode, not even a superuser. */
+  isClosed: (path: string) => boolean = () => false
 
   constructor(changes: OutstandingChanges, limits: Limits) {
     this.changes = changes

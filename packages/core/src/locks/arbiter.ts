@@ -114,7 +114,11 @@ export class Arbiter {
   /** Removes an entry of the user. Without one, the session confirms the loss of `token`. */
   leave(user: User, id: number, token: number): void {
     const entry = user.entries.get(id)
-    if (entry !== undefined) return this.#release(entry)
+    if (entry !== undefined) {
+      // A cancelled waiter is in no list, but still awaits the notice.
+      entry.generation = user.generation
+      return this.#release(entry)
+    }
     this.#users.noticesOf(user).push(lockNotices.left, id)
     if (this.#isRevoked({ session: user.session, token }))
       this.#erase(revocationPath(user.session, token))
@@ -139,9 +143,14 @@ export class Arbiter {
       if (!entry.isGranted) break
       if (entry.token <= token) this.#revoke(entry)
     }
-    for (const stranger of strangersAt({ table: this.#table, tree: this.#tree }, path)) {
-      if (stranger.token <= token && stranger.flags & lockFlags.granted)
-        this.#erase(stranger.znode.path)
+    for (const { znode, ...stranger } of strangersAt(
+      { table: this.#table, tree: this.#tree },
+      path,
+    )) {
+      if (stranger.token > token || (stranger.flags & lockFlags.granted) === 0) continue
+      const holder = { ...stranger, path, session: znode.ephemeralOwner }
+      if (tokenOfRecord(znode.path) === undefined) this.#erase(znode.path)
+      else this.#write({ edit: (editor) => edits.revoke(editor, holder) })
     }
     this.#write({ edit: edits.nothing, onApplied })
   }
@@ -154,8 +163,9 @@ export class Arbiter {
     for (const entry of entries) this.#remove(entry)
   }
 
-  /** Notes an applied deletion below a lock. The deletion of a record revokes its lock. */
+  /** Notes an applied deletion of a folder, or below a lock. The deletion of a record revokes its lock. */
   onDeleted(path: string): void {
+    if (path.endsWith('/locks')) this.#onFolderDeleted(path)
     const entry = this.#table.get(tokenOfRecord(path) ?? 0)
     if (entry?.hasRecord === true && !this.#isRecorded(entry)) this.#revoke(entry)
     const queue = this.#table.queueAt(parentOf(path))
@@ -184,6 +194,15 @@ export class Arbiter {
       }
     }
     return { edit: (editor) => edits.record(editor, entry), onApplied }
+  }
+
+  /** Its waiters enter again, and so create it. Its holders could not be logged. */
+  #onFolderDeleted(folder: string): void {
+    const entries = [...this.#table.entries()].filter(({ path }) => parentOf(path) === folder)
+    for (const entry of entries.reverse()) {
+      if (entry.isGranted) this.#revoke(entry)
+      else this.#lose(entry, 'revoked')
+    }
   }
 
   #add(user: User, fields: EntryFields): Entry {

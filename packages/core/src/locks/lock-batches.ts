@@ -9,7 +9,7 @@ import { keptFlags, type Arbiter } from './arbiter.ts'
 import type { Doubt } from './doubt.ts'
 import type { FlatList } from './flat-lists.ts'
 import { admit } from './lock-edits.ts'
-import { isSwitched, recordNameLength } from './lock-paths.ts'
+import { recordNameLength } from './lock-paths.ts'
 import { look, maxAnswersLength, maxNameLength } from './lock-rows.ts'
 import type { LockSwitch } from './lock-switch.ts'
 import { bytesOf, type LockTable } from './lock-table.ts'
@@ -78,14 +78,16 @@ export class LockBatches {
   }
 
   #enter(user: User, id: number, path: string, flags: number): void {
-    const { arbiter, users, write, ask, nextToken } = this.#parts
+    const { arbiter, lockSwitch, users, write, ask, nextToken } = this.#parts
     const known = user.entries.get(id)
     if (known !== undefined) return arbiter.keep(user, known)
     const access = this.#accessTo(user, path, flags)
     if (access === 'admit') {
       // A token from before the switch could be lower than that of a contender's znode, so the session lists again.
       users.interrupt(user)
-      const edit: OwnWrite['edit'] = (editor) => admit(editor, parentOf(path), user.session)
+      const isIntact = lockSwitch.isIntact(parentOf(path))
+      const edit: OwnWrite['edit'] = (editor) =>
+        admit(editor, parentOf(path), user.session, isIntact)
       return write({ edit, onApplied: () => ask(user) })
     }
     const refusal = access === 'open' ? this.#lackOfRoom(user, path) : access
@@ -139,9 +141,10 @@ export class LockBatches {
   }
 
   #revoke(user: User, id: number, path: string, token: number): void {
-    const { arbiter, replica, users } = this.#parts
+    const { arbiter, lockSwitch, replica, users } = this.#parts
     const folder = this.#isValid(path) ? replica.tree.get(parentOf(path)) : undefined
-    if (folder === undefined || !isSwitched(folder)) return this.#refuse(user, id, 'znodes')
+    if (folder === undefined || !lockSwitch.isOfTable(folder.path))
+      return this.#refuse(user, id, 'znodes')
     if (!isAllowed(folder.acl, permissions.delete, user.identities))
       return this.#refuse(user, id, 'forbidden')
     const { generation } = user

@@ -19,12 +19,17 @@ import type { Entry } from './lock-table.ts'
 const missedData = encodeUtf8('missed')
 
 /** Switches a folder to the table, and registers a session. The folder's own ACL comes last, so it proves the rest (L10). */
-export function* admit(editor: OwnWrites, path: string, session: SessionId): Edits {
+export function* admit(
+  editor: OwnWrites,
+  path: string,
+  session: SessionId,
+  isIntact: boolean,
+): Edits {
   if (editor.get(registryPath) === undefined)
     yield [editor.create(registryPath, 'persistent', readOnlyAcl)]
   const folder = editor.get(path)
   if (folder === undefined) return
-  if (!isSealed(folder.acl) || folder.dataLength !== switchedData.length) {
+  if (!isIntact) {
     yield [editor.set(folder, switchedData)]
     for (const one of [...editor.childrenOf(path), path]) {
       const znode = editor.get(one)
@@ -64,7 +69,10 @@ export function* erase(editor: OwnWrites, path: string): Edits {
 }
 
 /** Notes a revocation, so that no later table accepts a claim of that token (L9). Then deletes the record. */
-export function* revoke(editor: OwnWrites, { session, path, flags, token }: Entry): Edits {
+export function* revoke(
+  editor: OwnWrites,
+  { session, path, flags, token }: Pick<Entry, 'session' | 'path' | 'flags' | 'token'>,
+): Edits {
   const note = revocationPath(session, token)
   const mayNote = editor.isLive(session) && editor.get(registryPath) !== undefined
   if (mayNote && editor.get(note) === undefined) yield [editor.create(note, session, readOnlyAcl)]

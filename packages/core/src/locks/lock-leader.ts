@@ -70,7 +70,7 @@ export class LockLeader implements Guards {
     this.#processor = processor
     this.#replica = replica
     this.#table = table
-    this.lockSwitch = new LockSwitch(state, tree)
+    this.lockSwitch = new LockSwitch(state, tree, table)
     this.#arbiter = new Arbiter({ table, tree, users, write })
     this.#doubt = new Doubt(replica, table.isInDoubt, write)
     this.#rounds = new LockRounds(parts, table)
@@ -124,7 +124,7 @@ export class LockLeader implements Guards {
     this.#rounds.release(learners)
   }
 
-  /** The next three methods implement `Guards`. */
+  /** The next four methods implement `Guards`. */
   onApplied(txns: readonly Txn[]): void {
     for (const txn of txns) {
       if (txn.type === 'close-session' && this.lockSwitch.hasTable) this.#ended.push(txn.closed)
@@ -134,6 +134,12 @@ export class LockLeader implements Guards {
       else if ('txns' in txn)
         for (const one of txn.txns) if (one.type === 'delete') this.#noteDeleted(one.path)
     }
+  }
+
+  isInTableFolder(path: string): boolean {
+    for (let at = path.indexOf('/locks/'); at >= 0; at = path.indexOf('/locks/', at + 1))
+      if (this.lockSwitch.isOfTable(path.slice(0, at + '/locks'.length))) return true
+    return false
   }
 
   hasMissedDoubt(session: SessionId): boolean {
@@ -164,7 +170,8 @@ export class LockLeader implements Guards {
   }
 
   #noteDeleted(path: string): void {
-    if (this.#table.queueAt(parentOf(path)) !== undefined) this.#deleted.push(path)
+    const isFolder = path.endsWith('/locks') && this.lockSwitch.isOfTable(path)
+    if (isFolder || this.#table.queueAt(parentOf(path)) !== undefined) this.#deleted.push(path)
   }
 
   /** Takes in the applied pages, and the time. */
@@ -175,7 +182,8 @@ export class LockLeader implements Guards {
         this.#doubt.onEnded(session)
         this.#arbiter.endSession(session)
       }
-      for (const path of this.#deleted.splice(0)) this.#arbiter.onDeleted(path)
+      // A folder comes before its records, so that none of its waiters is granted.
+      for (const path of this.#deleted.splice(0).reverse()) this.#arbiter.onDeleted(path)
     }
     this.#processor.completeWrites()
     if (this.#table.isInDoubt) this.#doubt.tick(nowMs)

@@ -66,7 +66,8 @@ export function look(
 ): LockRow[] | LockRefusal {
   if (pathFault(path) !== null || path === '/') return 'bad-path'
   const folder = view.tree.get(parentOf(path))
-  if (folder === undefined || !isSwitched(folder)) return 'znodes'
+  const hasEntries = view.table?.queueAt(path) !== undefined
+  if (folder === undefined || !(hasEntries || isSwitched(folder))) return 'znodes'
   if (!mayRead(folder, identities)) return 'forbidden'
   const rows: LockRow[] = []
   let length = 0

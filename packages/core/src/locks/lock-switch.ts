@@ -7,11 +7,13 @@
 import { isAllowed, permissions } from '../access/acl.ts'
 import type { LockRefusal } from '../api/lock-line.ts'
 import { noSession } from '../ids.ts'
+import { parentOf } from '../tree/path.ts'
 import type { Tree } from '../tree/tree.ts'
 import type { Znode } from '../tree/znode.ts'
 import type { ZabState } from '../zab/state.ts'
 import { isSealed, isSwitched, registrationPath, registryPath } from './lock-paths.ts'
 import type { Learners } from './lock-rounds.ts'
+import type { LockTable } from './lock-table.ts'
 import type { User } from './lock-users.ts'
 
 export class LockSwitch {
@@ -20,10 +22,16 @@ export class LockSwitch {
   /** Since when all peers have had the table; `undefined` while one of 0.11.0 takes part. */
   #readySinceMs: number | undefined
   #observeAtMs = 0
+  /**
+   * The folders with holders or tokens of this epoch. They stay the table's even if somebody deletes or rewrites them: a znode
+   * there would ignore those holders, and have a lower token.
+   */
+  readonly #used = new Set<string>()
 
-  constructor(state: ZabState, tree: Tree) {
+  constructor(state: ZabState, tree: Tree, table: LockTable) {
     this.#state = state
     this.#tree = tree
+    for (const { path } of table.queues()) this.#used.add(parentOf(path))
   }
 
   /** True once any folder has switched. */
@@ -55,17 +63,32 @@ export class LockSwitch {
    */
   check(path: string, user: User, switches: boolean): 'open' | 'admit' | LockRefusal {
     const folder = this.#tree.get(path)
-    if (folder === undefined) return switches ? 'no-folder' : 'znodes'
-    if (!isSwitched(folder)) return switches && this.#maySwitch(folder, user) ? 'admit' : 'znodes'
+    if (folder === undefined) return switches || this.#used.has(path) ? 'no-folder' : 'znodes'
+    if (!this.isOfTable(path) && !(switches && this.#maySwitch(folder, user))) return 'znodes'
     if (!isAllowed(folder.acl, permissions.delete, user.identities)) return 'forbidden'
+    this.#used.add(path)
     const isRegistered = this.#tree.get(registrationPath(user.session)) !== undefined
-    return isRegistered && isSealed(folder.acl) ? 'open' : 'admit'
+    return isRegistered && this.isIntact(path) ? 'open' : 'admit'
+  }
+
+  /** Returns true if the locks of this folder are in the table. */
+  isOfTable(path: string): boolean {
+    const folder = this.#tree.get(path)
+    return this.#used.has(path) || (folder !== undefined && isSwitched(folder))
+  }
+
+  /** Returns true if the folder has both marks of a switch. */
+  isIntact(path: string): boolean {
+    const folder = this.#tree.get(path)
+    return folder !== undefined && isSwitched(folder) && isSealed(folder.acl)
   }
 
   #maySwitch(folder: Znode, { identities }: User): boolean {
-    // Data in the folder is somebody else's, and stays.
-    if (folder.dataLength > 0 || folder.ephemeralOwner !== noSession) return false
-    if (!folder.path.endsWith('/locks') || this.#readySinceMs === undefined) return false
+    if (!folder.path.endsWith('/locks') || folder.ephemeralOwner !== noSession) return false
+    // Somebody has overwritten the data of a switched folder.
+    if (this.hasBegun && isSealed(folder.acl)) return true
+    // Other data is somebody else's, and stays.
+    if (folder.dataLength > 0 || this.#readySinceMs === undefined) return false
     const wanted = [permissions.create, permissions.delete]
     if (!wanted.every((one) => isAllowed(folder.acl, one, identities))) return false
     const { nowMs, options } = this.#state

@@ -62,6 +62,17 @@ test('a write after forceRelease is refused', async () => {
   await held!.release()
 })
 
+test('a revoked handle does not bind a call that began beside it, under another lock', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+  const [revoked, kept] = await Promise.all([app.acquire('a'), app.acquire('b')])
+  await other.app.forceRelease('a')
+  await group.until(() => revoked.signal.aborted)
+
+  expect(await write(app)).toBe('written')
+  await Promise.all([revoked.release(), kept.release()])
+})
+
 test('the binding ends with ttlMs, and with another acquire of the lock', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)

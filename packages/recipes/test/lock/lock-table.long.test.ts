@@ -2,7 +2,7 @@
 import { dump } from 'conclave/backup'
 import { join, Lock } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 
 const one = (): number => 1
@@ -60,6 +60,20 @@ test('a session that the ACL excludes can neither take, see nor revoke a lock', 
     await expect(stranger.holder()).rejects.toMatchObject({ code: 'NO_AUTH' })
     await expect(stranger.forceRelease()).rejects.toMatchObject({ code: 'NO_AUTH' })
   })
+})
+
+test('a second copy of the package on the same session leaves the locks of the first alone', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+  const held = await app.acquire('a')
+  vi.resetModules()
+  const copy = await import('../../src/lock/lock.ts')
+  const lock = new copy.Lock(await app.session(), '/shop/locks/b', { clock: group.clock })
+  expect(copy.Lock).not.toBe(Lock)
+  expect(await lock.run(() => lock.holder())).toBeDefined()
+
+  expect(await other.app.tryLock('a', one)).toBeUndefined()
+  await held.release()
 })
 
 test('apps at different paths have different locks', async () => {

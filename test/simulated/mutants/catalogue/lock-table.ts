@@ -105,15 +105,24 @@ export const lockTableMutants: readonly Mutant[] = [
   ]),
   mutant(
     'X3117',
-    'L10: the queues of a switched folder take znodes',
+    'L10: a leader of 0.11.0 would take znodes in a switched folder',
     'the znode of an older',
     [
       'core/src/locks/lock-paths.ts',
       'entry.permissions & ~permissions.create,',
       'entry.permissions,',
     ],
-    ['core/src/locks/lock-switch.ts', 'isRegistered && isSealed(folder.acl)', 'isRegistered'],
+    [
+      'core/src/locks/lock-switch.ts',
+      'isSwitched(folder) && isSealed(folder.acl)',
+      'isSwitched(folder)',
+    ],
   ),
+  mutant('X3119', 'L10: only the ACL keeps znodes out', 'a superuser gets no znode', [
+    leader,
+    "if (this.lockSwitch.isOfTable(path.slice(0, at + '/locks'.length)))",
+    'if (false)',
+  ]),
   mutant('X3118', 'L10: a folder that had znodes switches at once', 'only after an hour', [
     'core/src/locks/lock-switch.ts',
     'folder.createCount === 0 ||',

@@ -14,7 +14,7 @@ import {
   type LockValue,
 } from '@conclave/core/internal'
 import { onAbort } from '@conclave/runtime'
-import { link, type Abortable } from '../../support/abort-signals.ts'
+import { link } from '../../support/abort-signals.ts'
 import { TableConversation } from './table-conversation.ts'
 import { TableQuestions, type Answer, type Question } from './table-questions.ts'
 
@@ -41,7 +41,8 @@ export interface ClientEntry {
   onUncertain(reason: unknown): void
 }
 
-const clients = new WeakMap<LockLine, TableClient>()
+/** A line has one listener, so all copies of the package in a process share its client. */
+const clientKey = Symbol.for('conclave.table-client.1')
 const lostMessage =
   'the session was silent for longer than its timeout while it had a lock that was not logged, and the ensemble has given that lock to others; open a new one'
 
@@ -64,11 +65,8 @@ export class TableClient {
 
   /** Returns `undefined` for a session that has no way to a table. */
   static of(session: Session): TableClient | undefined {
-    const line = session.locks
-    if (line === undefined) return undefined
-    let client = clients.get(line)
-    if (client === undefined) clients.set(line, (client = new TableClient(session, line)))
-    return client
+    const line: (LockLine & { [clientKey]?: TableClient }) | undefined = session.locks
+    return line && (line[clientKey] ??= new TableClient(session, line))
   }
 
   /** Use `of`. */
@@ -120,7 +118,7 @@ export class TableClient {
   }
 
   /** Rejects if the signal aborts, or the session ends. */
-  async ask(question: Question, signal: Abortable): Promise<Answer> {
+  async ask(question: Question, signal: AbortSignal): Promise<Answer> {
     const either = link(this.#session.alive, signal)
     try {
       this.line.setInUse?.(true)

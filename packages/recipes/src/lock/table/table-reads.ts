@@ -1,16 +1,19 @@
 /** Reads and revokes the locks of the table. Each function returns `undefined` if the locks of that folder are znodes. */
 import type { Session } from '@conclave/core'
 import { lockOps, type LockRow } from '@conclave/core/internal'
-import { orAborted, type Abortable } from '../../support/abort-signals.ts'
+import { LinkedSignal, orAborted, type Abortable } from '../../support/abort-signals.ts'
 import { TableClient } from './table-client.ts'
 import { refusalError } from './table-errors.ts'
 import type { Question } from './table-questions.ts'
 
 type Rows = Promise<readonly LockRow[] | undefined>
 
+/** A longer path could exceed a frame. As a znode, it gets the error that names its limit. */
+const maxPathLength = 100_000
+
 /** Returns true for the paths that an app's locks can have. */
 export function mayBeInTable(path: string): boolean {
-  return path.endsWith('/locks', path.lastIndexOf('/'))
+  return path.length <= maxPathLength && path.endsWith('/locks', path.lastIndexOf('/'))
 }
 
 /** Returns the first `count` holders and waiters of a lock, or with 0 its holders. */
@@ -51,7 +54,8 @@ async function ask(session: Session, question: Question, signal: Abortable): Row
   if (released !== undefined) await orAborted(released, signal)
   const { root } = client.line
   const path = root !== '' && question.path === '/' ? root : root + question.path
-  const answer = await client.ask({ ...question, path }, signal)
+  const native = signal instanceof LinkedSignal ? signal.signal : signal
+  const answer = await client.ask({ ...question, path }, native)
   if (typeof answer !== 'string') return answer
   if (answer === 'znodes' || answer === 'no-folder' || answer === 'taken') return undefined
   throw refusalError(answer, `the call for lock ${question.path}`, question.path)

@@ -145,7 +145,9 @@ export class Bindings {
     const callback = this.current()
     const handles = HandleScope.values<Binding>().filter((one) => this.#sessions.has(one.session))
     if (callback !== undefined && isLost(callback)) return callback
-    return handles.find(isLost) ?? callback ?? handles[0]
+    // A scope also reaches code beside its handle. If only that lock is revoked, a later ownership shows that this is such code.
+    const latest = callback ?? handles.at(-1)
+    return handles.find(({ session }) => session.alive.aborted) ?? latest
   }
 }
 
