@@ -45,7 +45,9 @@ test('the commands of a client port take the URL and the secret', async () => {
   expect((await run(['jobs', '--to', ensemble])).notes).toContain('set SECRET')
   vi.stubEnv('SECRET', `the former secret of this test,${secret}`).stubEnv('CONCLAVE_TO', ensemble)
 
-  await app.lock('held', async () => {
+  await app.lock('held', async (held) => {
+    // That logs the lock, as a second would.
+    await (await app.session()).txn().guard(held).create('/paid').commit()
     const expected = {
       jobs: 'billing',
       maps: 'carts',

@@ -59,6 +59,7 @@ const phrases = [
   'no quorum',
   'did not run',
   'conclave rm',
+  'resigns',
 ]
 
 /** One recipe in one test. */
@@ -127,6 +128,7 @@ const rows: Readonly<Record<string, Row>> = {
       call: 'paid',
       run: 'done',
       lasting: '',
+      lead: 'told: resigns',
     },
   },
   'returns after the ownership was lost': {

@@ -117,7 +117,7 @@ export class ContenderQueue {
       )
       if (rows !== undefined) return rows.slice(from).map(contenderOf)
     }
-    for (let call = options; ; call = remaining()) {
+    for (let call: ReadOptions = { ...options, ...remaining() }; ; call = remaining()) {
       const names = (await this.names(call)).slice(from, to)
       const contenders = await this.describe(names, remaining())
       // If all have left meanwhile, others may have taken their places.

@@ -12,7 +12,11 @@ all sessions, but not the addresses of clients.`,
   examples: ['sessions', "sessions --json | jq -r 'select(.holds != []) | .client'"],
   async run(invocation) {
     const { screen, isJson } = invocation
-    const reports = await sessionReports(invocation)
+    const reports = (await sessionReports(invocation)).map((report) => ({
+      ...report,
+      // The lock table keeps its own notes there.
+      holds: report.holds.filter((path) => !path.startsWith('/zookeeper/locks/')),
+    }))
     if (isJson) {
       for (const report of reports) await screen.write(jsonLine(report))
       return undefined
