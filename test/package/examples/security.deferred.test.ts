@@ -35,7 +35,10 @@ test('an operator can see the lock of a service, but cannot delete it', async ()
 
   const sasl = { username: 'ops', password: opsPassword }
   await using operator = await connect(servers, { tls: { ca }, sasl })
-  await app.lock('invoice', async ({ proof }) => {
+  await app.lock('invoice', async (held) => {
+    const { proof } = held
+    // A guard logs the lock, which gives it a znode.
+    await (await app.session()).txn().guard(held).commit()
     await operator.get(proof.path)
     await expect(operator.delete(proof.path)).rejects.toMatchObject({ code: 'NO_AUTH' })
   })
@@ -54,6 +57,7 @@ test('a service that embeds its peer keeps its identity and its ACL in its next 
 
   const other = await peer.session()
   await app.lock('invoice', async ({ proof }) => {
+    await group.advance(1_200)
     await expect(other.delete(proof.path)).rejects.toMatchObject({ code: 'NO_AUTH' })
   })
   await app.close()
