@@ -32,6 +32,11 @@ process.on('unhandledRejection', (reason) => {
   process.exit(1)
 })
 
+process.on('beforeExit', () => {
+  if (seed < first + seedCount && failureCount < maxFailures)
+    console.error(`a run waits for nothing; repeat with: ${command()}`)
+})
+
 for (; seed < first + seedCount && failureCount < maxFailures; seed += 1) {
   const outcome = await runSeed(seed)
   ownerCount += outcome.ownerCount

@@ -130,10 +130,11 @@ export class World {
     }
   }
 
-  async close(): Promise<void> {
+  /** Does not wait: a peer that was closing by itself would need virtual time for that. */
+  close(): void {
     const over = new CoordinationError('PEER_CLOSED', 'the run is over')
     this.time.end(over)
-    await Promise.all(this.running.map((member) => member.close(over)))
+    for (const member of this.running) void member.close(over)
   }
 
   #delayMs(): number {

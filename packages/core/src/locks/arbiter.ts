@@ -120,8 +120,11 @@ export class Arbiter {
       return this.#release(entry)
     }
     this.#users.noticesOf(user).push(lockNotices.left, id)
-    if (this.#isRevoked({ session: user.session, token }))
-      this.#erase(revocationPath(user.session, token))
+    // A session may hear of the loss without having heard of the grant.
+    const lost = user.unconfirmed.get(id) ?? token
+    user.unconfirmed.delete(id)
+    if (this.#isRevoked({ session: user.session, token: lost }))
+      this.#erase(revocationPath(user.session, lost))
   }
 
   /** Removes all that the session has not named in its list. `ephemerals` are its znodes. */
@@ -150,7 +153,7 @@ export class Arbiter {
       if (stranger.token > token || (stranger.flags & lockFlags.granted) === 0) continue
       const holder = { ...stranger, path, session: znode.ephemeralOwner }
       if (tokenOfRecord(znode.path) === undefined) this.#erase(znode.path)
-      else this.#write({ edit: (editor) => edits.revoke(editor, holder) })
+      else this.#revokeUnclaimed(holder)
     }
     this.#write({ edit: edits.nothing, onApplied })
   }
@@ -254,8 +257,21 @@ export class Arbiter {
     this.#write({ edit: (editor) => edits.revoke(editor, entry), onApplied })
   }
 
+  /** Revokes a record without an entry. If its session turns out not to hold it, nobody would confirm that. */
+  #revokeUnclaimed(holder: Parameters<typeof edits.revoke>[1]): void {
+    const { session, token } = holder
+    const onApplied = (): void => {
+      if (this.#users.get(session)?.hasListed === true && this.#table.get(token) === undefined)
+        this.#erase(revocationPath(session, token))
+    }
+    this.#write({ edit: (editor) => edits.revoke(editor, holder), onApplied })
+  }
+
   #lose(entry: Entry, loss: LockLoss): void {
-    this.#users.noticesFor(entry)?.push(lockNotices.lost, entry.id, loss)
+    const [user, notices] = [this.#users.get(entry.session), this.#users.noticesFor(entry)]
+    notices?.push(lockNotices.lost, entry.id, loss)
+    if (notices !== undefined) user?.unconfirmed.set(entry.id, entry.token)
+    else if (user?.hasListed === true) this.#erase(revocationPath(entry.session, entry.token))
     this.#remove(entry)
   }
 

@@ -14,6 +14,8 @@ export class User {
   readonly session: SessionId
   /** By their ids. */
   readonly entries = new TransientMap<number, Entry>()
+  /** The tokens of the entries whose loss it was told in this generation, and has not confirmed, by their ids. */
+  readonly unconfirmed = new Map<number, number>()
   host: PeerId = 0
   identities: readonly Identity[] = []
   name = ''
@@ -78,6 +80,7 @@ export class LockUsers {
   /** Ends the user's generation, and drops what it was to be told. */
   interrupt(user: User): void {
     user.generation = user.answered = 0
+    user.unconfirmed.clear()
     user.hasListed = user.hasLost = user.hasOpenQuestion = false
     if (user.notices !== null) user.notices = []
   }
