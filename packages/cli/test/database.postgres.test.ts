@@ -54,6 +54,8 @@ test('serve, clients and the commands take the URL', async () => {
   )
   await expect.poll(() => replica.text).toContain(`cannot use postgres://${place}`)
   await server.query('GRANT INSERT ON conclave.objects TO ada', 'shop')
+  // Until the client hears that the outage is over, it refuses the writes of maps.
+  await vi.waitFor(() => client.map('carts').set('ada', 1), 30_000)
   expect(await outputOf('maps', '--to', ensemble)).toContain('carts')
   expect(await outputOf('backups', 'list', ensemble)).toContain('current')
   expect(await outputOf('status', '--dir', dir, '--json')).toContain(`postgres://${place}`)
