@@ -1,5 +1,5 @@
 /** An application that blocks its event loop while its peer has its own thread. */
-import type { OpenOptions, Peer, SessionState } from 'conclave'
+import { join, type OpenOptions, type Peer, type SessionState } from 'conclave'
 import { describe, expect, test } from 'vitest'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
@@ -102,4 +102,33 @@ describe('an application with a blocked event loop', () => {
     }
     expect(types.length).toBeLessThan(writes.length)
   })
+})
+
+test('a loop of awaited reads lets timers fire, even if each read is cached', async () => {
+  const peer = await standalone()
+  const session = await peer.session()
+  await session.create('/kept')
+  const app = await join(peer, '/shop')
+  const map = app.map<number>('flags')
+  await map.set('kept', 1)
+  const reads = {
+    get: () => session.get('/kept'),
+    children: () => session.children('/kept'),
+    exists: () => session.exists('/kept', { read: 'linearizable' }),
+    'get of a map': () => map.get('kept'),
+    'has of a map': () => map.has('absent'),
+  }
+
+  for (const [name, read] of Object.entries(reads)) {
+    const untilMs = performance.now() + 5_000
+    let tickCount = 0
+    const ticks = setInterval(() => (tickCount += 1), 5)
+    const loop = async (): Promise<void> => {
+      while (tickCount < 10 && performance.now() < untilMs) await read()
+    }
+    await Promise.all([loop(), loop(), loop()])
+    clearInterval(ticks)
+    expect(tickCount, name).toBeGreaterThanOrEqual(10)
+  }
+  await app.close()
 })

@@ -45,7 +45,7 @@ export class ThreadHost implements SessionHost {
   constructor(thread: WorkerChannel, clock: Clock, limits: Limits, onBeat: () => void) {
     this.limits = limits
     this.clock = clock
-    this.state = new ThreadState(thread)
+    this.state = new ThreadState(thread, clock)
     this.#thread = thread
     this.#onBeat = onBeat
     this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))

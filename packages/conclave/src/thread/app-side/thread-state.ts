@@ -3,10 +3,12 @@
  * initial events of a watch (its *beginning*) arrive as a *series* of parts.
  *
  * Despite the cache, reads never go back in time (C4), see the session's own writes (C6), and show no change before its
- * watch event (W4). ADR 0018 explains why.
+ * watch event (W4). ADR 0018 explains why. A loop of awaited reads lets the event loop turn, because now and then one
+ * of them is treated as a miss.
  */
 import type { Identity, ScannedZnode, Zxid } from '@conclave/core/internal'
 import type { Depth, ReadResult } from '@conclave/core'
+import type { Clock } from '@conclave/runtime'
 import type {
   AppliedState,
   BeginningFrom,
@@ -16,6 +18,7 @@ import type {
   StateRead,
   StateScan,
 } from '../../session/local/applied-state.ts'
+import { LongTurns } from './long-turns.ts'
 import { ReadCache } from './read-cache.ts'
 import type { SharedPeerState } from '../messages/shared-state.ts'
 import { ownError } from '../messages/packed-errors.ts'
@@ -72,9 +75,13 @@ export class ThreadState implements AppliedState {
    * older state (C4).
    */
   #unansweredCount = 0
+  readonly #turns: LongTurns
+  /** True if a fast path has declined a read to end a long turn. Its caller tries `answer` next, which must miss too. */
+  #isFetchDue = false
 
-  constructor(source: StateSource) {
+  constructor(source: StateSource, clock: Clock) {
     this.#source = source
+    this.#turns = new LongTurns(clock)
     this.#cache = new ReadCache(source.sharedState)
     this.#peeked = new ReadCache(source.sharedState)
   }
@@ -84,7 +91,7 @@ export class ThreadState implements AppliedState {
   }
 
   known(path: string, identities: readonly Identity[]): ReadResult | undefined {
-    const cached = this.peek(path, identities)
+    const cached = this.#mustYield() ? undefined : this.peek(path, identities)
     return cached && { data: new Uint8Array(cached.data), stat: cached.stat }
   }
 
@@ -98,7 +105,8 @@ export class ThreadState implements AppliedState {
     path: string,
     identities: readonly Identity[],
   ): { readonly value: ReadResult | undefined } | undefined {
-    return isAnonymous(identities) ? this.#cache.answerTo({ type: 'find', path }) : undefined
+    if (!isAnonymous(identities) || this.#mustYield()) return undefined
+    return this.#cache.answerTo({ type: 'find', path })
   }
 
   answer<Type extends ReadType>(
@@ -109,7 +117,9 @@ export class ThreadState implements AppliedState {
     if (!isAnonymous(identities)) {
       return this.#source.ask({ type: 'read', read, identities }) as Promise<StateAnswers[Type]>
     }
-    const known = this.#unansweredCount === 0 ? this.#cache.answerTo(read) : undefined
+    const mustFetch = this.#unansweredCount > 0 || this.#isFetchDue || this.#turns.mustYield()
+    this.#isFetchDue = false
+    const known = mustFetch ? undefined : this.#cache.answerTo(read)
     return known === undefined ? this.#fetchAndCache(read) : known.value
   }
 
@@ -159,6 +169,12 @@ export class ThreadState implements AppliedState {
       watch = given
     }
     return { later: { start, end: () => series.end() } }
+  }
+
+  #mustYield(): boolean {
+    if (!this.#turns.mustYield()) return false
+    this.#isFetchDue = true
+    return true
   }
 
   async #fetchAndCache<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
