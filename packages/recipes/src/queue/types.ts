@@ -1,0 +1,249 @@
+/** The public types of `app.queue`. docs/internals/recipes.md describes how a queue works. */
+import type { Call, CoordinationError } from '@conclave/core'
+import type { Work } from '../app/work.ts'
+import type { RecordedError } from '../jobs/runs/run-record.ts'
+import type { RetryOptions } from '../jobs/runs/run-rules.ts'
+import type { TimeLimits } from '../support/ownership/attempt.ts'
+import type { Owner } from '../support/ownership/owner.ts'
+
+/** How many jobs of a queue may start, in all processes together. */
+export interface QueueRate {
+  /** The number of starts in any window, from 1 to 1,000,000,000. Each attempt is a start. */
+  readonly limit: number
+  /** The length of the window, in ms. */
+  readonly windowMs: number
+}
+
+/**
+ * Options of `queue`. They are stored with the queue, and hold for all processes. An option that is left out keeps its
+ * stored value. If processes disagree, the one that began to add or work last wins, and `onError` of the others
+ * receives `BAD_OPTION`.
+ */
+export interface QueueLimits {
+  /**
+   * The size from which `add` rejects with `LIMIT_EXCEEDED`, in bytes. A job counts 600 bytes, and its data, id, key,
+   * error and result. Default: 67,108,864 (64 MiB).
+   */
+  readonly maxBytes?: number | undefined
+  /** The maximum number of jobs that run at a time in all processes. `Infinity` removes a stored limit. Default: no limit. */
+  readonly maxRunning?: number | undefined
+  /** Limits how often jobs start, such as `{ limit: 10, windowMs: 1_000 }`. `false` removes a stored limit. Default: no limit. */
+  readonly rate?: QueueRate | false | undefined
+}
+
+/** Options of one job, and of the call that adds it. */
+export interface AddOptions extends Call {
+  /**
+   * Names the job, in at most 200 bytes. Nothing is added while a job with this id is waiting, delayed, running or
+   * kept. A failed job gives up its id, and stays under a generated one. Default: a generated id.
+   */
+  readonly id?: string | undefined
+  /**
+   * Whether the job takes the place of the one with its `id`. With `delayMs`, that debounces. If that job is running,
+   * it is not retried, and this one runs after it. Default: false.
+   */
+  readonly replace?: boolean | undefined
+  /**
+   * Jobs with the same key run one at a time, in the order in which they were added. One that is delayed, or waits for
+   * a retry, holds back the rest. At most 200 bytes. Default: none.
+   */
+  readonly key?: string | undefined
+  /** Jobs with a lower number start first. An integer from -2,147,483,648 to 2,147,483,647. Default: 0. */
+  readonly priority?: number | undefined
+  /** The time before the job may start, in ms, up to ten years. Default: 0. */
+  readonly delayMs?: number | undefined
+  /** The retries of this job. With `attempts: 1` it runs at most once. Default: `retry` of the worker. */
+  readonly retry?: RetryOptions | undefined
+  /** How long the job stays after it is done, with its result and its id, in ms, up to ten years. Default: 0. */
+  readonly keepMs?: number | undefined
+}
+
+/** One job for `addAll`. */
+export interface NewJob<Data = unknown> extends Omit<AddOptions, keyof Call> {
+  /** What the worker's function gets. */
+  readonly data: Data
+}
+
+/** The result of `add`. */
+export interface AddedJob {
+  /** The id that was given, or a generated one. */
+  readonly id: string
+  /** False if a job with this id was there already, even if `replace` has taken its place. */
+  readonly isNew: boolean
+}
+
+/** The error of `addAll`. With the outcome `unknown`, some of the jobs after `added` may be stored too. */
+export interface AddAllError extends CoordinationError {
+  /** The results of the jobs that are stored. They are the first `added.length` of the list. */
+  readonly added: readonly AddedJob[]
+}
+
+/** Options of `work`. */
+export interface WorkerOptions extends TimeLimits {
+  /** The maximum number of jobs that run at a time in this process, from 1 to 1,000. Default: 10. */
+  readonly concurrency?: number | undefined
+  /** The retries of jobs that were added without `retry`. Default: 15 attempts, over about 3 hours. */
+  readonly retry?: RetryOptions | undefined
+}
+
+/**
+ * What a worker's function gets. `token` rises with each attempt of a job and with each job of a key; other jobs may
+ * share it. `proof` holds while the worker has its session.
+ */
+export interface QueueJob<Data = unknown> extends Owner {
+  /** The id that `add` has returned. */
+  readonly id: string
+  /** The data of `add`, or of the last `update` in an earlier attempt. */
+  readonly data: Data
+  /** The number of this attempt, from 1. It stays the same after `later`, and after a deploy has moved the job. */
+  readonly attempt: number
+  /** When the job was first due: the time of `add` plus `delayMs`, by the leader's clock. */
+  readonly plannedAt: Date
+  /** Publishes a value of at most 1,024 bytes for `get` and `list`. It is stored within about a second. */
+  readonly progress: (value: unknown) => void
+  /** Replaces the data for later attempts. Rejects if this attempt no longer owns the job. */
+  readonly update: (data: Data) => Promise<void>
+  /** Returns an error to throw, which fails the job without a retry. */
+  readonly fatal: (cause: unknown) => Error
+  /** Returns an error to throw, which runs the job again after `ms`. That costs no attempt, and is not reported. */
+  readonly later: (ms: number) => Error
+}
+
+/**
+ * - `waiting`: it is due, and waits for a worker, a limit, or an earlier job of its key.
+ * - `delayed`: it waits for its `delayMs`, a retry, or the time of `later`.
+ * - `running`: a worker has claimed it.
+ * - `failed`: it has no attempt left, and stays for 14 days.
+ * - `done`: it has finished, and stays for its `keepMs`.
+ */
+export type QueueJobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done'
+
+/** A job as `list` shows it, without its data and its result. Times are the leader's. */
+export interface ListedJob {
+  /** The id that was given, or a generated one. */
+  readonly id: string
+  /** Where the job is in its life. */
+  readonly state: QueueJobState
+  /** The option `key`. */
+  readonly key: string | undefined
+  /** The option `priority`. */
+  readonly priority: number
+  /** The number of attempts that have begun, and count. */
+  readonly attempts: number
+  /** When it was added, or when `retry` was called. */
+  readonly addedAt: Date
+  /** When it is or was due; `undefined` unless it is waiting or delayed. */
+  readonly dueAt: Date | undefined
+  /** When it ended; `undefined` unless it is failed or done. */
+  readonly endedAt: Date | undefined
+  /** The error of its last attempt that failed. For a job that is done, why its result could not be stored. */
+  readonly error: RecordedError | undefined
+  /** The last value of `progress`. */
+  readonly progress: unknown
+}
+
+/** A job as `get` returns it. */
+export interface StoredJob<Data = unknown, Result = unknown> extends ListedJob {
+  /** The data of `add`, or of the last `update`. */
+  readonly data: Data
+  /** What the function has returned; `undefined` unless the job is done. */
+  readonly result: Result | undefined
+}
+
+/** Options of `list` of a queue. */
+export interface JobListOptions extends Call {
+  /** Lists only the jobs in this state. Default: all jobs. */
+  readonly state?: QueueJobState | undefined
+  /** `next` of the previous page. Default: the first page. */
+  readonly after?: string | undefined
+  /** The maximum number of jobs, from 1 to 1,000. Default: 100. */
+  readonly limit?: number | undefined
+}
+
+/** A page of jobs, about in the order in which they were added. */
+export interface JobPage {
+  /** The jobs. */
+  readonly jobs: readonly ListedJob[]
+  /** Pass it as `after` for the next page; `undefined` on the last page. */
+  readonly next: string | undefined
+}
+
+/** Options of `clear` of a queue. */
+export interface ClearOptions extends Call {
+  /** The state of the jobs to remove. */
+  readonly state: QueueJobState
+}
+
+/** The number of a queue's jobs in each state, and how the queue is doing. */
+export interface QueueCounts {
+  /** The jobs that are due, and have not started. */
+  readonly waiting: number
+  /** The jobs that are not due yet, including those that wait for a retry. */
+  readonly delayed: number
+  /** The jobs that workers have claimed. */
+  readonly running: number
+  /** The jobs that have no attempt left. */
+  readonly failed: number
+  /** The finished jobs that `keepMs` keeps. */
+  readonly done: number
+  /** For how long the oldest waiting job has been due, in ms; `undefined` if none is waiting. */
+  readonly oldestWaitingMs: number | undefined
+  /** True from `pause()` until `resume()`. */
+  readonly isPaused: boolean
+  /** The number of processes that work on the queue. */
+  readonly workers: number
+  /** The size of all jobs, as `maxBytes` counts it. */
+  readonly bytes: number
+  /** The stored option `maxBytes`. */
+  readonly maxBytes: number
+}
+
+/** The calls that inspect and repair a queue. None of them stores the queue's options. */
+export interface QueueControl<Data = unknown, Result = unknown> {
+  /** Reads a job with its data and its result. Returns `undefined` if there is none, as after it is done without `keepMs`. */
+  get(id: string, call?: Call): Promise<StoredJob<Data, Result> | undefined>
+  /** Reads a page of jobs, without their data. */
+  list(options?: JobListOptions): Promise<JobPage>
+  /** Counts the jobs. It reads the state of each, and none of their data. */
+  counts(call?: Call): Promise<QueueCounts>
+  /**
+   * Gives a failed job all its attempts again, behind the other jobs of its key, or makes a delayed job due now.
+   * Returns false if there is no such job, or it is in another state.
+   */
+  retry(id: string, call?: Call): Promise<boolean>
+  /** Deletes a job in any state. If it is running, its signal aborts. Returns false if there is no such job. */
+  remove(id: string, call?: Call): Promise<boolean>
+  /** Removes all jobs in a state, in several writes. Returns their number. */
+  clear(options: ClearOptions): Promise<number>
+  /** Stops all workers from claiming jobs, until `resume`. Running jobs continue, and `add` still works. */
+  pause(call?: Call): Promise<void>
+  /** Ends a pause. */
+  resume(call?: Call): Promise<void>
+}
+
+/** A work queue that all members share. Each job runs at least once, in one process at a time. */
+export interface Queue<Data = unknown, Result = unknown> extends QueueControl<Data, Result> {
+  /** The name that `app.queue` got. */
+  readonly name: string
+  /**
+   * Stores a job. `data` is a value that a map can hold, of at most 512 KiB. Rejects with `LIMIT_EXCEEDED` if the queue
+   * or the replicas' memory is full, and with `TIMEOUT` after 10 s without an answer. If the error's outcome is
+   * `unknown`, the job may be stored: only a call with an `id` is safe to repeat.
+   */
+  add(data: Data, options?: AddOptions): Promise<AddedJob>
+  /**
+   * Stores jobs in their order, in as few writes as possible. If one of them is invalid, none is added. Rejects with an
+   * `AddAllError`, which says which jobs are stored.
+   */
+  addAll(jobs: readonly NewJob<Data>[], call?: Call): Promise<AddedJob[]>
+  /**
+   * Adds a job, and waits for its result, through all retries. Rejects with `JOB_FAILED` if the job fails, and with
+   * `NO_NODE` if it is removed. `signal` and `timeoutMs` end the wait, and not the job. The job is kept for at least a minute.
+   */
+  run(data: Data, options?: AddOptions): Promise<Result>
+  /**
+   * Runs `fn` for the queue's jobs, until the app closes. A job is done when `fn` returns, and is retried when it
+   * throws. An app has one worker for a queue. `stop()` gives the running jobs 20 s, and then aborts their signals.
+   */
+  work(fn: (job: QueueJob<Data>) => Result | PromiseLike<Result>, options?: WorkerOptions): Work
+}
