@@ -1,5 +1,5 @@
 // One replica of the API. docs/start/web-api.md explains it.
-import { setTimeout } from 'node:timers/promises'
+import { addAbortSignal, finished } from 'node:stream'
 import { promisify } from 'node:util'
 import { CoordinationError, isWaitTimeout, join } from 'conclave'
 import { httpHandler } from 'conclave/http'
@@ -12,19 +12,22 @@ import { database, options } from './service.mjs'
 const { COOKIE_SECRET, PORT = 3000 } = process.env
 // Otherwise this replica would be ready, and fail every login.
 if (!COOKIE_SECRET) throw new Error('COOKIE_SECRET is not set: create it with openssl rand -hex 32')
-const web = express().set('trust proxy', 1)
-// Until the replica has started, only /livez succeeds, so that the platform does not restart it.
-let isStarted = false
-web.use((request, response, next) =>
-  isStarted ? next() : response.sendStatus(request.path === '/livez' ? 200 : 503),
-)
+
+// The server listens before the replicas have met, so that /livez keeps the platform from restarting it.
+const app = await join(options, '/shop', { waitForSession: false })
+const probes = httpHandler(app.peer)
+const web = express().set('trust proxy', 1).get('/livez', probes)
 web.listen(PORT)
 
-const app = await join(options, '/shop')
+// Call your migration tool here. It runs in one replica at a time, also on the first deploy.
+await app.lock('migrations', () =>
+  database.query('CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, buyer text NOT NULL)'),
+)
+
 const users = app.channels('users', { direct: true })
 const cache = app.map('reports', { direct: true, ttlMs: 60_000 })
 
-web.get(['/livez', '/readyz'], httpHandler(app.peer))
+web.get('/readyz', probes)
 web.use(rateLimit({ limit: 600, windowMs: 60_000, store: expressRateLimitStore(app, 'api') }))
 web.use(
   session({
@@ -76,20 +79,17 @@ web.post('/checkout', async (request, response) => {
 })
 
 web.get('/events', async (request, response) => {
-  const closed = new AbortController()
-  response.on('close', () => closed.abort())
-  // A browser reconnects after a lost connection, but not after an error status.
-  const end = () => response.destroy()
-  app.shutdownSignal.addEventListener('abort', end, { signal: closed.signal })
-  if (app.shutdownSignal.aborted || response.destroyed) return end()
+  // A deploy ends the stream. A browser reconnects after a lost connection, but not after an error status.
+  addAbortSignal(app.shutdownSignal, response)
+  const end = () => void response.destroy()
   const send = (message) => {
     response.write(`data: ${JSON.stringify(message)}\n\n`)
     if (response.writableLength > 1_000_000) end() // the browser has stopped reading
   }
   response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' })
-  await users
-    .subscribe(request.session.user, send, { signal: closed.signal, onGap: end })
-    .then(() => response.write('retry: 1000\n\n'), end)
+  const subscription = await users.subscribe(request.session.user, send, { onGap: end }).catch(end)
+  finished(response, () => subscription?.stop())
+  response.write('retry: 1000\n\n')
 })
 
 web.use((error, request, response, next) => {
@@ -98,17 +98,3 @@ web.use((error, request, response, next) => {
   console.error(error.message)
   response.set('retry-after', '5').sendStatus(503)
 })
-
-// Call your migration tool here. It runs in one replica at a time, also on the first deploy.
-const migrate = () =>
-  database.query('CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, buyer text NOT NULL)')
-while (!isStarted && !app.shutdownSignal.aborted) {
-  try {
-    await app.lock('migrations', migrate)
-    isStarted = true
-  } catch (error) {
-    // PostgreSQL may be restarting.
-    console.error(`the migration has failed: ${error.message}`)
-    await setTimeout(2_000)
-  }
-}
