@@ -39,9 +39,9 @@ const takeKeys = ['cost', ...callKeys]
 
 /** Options of a limiter. Use the same options in all processes. */
 export interface LimiterOptions extends SizeLimits {
-  /** How much a key may take within any window of `perMs`, from 1. Required. */
+  /** How much a key may take within any window of `perMs`, from 1. */
   readonly limit: number
-  /** The length of the window, in ms, by the clock of the ensemble's leader. Required. */
+  /** The length of the window, in ms, by the clock of the ensemble's leader. */
   readonly perMs: number
   /**
    * With `false`, the processes count in memory, and agree without the log. A call needs no quorum, and the limit holds
