@@ -38,3 +38,26 @@ test('locks shows owners with their tokens, who waits, and jobs', async () => {
   await held.release()
   await (await waiting).release()
 })
+
+test('--app tells apart the locks of two services that have the same name', async () => {
+  const { to } = shared()
+  const servers = to.includes('://') ? to : `zk://${to}`
+  await using books = await join(servers, '/books', { id: 'bookseller' })
+  await using toys = await join(servers, '/toys', { id: 'toymaker', onError: () => undefined })
+  const [kept, taken] = await Promise.all([books.acquire('stock/7'), toys.acquire('stock/7')])
+  const conclave = (...args: string[]): ReturnType<typeof run> => run([...args, '--to', to])
+
+  const { out } = await conclave('locks', '--app', '/toys')
+  expect([out.includes('toymaker'), out.includes('bookseller')]).toEqual([true, false])
+  expect((await conclave('locks', '/books', '--app', '/toys')).notes).toContain('write locks PATH')
+  expect((await conclave('unlock', 'stock/7')).notes).toContain('more than one held lock')
+  expect((await conclave('unlock', 'stock/8', '--app', '/toys')).notes).toContain('no held lock')
+  expect((await conclave('unlock', 'stock/7', '--app', '/toy')).notes).toContain('no service has')
+  expect((await conclave('unlock', 'stock/7', '--app', '/toys')).out).toBe(
+    'took /toys/locks/stock%2F7 from toymaker\n',
+  )
+
+  await vi.waitFor(() => expect(taken.signal.aborted).toBe(true), 60_000)
+  expect(kept.signal.aborted).toBe(false)
+  await Promise.allSettled([kept.release(), taken.release()])
+})

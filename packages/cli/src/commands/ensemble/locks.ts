@@ -7,6 +7,7 @@ import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { jsonLine, onOneLine, tableOf, timeText } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
+import { appFlag, resolveName } from '../owners/app-path.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
 
@@ -14,6 +15,7 @@ export const locks = defineCommand({
   name: 'locks',
   about: 'Shows who has locks, leads, runs jobs and has partitions',
   form: '[PATH]',
+  flags: { app: { value: 'PATH', about: 'the path that a service has joined; the same as PATH' } },
   details: `SINCE is when the owner asked for the lock. TOKEN is its fencing token. It also knows the locks of kazoo and Curator.`,
   examples: [
     'locks',
@@ -21,8 +23,10 @@ export const locks = defineCommand({
     "locks --json | jq -r '.locks[] | select(.waiters != []) | .path'",
   ],
   async run(invocation) {
-    const { values, screen, isJson } = invocation
-    const found = await readOverview(invocation, pathFrom(values[0] ?? '/'))
+    const { values, flags, screen, isJson } = invocation
+    if (flags.app !== undefined && values.length > 0)
+      throw new UsageError('write locks PATH, or locks --app PATH')
+    const found = await readOverview(invocation, pathFrom(flags.app ?? values[0] ?? '/'))
     await screen.write(isJson ? jsonLine({ ...found, zxid: zxidText(found.zxid) }) : textOf(found))
     return undefined
   },
@@ -32,14 +36,20 @@ export const unlock = defineCommand({
   name: 'unlock',
   about: 'Takes a lock from a holder that hangs',
   form: 'LOCK',
+  flags: { app: appFlag },
   details: `LOCK is the name that a service uses, or the path. The signal of the holder aborts, and the next in line gets the lock at once:
 only the fencing token keeps out a holder that continues. All readers of a read/write lock lose it.`,
-  examples: ['unlock invoice/7', 'unlock /locks/backup'],
+  examples: ['unlock invoice/7', 'unlock invoice/7 --app /shop', 'unlock /locks/backup'],
   isWriting: true,
   async run(invocation) {
-    const { values, ensemble, limits, screen, isJson } = invocation
+    const { values, flags, ensemble, limits, screen, isJson } = invocation
     const held = { what: 'held lock', command: 'locks', listOf: (found: Overview) => found.locks }
-    const { path, layout, kind } = await findItem(invocation, values[0] ?? '', held)
+    const named =
+      flags.app === undefined
+        ? undefined
+        : await resolveName(invocation, await ensemble.session(), 'locks', flags.app)
+    const given = named?.path ?? values[0] ?? ''
+    const { path, layout, kind } = await findItem(invocation, given, held, named?.joined)
     if (kind === 'semaphore' || kind === 'leadership') {
       throw new UsageError(
         onOneLine(

@@ -54,15 +54,16 @@ interface Kind<P extends Place> {
   readonly hintFor?: (found: Overview, given: string) => string | undefined
 }
 
-/** Finds an item by path or name. Throws a `UsageError` if it is missing or ambiguous. */
+/** Finds an item by path or name, at or below `root` if that is given. Throws a `UsageError` if it is missing or ambiguous. */
 export async function findItem<P extends Place>(
   invocation: Invocation,
   given: string,
   { what, command, listOf, hintFor }: Kind<P>,
+  root?: string,
 ): Promise<P> {
   const isPath = given.startsWith('/')
   const wanted = isPath ? pathFrom(given) : given
-  const found = await readOverview(invocation, isPath ? wanted : '/')
+  const found = await readOverview(invocation, root ?? (isPath ? wanted : '/'))
   const all = listOf(found)
   const places = all.filter((one) => (isPath ? one.path : one.name) === wanted)
   const [place, other] = places

@@ -1,6 +1,6 @@
 /**
- * Resolves the argument of `lock`, `lead`, `once` and `follow` to a znode path. With `--app`, the argument is a name,
- * mapped as the service maps it: `backup --app /shop` is `/shop/locks/backup`, as for `app.lock('backup')`.
+ * Resolves the argument of `lock`, `unlock`, `lead`, `once` and `follow` to a znode path. With `--app`, the argument is a
+ * name, mapped as the service maps it: `backup --app /shop` is `/shop/locks/backup`, as for `app.lock('backup')`.
  */
 import type { Session } from 'conclave'
 import type { Invocation, Limits } from '../../frame/command.ts'
@@ -28,17 +28,30 @@ export async function resolveZnode(
   folder: Folder,
   { app, acl }: OwnerFlags,
 ): Promise<{ readonly session: Session; readonly path: string }> {
-  const { values, ensemble, limits, screen } = invocation
+  const { values, ensemble, limits } = invocation
   const [given = ''] = values
   const session = await creatingSession(ensemble, acl)
   if (app === undefined) {
     await checkPath(invocation, session, folder, given)
     return { session, path: given }
   }
+  const { joined, path } = await resolveName(invocation, session, folder, app)
+  if (acl !== undefined) return { session, path }
+  const parent = childPath(joined, folder)
+  const aclSource = (await session.exists(parent, limits)) === undefined ? joined : parent
+  return { session: await withAclOf(session, aclSource, limits), path }
+}
+
+/** Returns the path of `--app`, and that of the name in the first argument. */
+export async function resolveName(
+  { values: [given = ''], limits, screen }: Invocation,
+  session: Session,
+  folder: Folder,
+  app: string,
+): Promise<{ readonly joined: string; readonly path: string }> {
   // Validate strictly: after a typo, the command would take a different lock than the service.
   const joined = pathFrom(app)
-  const parent = childPath(joined, folder)
-  if (given.startsWith(`${parent}/`)) {
+  if (given.startsWith(`${childPath(joined, folder)}/`)) {
     throw new UsageError(onOneLine(`${given} is a path, not a name: leave out --app`))
   }
   if ((await session.exists(joined, { ...limits, read: 'linearizable' })) === undefined) {
@@ -51,10 +64,7 @@ export async function resolveZnode(
       onOneLine(`warning: --app: ${joined} has no members; is it the path that the service joins?`),
     )
   }
-  const path = await pathOf(joined, folder, given)
-  if (acl !== undefined) return { session, path }
-  const aclSource = (await session.exists(parent, limits)) === undefined ? joined : parent
-  return { session: await withAclOf(session, aclSource, limits), path }
+  return { joined, path: await pathOf(joined, folder, given) }
 }
 
 /**
