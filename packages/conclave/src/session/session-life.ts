@@ -93,6 +93,7 @@ export class SessionLife {
 
   /** Returns a signal that aborts on suspension and stays aborted. A connected session then gets a new one. */
   certain(): AbortSignal {
+    // Reading `aborted` checks the deadline.
     if (
       this.#certain === undefined ||
       (this.#certain.signal.aborted && this.state === 'connected')
@@ -100,8 +101,8 @@ export class SessionLife {
       this.#certain = createAskingController(() => this.#abortUnlessCertain())
       this.#lapseCount = this.#source.unseen?.()?.lapseCount ?? 0
       if (this.#ending !== undefined) this.#certain.abort(this.#alive.signal.reason)
+      this.#abortUnlessCertain()
     }
-    this.#abortUnlessCertain()
     return this.#certain.signal
   }
 

@@ -247,7 +247,7 @@ export class AppLocks {
         { name: what, session: held.session, signal: held.ending, limits: call },
         () => this.#ownWaits.hold(target, fn, held),
       )
-      return this.#finish(what, [held], ending, call)
+      return await this.#finish(what, [held], ending, call)
     })
   }
 
@@ -375,11 +375,16 @@ export class AppLocks {
     lost?: Abortable,
   ): Promise<Holding | undefined> {
     const reconnecting = this.#reconnecting
+    const { longWaits } = reconnecting
     const { what, requestIn } = target
     let endQueued: (() => void) | undefined
+    let endWait: ((hasPassed: boolean) => void) | undefined
+    const findHolder = (): Promise<Holder | undefined> => this.#holderOf(target)
     const onQueued = (): void => {
-      if (mode === 'wait') ticket.onQueued()
       endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs)
+      if (mode === 'try') return
+      ticket.onQueued()
+      endWait ??= longWaits.begin(what, findHolder)
     }
     const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
     const binding = reconnecting.bindings.current()
@@ -392,14 +397,14 @@ export class AppLocks {
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
     })
     const asker = { isQueued: () => endQueued !== undefined, waiting }
-    const findHolder = (): Promise<Holder | undefined> => this.#holderOf(target)
-    const endWait = turn.waits ? reconnecting.longWaits.begin(what, findHolder) : undefined
     try {
       const held = await (turn.waits ? this.#ownWaits.watch(target, taking, asker) : taking)
-      endWait?.(true)
-      if (held === undefined) reconnecting.longWaits.onRefused(what, findHolder)
+      if (endWait !== undefined) endWait(true)
+      else if (held === undefined) longWaits.onRefused(what, findHolder)
+      else if (turn.waits) longWaits.onPassed(what)
       return held
     } catch (error) {
+      if (turn.waits) endWait ??= longWaits.begin(what, findHolder)
       endWait?.(false)
       throw this.#explained(error, target, deadline)
     } finally {

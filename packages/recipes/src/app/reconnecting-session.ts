@@ -310,7 +310,7 @@ export class ReconnectingSession {
    */
   async owning<T>(name: string, task: () => Promise<T>): Promise<T> {
     this.refuseOwning(name)
-    return withCaller(this.#track(name, this.grace.during(task)))
+    return await withCaller(this.#track(name, this.grace.during(task)))
   }
 
   /**

@@ -3,7 +3,7 @@ import type { Session } from '@conclave/core'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import type { Abortable, LinkedSignal } from '../support/abort-signals.ts'
 import { isOutcomeUnknown } from '../support/error-codes.ts'
-import { enumerableGetters, type OwnershipProof } from '../support/ownership/owner.ts'
+import { enumerableGetter, type OwnershipProof } from '../support/ownership/owner.ts'
 
 /** The leadership of this process. `release()` resigns. */
 export interface Leadership extends HeldLock {
@@ -15,7 +15,7 @@ export interface Leadership extends HeldLock {
 }
 
 export class HeldLeadership implements Leadership {
-  static readonly #getters = enumerableGetters(this.prototype, ['proof'])
+  static readonly #proof = enumerableGetter(this.prototype, 'proof')
   readonly signal: AbortSignal
   readonly token: bigint
   readonly #session: Session
@@ -29,7 +29,7 @@ export class HeldLeadership implements Leadership {
     this.signal = holding.signal
     this.token = holding.token
     this.#version = holding.proof.version
-    Object.defineProperties(this, HeldLeadership.#getters)
+    Object.defineProperty(this, 'proof', HeldLeadership.#proof)
   }
 
   get proof(): OwnershipProof {

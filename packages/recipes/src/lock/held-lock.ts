@@ -1,11 +1,11 @@
 /** An acquired lock: its signal, its fencing token and its release. contend.ts acquires it. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { withCaller } from '@conclave/runtime'
-import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
+import { listen, wasAborted, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf, isRevoked } from '../support/error-codes.ts'
 import { lostHandleError } from '../support/ownership/lost-error.ts'
-import { enumerableGetters, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
+import { enumerableGetter, type Owner, type OwnershipProof } from '../support/ownership/owner.ts'
 import { cancel, type Acquisition, type Loss, type Owned, type QueueEntry } from './queue-entry.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
@@ -24,7 +24,9 @@ export interface HeldLock extends Owner, AsyncDisposable {
 const confirmationMs = 1_000
 
 export class Holding implements HeldLock {
-  static readonly #getters = enumerableGetters(this.prototype, ['signal', 'token', 'proof'])
+  static readonly #signal = enumerableGetter(this.prototype, 'signal')
+  readonly token: bigint
+  readonly proof: OwnershipProof
   readonly #acquisition: Acquisition
   readonly #node: QueueEntry
   readonly #ownership: Owned
@@ -39,19 +41,13 @@ export class Holding implements HeldLock {
     this.#acquisition = acquisition
     this.#node = node
     this.#ownership = ownership
-    Object.defineProperties(this, Holding.#getters)
+    Object.defineProperty(this, 'signal', Holding.#signal)
+    this.token = ownership.token
+    this.proof = ownership.proof
   }
 
   get signal(): AbortSignal {
     return this.#ownership.signal
-  }
-
-  get token(): bigint {
-    return this.#ownership.token
-  }
-
-  get proof(): OwnershipProof {
-    return this.#ownership.proof
   }
 
   /** The source of `signal`, which recipes can abort. Aborting it does not release the lock. */
@@ -152,7 +148,7 @@ export class Holding implements HeldLock {
     if (isRevoked(ending)) return { cause: ending.reason }
     // A valid lease proves that the session has lived all the time.
     const certain = this.session.certain()
-    return certain.aborted ? { cause: certain.reason } : this.#node.lapse
+    return wasAborted(certain) ? { cause: certain.reason } : this.#node.lapse
   }
 
   #findDeletion(): Loss | undefined {

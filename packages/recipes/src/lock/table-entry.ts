@@ -12,10 +12,10 @@ import {
   type LockLoss,
   type LockRefusal,
 } from '@conclave/core/internal'
-import { LinkedSignal, listen, type Abortable } from '../support/abort-signals.ts'
+import { LinkedSignal, listen, wasAborted, type Abortable } from '../support/abort-signals.ts'
 import { caughtUp } from '../support/ownership/copies.ts'
 import type { OwnershipProof } from '../support/ownership/owner.ts'
-import { certainty } from '../support/ownership/ownership.ts'
+import { certainty, releaseReason } from '../support/ownership/ownership.ts'
 import { retry } from '../support/writes/retry.ts'
 import type { Contender, ContenderQueue } from './queue.ts'
 import type { Acquisition, Loss, Owned, QueueEntry, Turn } from './queue-entry.ts'
@@ -99,7 +99,7 @@ export class TableEntry implements QueueEntry, ClientEntry, Owned {
   }
 
   finish(message: string): void {
-    this.ending.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
+    this.ending.abortLazily(() => releaseReason(message), 'asked')
   }
 
   async own({ what, onQueued }: Acquisition, signal: Abortable): Promise<Turn> {
@@ -114,7 +114,7 @@ export class TableEntry implements QueueEntry, ClientEntry, Owned {
         if (this.#phase === 'gone') return this.#turnedAway(what)
         if (this.#phase === 'granted' && this.#hasLease(renewal)) {
           const certain = session.certain()
-          const lagging = certain.aborted
+          const lagging = wasAborted(certain)
             ? certainty(session, signal)
             : caughtUp(session, certain, signal)
           if (lagging !== undefined) await lagging
@@ -145,8 +145,9 @@ export class TableEntry implements QueueEntry, ClientEntry, Owned {
   leaveWhileCertain(): Promise<void> {
     return new Promise((resolve) => {
       this.#startLeaving()
-      if (this.#phase === 'gone' || this.queue.session.certain().aborted) return resolve()
-      this.#client.supervise(this.queue.session.certain())
+      const certain = this.queue.session.certain()
+      if (this.#phase === 'gone' || wasAborted(certain)) return resolve()
+      this.#client.supervise(certain)
       this.#onReleased = resolve
     })
   }
@@ -249,7 +250,7 @@ export class TableEntry implements QueueEntry, ClientEntry, Owned {
   }
 
   #begin(certain: AbortSignal): boolean {
-    if (this.#phase !== 'granted' || certain.aborted) return false
+    if (this.#phase !== 'granted' || wasAborted(certain)) return false
     const client = this.#client
     client.supervise(certain)
     this.#writeCount = client.line.writeCount

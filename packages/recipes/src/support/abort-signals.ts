@@ -17,6 +17,8 @@ export type Abortable = AbortSignal | LinkedSignal
  */
 export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
 
+const noSources: readonly Abortable[] = []
+
 /**
  * A signal that aborts when any of its sources aborts, or when `abort` is called. The native `AbortSignal` is created
  * lazily, because creating and aborting one costs more than everything else that a lock does in this thread.
@@ -25,6 +27,8 @@ export class LinkedSignal {
   #sources: readonly Abortable[]
   #poll: Callback | undefined
   #releases: Callback[] = []
+  /** Most signals have one listener, which then needs no set. */
+  #firstCallback: Callback | undefined
   #callbacks: TransientSet<Callback> | undefined
   #controller: AbortController | undefined
   /** Set once it has aborted. */
@@ -44,6 +48,11 @@ export class LinkedSignal {
   /** Polls the sources too, without waiting for their `abort` events. */
   get aborted(): boolean {
     this.#pollSources()
+    return this.#reasonOf !== undefined
+  }
+
+  /** Like `aborted`, without the poll. */
+  get wasAborted(): boolean {
     return this.#reasonOf !== undefined
   }
 
@@ -87,14 +96,15 @@ export class LinkedSignal {
     this.#reasonOf = reasonOf
     this.release()
     this.#controller?.abort(this.reason)
-    for (const callback of this.#callbacks ?? []) callback()
-    this.#callbacks = undefined
+    this.#firstCallback?.()
+    if (this.#callbacks !== undefined) for (const callback of this.#callbacks) callback()
+    this.#firstCallback = this.#callbacks = undefined
   }
 
   /** Detaches from the sources without aborting, and runs the `onRelease` callbacks. */
   release(): void {
     const releases = this.#releases
-    this.#sources = []
+    this.#sources = noSources
     this.#poll = undefined
     this.#releases = []
     for (const release of releases) release()
@@ -109,6 +119,12 @@ export class LinkedSignal {
   /** See `listen`. */
   onAbort(callback: Callback): Callback {
     const once = (): void => callback()
+    if (this.#firstCallback === undefined && this.#callbacks === undefined) {
+      this.#firstCallback = once
+      return () => {
+        if (this.#firstCallback === once) this.#firstCallback = undefined
+      }
+    }
     this.#callbacks ??= new TransientSet()
     this.#callbacks.add(once)
     return () => this.#callbacks?.delete(once)
@@ -131,6 +147,14 @@ export class LinkedSignal {
  */
 export function link(...sources: readonly Abortable[]): LinkedSignal {
   return new LinkedSignal(sources)
+}
+
+/**
+ * Returns true if the signal has aborted. Unlike `aborted`, it reads no clock. So use it only right after a read that has, such as
+ * `session.certain()`, or before `listen`.
+ */
+export function wasAborted(signal: Abortable): boolean {
+  return signal instanceof LinkedSignal ? signal.wasAborted : signal.reason !== undefined
 }
 
 /** Adds an abort listener, and returns a function that removes it. Never fires for an already aborted signal. */

@@ -82,6 +82,12 @@ export class LongWaits {
     }
   }
 
+  /** Records that a call has got `name` without a wait. */
+  onPassed(name: string): void {
+    const waited = this.#waited.size === 0 ? undefined : this.#waited.get(name)
+    if (waited !== undefined) this.begin(name, waited.find)(true)
+  }
+
   /**
    * Records that a non-blocking call found the name taken. Such callers expect failure: a standby tries for as long as
    * the holder's callback runs. So only a handle counts as stuck for them, and only in `health()`, not in `onError`.

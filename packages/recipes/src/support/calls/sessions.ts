@@ -77,14 +77,17 @@ export async function inSession<T>(
 ): Promise<T> {
   let lost: { readonly error: unknown } | undefined
   for (;;) {
-    const session = await sessions.session(signal).catch((error: unknown) => {
+    let session: Session
+    try {
+      session = await sessions.session(signal)
+    } catch (error) {
       if (lost === undefined) throw error
       // Prefer the task's error, which says whether its write was applied.
       if (!signal.aborted) throw lost.error
       const outcome = isOutcomeUnknown(lost.error) ? 'unknown' : 'not-applied'
       const details = { outcome, cause: lost.error } as const
       throw new CoordinationError(codeOf(error) ?? 'ABORTED', messageOf(error), details)
-    })
+    }
     try {
       return await task(session)
     } catch (error) {

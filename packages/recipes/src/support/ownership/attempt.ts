@@ -10,6 +10,7 @@ import {
   after,
   link,
   listen,
+  wasAborted,
   type Abort,
   type Abortable,
   type LinkedSignal,
@@ -278,7 +279,7 @@ export class Attempt {
   }
 
   #when(signal: Abortable, callback: () => void): void {
-    if (signal.aborted) callback()
+    if (wasAborted(signal)) callback()
     else this.over.onRelease(listen(signal, callback))
   }
 

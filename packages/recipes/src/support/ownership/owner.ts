@@ -35,13 +35,9 @@ export function ownerSignalOf(options: Call | undefined): AbortSignal | undefine
 }
 
 /**
- * Returns the getters of an owner's class as descriptors of own, enumerable fields. A copy such as
+ * Returns a getter of an owner's class as the descriptor of an own, enumerable field. A copy such as
  * `{ ...held, timeoutMs }` has only those, and must still be an owner.
  */
-export function enumerableGetters(
-  prototype: Owner,
-  keys: readonly (keyof Owner)[],
-): PropertyDescriptorMap {
-  const getters = Object.getOwnPropertyDescriptors(prototype)
-  return Object.fromEntries(keys.map((key) => [key, { ...getters[key], enumerable: true }]))
+export function enumerableGetter(prototype: Owner, key: keyof Owner): PropertyDescriptor {
+  return { ...Object.getOwnPropertyDescriptor(prototype, key), enumerable: true }
 }

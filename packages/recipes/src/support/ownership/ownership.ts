@@ -89,8 +89,17 @@ export class Ownership implements Owner {
 
   /** Ends the ownership normally, with an `ABORTED` error that has this message. */
   finish(message: string): void {
-    this.#linked.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
+    this.#linked.abortLazily(() => releaseReason(message), 'asked')
   }
+}
+
+/** Returns the reason of a signal whose ownership has ended normally. It has no stack trace, which would cost a tenth of a lock. */
+export function releaseReason(message: string): CoordinationError {
+  const { stackTraceLimit } = Error
+  Reflect.set(Error, 'stackTraceLimit', 0)
+  const reason = new CoordinationError('ABORTED', message)
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+  return reason
 }
 
 /** Ends a watch without waiting for it. */
