@@ -65,6 +65,35 @@ export function createController(): AbortController {
   return controller
 }
 
+const askKey = Symbol('conclave.ask')
+type AskingSignal = AbortSignal & { [askKey]?: Callback | undefined }
+
+/** All asking signals share these functions. With functions of its own, each signal would become a slow dictionary in V8. */
+const askingAborted = {
+  configurable: true,
+  enumerable: true,
+  get(this: AskingSignal): boolean {
+    const ask = this[askKey]
+    if (ask !== undefined && inherited?.get?.call(this) !== true) {
+      // Guard against recursion: in Deno, `abort()` reads `aborted`.
+      this[askKey] = undefined
+      try {
+        ask()
+      } finally {
+        this[askKey] = ask
+      }
+    }
+    return inherited?.get?.call(this) === true
+  },
+}
+const askingThrowIfAborted = {
+  configurable: true,
+  writable: true,
+  value(this: AbortSignal): void {
+    if (this.aborted) throw this.reason
+  },
+}
+
 /**
  * Returns a controller whose signal calls `ask` on every read of `aborted`; `ask` may abort it. This lets a signal
  * check a deadline synchronously: after a blocked event loop, the very next read sees the abort, before any timer has
@@ -72,29 +101,9 @@ export function createController(): AbortController {
  */
 export function createAskingController(ask: () => void): AbortController {
   const controller = createController()
-  const { signal } = controller
-  const readAborted = (): boolean => inherited?.get?.call(signal) === true
-  let isAsking = false
-  const isAborted = (): boolean => {
-    // Guard against recursion: in Deno, `abort()` reads `aborted`.
-    if (isAsking || readAborted()) return readAborted()
-    isAsking = true
-    try {
-      ask()
-    } finally {
-      isAsking = false
-    }
-    return readAborted()
-  }
-  Object.defineProperties(signal, {
-    aborted: { get: isAborted, configurable: true, enumerable: true },
-    throwIfAborted: {
-      value: (): void => {
-        if (isAborted()) throw signal.reason
-      },
-      configurable: true,
-      writable: true,
-    },
-  })
+  const signal: AskingSignal = controller.signal
+  signal[askKey] = ask
+  Object.defineProperty(signal, 'aborted', askingAborted)
+  Object.defineProperty(signal, 'throwIfAborted', askingThrowIfAborted)
   return controller
 }

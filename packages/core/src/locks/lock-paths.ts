@@ -34,7 +34,7 @@ export function revocationPath(session: SessionId, token: number): string {
 export function recordPath(path: string, flags: number, token: number): string {
   const kind = flags & lockFlags.shared ? 'read' : 'lock'
   const handle = flags & lockFlags.handle ? 'ffffffff' : '00000000'
-  return `${path}/${kind}-${handle}${recordTag}${token.toString(16).padStart(14, '0')}-0000000000`
+  return `${path}/${kind}-${handle}${recordTag}${BigInt(token).toString(16).padStart(14, '0')}-0000000000`
 }
 
 /** Returns the token in the path of a record; `undefined` for any other path. */
